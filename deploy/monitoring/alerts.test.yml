@@ -255,6 +255,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_backup_continuous_timestamp_seconds{job="estafette", instance="a"}'
+        values: 0+60x20 1200x20
+      - series: 'estafette_backup_continuous_timestamp_seconds{job="estafette", instance="b"}'
+        values: 0x40
+    alert_rule_test:
+      - {alertname: EstafetteContinuousBackupBehind, eval_time: 27m, exp_alerts: []}
+      - alertname: EstafetteContinuousBackupBehind
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: The continuous backup is more than five minutes behind.
+              runbook_url: docs/guides/monitoring.md#estafettecontinuousbackupbehind
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_stored_certificate_expiry_timestamp_seconds{job="estafette", instance="a", kind="server"}'
         values: 606000x60
     alert_rule_test:

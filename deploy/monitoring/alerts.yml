@@ -156,6 +156,15 @@ groups:
           summary: 'The newest verified backup is older than 36 hours, or there is none.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettebackuptooold'
 
+      - alert: EstafetteContinuousBackupBehind
+        expr: time() - max by (job) (estafette_backup_continuous_timestamp_seconds) > 300
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The continuous backup is more than five minutes behind.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecontinuousbackupbehind'
+
       - alert: EstafetteStoredCertificateExpiring
         expr: min by (job, kind) (estafette_stored_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 15m

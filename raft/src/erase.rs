@@ -1,7 +1,7 @@
 //! Erases this node's replica of a group: its rows, its log and its blob references.
 //!
 //! The vote and the ID of the last log entry are kept. If the node rejoins the group, it must
-//! neither vote nor stand for election until its log has caught up with what it once acknowledged.
+//! not vote for a candidate, including itself, whose log ends before that entry.
 //!
 //! One write removes everything except the reference counts, and resets the group's watermark. If
 //! the removal of the counts is interrupted, it resumes at startup or when the group is reopened.
@@ -39,7 +39,7 @@ pub(crate) async fn erase(shared: &Arc<Shared>, rows: &Rows, scope: Option<u32>)
     if let Some(vote) = &found.vote {
         batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(vote));
     }
-    if let Some(last_before_erase) = shared.last_before_erase.max(found.last) {
+    if let Some(last_before_erase) = shared.fence.floor().max(found.last) {
         batch.put(
             Family::RaftMeta,
             keys::meta(group, Meta::LastBeforeErase),

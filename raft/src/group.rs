@@ -334,6 +334,12 @@ impl Group {
         self.0.leader_state.leader() == Leader::Local
     }
 
+    /// Returns whether this node is the leader, or has accepted a request of one in the last `within`.
+    #[must_use]
+    pub fn is_led(&self, within: Duration) -> bool {
+        self.is_leader() || self.0.shared.led_at.lock().is_some_and(|at| at.elapsed() < within)
+    }
+
     /// Returns the leader if it is another node.
     pub(crate) fn remote_leader(&self) -> Option<NodeId> {
         match self.0.leader_state.leader() {

@@ -37,6 +37,21 @@ pub(crate) enum Meta {
 /// The key of the row that holds this node's ID. No group uses this prefix.
 pub(crate) const NODE: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 1];
 
+/// The key of this node's generation.
+pub(crate) const GENERATION: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 2];
+/// The key of the evidence for a rollback. The row exists until the node is rebuilt.
+pub(crate) const ROLLBACK: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 3];
+
+/// Returns the key of a peer's generation.
+pub(crate) fn peer_generation(node: u64) -> Vec<u8> {
+    [[0xff, 0xff, 0xff, 0xff, 4].as_slice(), &node.to_be_bytes()].concat()
+}
+
+/// Returns the key range of all generations and of [`ROLLBACK`].
+pub(crate) fn generations() -> Range<Vec<u8>> {
+    GENERATION.to_vec()..peer_generation(u64::MAX)
+}
+
 pub(crate) fn meta(group: GroupId, what: Meta) -> [u8; 5] {
     let mut key = [0; 5];
     let (front, back) = key.split_at_mut(4);

@@ -18,7 +18,7 @@ use crate::types::Raft;
 /// The value that stands for an unknown leader. No node has this ID.
 const NO_LEADER: u64 = u64::MAX;
 
-/// The interval between checks whether an erased replica has caught up.
+/// The interval between checks whether a replica that lost entries has caught up.
 const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The location of a group's leader.
@@ -90,9 +90,8 @@ pub(crate) async fn track(raft: Raft, shared: Arc<Shared>, leader_state: Arc<Lea
             (leader, now.membership_config.membership().nodes().count())
         };
         shared.has_peers.store(members > 1, Ordering::Relaxed);
-        // An erased replica must not stand for election until it has regained the entries that it
-        // acknowledged.
-        let is_behind = shared.is_behind_erased_log().unwrap_or(true);
+        // A replica must not stand for election until it has regained the entries that it acknowledged.
+        let is_behind = shared.abstains();
         raft.runtime_config().elect(!is_behind);
         raft.runtime_config().tick(members > 1);
         leader_state.set(leader, members);

@@ -11,6 +11,7 @@
 //! - A command on which every replica fails is skipped and kept ([`SetAside`]).
 //! - A node refuses to start if its log or vote is older than what it acknowledged
 //!   ([`Node::start`]).
+//! - A node that runs on an old copy of its store is fenced and rebuilt ([`Node::rollback`]).
 //!
 //! References such as "Raft §5.3" are to the extended version of the paper "In Search of an
 //! Understandable Consensus Algorithm".
@@ -60,8 +61,10 @@ mod members;
 mod node;
 mod peers;
 mod proposer;
+mod purge;
 pub mod recovery;
 mod remote;
+mod rollback;
 mod runtime;
 mod settings;
 mod snapshot;

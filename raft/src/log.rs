@@ -27,6 +27,8 @@ use crate::gauges::Gauges;
 use crate::invariants;
 use crate::keys::{self, Meta};
 use crate::log_cache::{CachedPayload, LogCache};
+use crate::rollback::Generations;
+use crate::rollback::survey::Fence;
 use crate::settings::{READ_BYTES, READ_ENTRIES};
 use crate::types::{Entry, EntryData, LogId, NO_VOTE, Payload, Types, Vote};
 use crate::{GroupId, Settings};
@@ -60,8 +62,9 @@ pub(crate) struct Shared {
     pub(crate) left: watch::Sender<bool>,
     /// Whether the group has other members, which need blobs along with the entries.
     pub(crate) has_peers: AtomicBool,
-    /// The last entry that this node had before its replica was erased, if it ever was.
-    pub(crate) last_before_erase: Option<LogId>,
+    pub(crate) fence: Fence,
+    /// When this replica last accepted entries or a heartbeat.
+    pub(crate) led_at: Mutex<Option<tokio::time::Instant>>,
     /// Turns the invariant checks off. openraft's storage test suite leaves gaps on purpose.
     #[cfg(test)]
     pub(crate) unchecked: AtomicBool,
@@ -175,6 +178,7 @@ impl Shared {
         group: GroupId,
         settings: &Settings,
         alive: Alive,
+        generations: Arc<Generations>,
     ) -> Result<(Arc<Self>, LogStore), Error> {
         let found = LogBounds::read(store, group)?;
         let last_before_erase = store.read(Family::RaftMeta, &keys::meta(group, Meta::LastBeforeErase))?;
@@ -203,7 +207,11 @@ impl Shared {
             snapshot_lock: Mutex::default(),
             left: watch::Sender::new(false),
             has_peers: AtomicBool::new(false),
-            last_before_erase: last_before_erase.map_err(|_| Error::Undecodable { group, index: None })?,
+            led_at: Mutex::default(),
+            fence: Fence::new(
+                generations,
+                last_before_erase.map_err(|_| Error::Undecodable { group, index: None })?,
+            ),
             #[cfg(test)]
             unchecked: AtomicBool::new(false),
             state: Mutex::new(State {
@@ -217,12 +225,16 @@ impl Shared {
         Ok((shared, log))
     }
 
-    /// Returns whether the log has not yet caught up with the log that was erased from this node.
-    pub(crate) fn is_behind_erased_log(&self) -> Result<bool, Error> {
-        match self.last_before_erase {
-            None => Ok(false),
-            last_before_erase => Ok(LogBounds::read(&self.store, self.group)?.last < last_before_erase),
-        }
+    /// Returns whether the log may lack entries that this node has acknowledged, so that it must not lead.
+    pub(crate) fn abstains(&self) -> bool {
+        let has_reached =
+            |floor| LogBounds::read(&self.store, self.group).is_ok_and(|log| log.last >= Some(floor));
+        self.fence.is_closed() || !self.fence.floor().is_none_or(has_reached)
+    }
+
+    /// Adds the store's next generation to a write, if one is due and other nodes can remember it.
+    fn raise_generation(&self, batch: &mut Batch) -> Option<u64> {
+        self.has_peers.load(Ordering::Relaxed).then(|| self.fence.generations.raise(batch))?
     }
 
     /// Records that all entries up to `index` are applied.
@@ -403,7 +415,10 @@ impl RaftLogStorage<Types> for LogStore {
         }
         let mut batch = Batch::new();
         batch.put(Family::RaftMeta, keys::meta(self.shared.group, Meta::Vote), codec::encode_vote(vote));
-        self.commit(batch).await
+        let generation = self.shared.raise_generation(&mut batch);
+        self.commit(batch).await?;
+        self.shared.fence.generations.written(generation);
+        Ok(())
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> io::Result<()>
@@ -430,6 +445,7 @@ impl RaftLogStorage<Types> for LogStore {
         self.shared.appended.send_replace(index);
         let reader = self.reader();
         let started = std::time::Instant::now();
+        let generation = self.shared.raise_generation(&mut batch);
         self.shared.store.commit(batch, vec![self.mark()], move |result| {
             // Move the whole reader into the closure, so that its `Alive` token lasts until the
             // end.
@@ -438,6 +454,7 @@ impl RaftLogStorage<Types> for LogStore {
                 Ok(()) => {
                     shared.state.lock().log_cache.written(index);
                     shared.written.send_replace(index);
+                    shared.fence.generations.written(generation);
                     shared.gauges.committed(count, bytes, started.elapsed());
                     shared.compaction.count(count, bytes);
                     callback.io_completed(Ok(()));

@@ -53,6 +53,8 @@ pub struct Status {
     #[n(13)] pub full: bool,
     /// The failed command at which this replica is stalled. It still votes and stores entries.
     #[n(14)] pub failure: Option<Failure>,
+    /// The evidence that the node started from an old copy of its store, until it is rebuilt.
+    #[n(15)] pub rollback: Option<String>,
 }
 
 /// The status of one member of a group.
@@ -87,7 +89,7 @@ impl Status {
     /// Returns whether the reporting replica could serve proposals as the leader.
     #[must_use]
     pub fn can_lead(&self) -> bool {
-        !self.full && self.failure.is_none()
+        !self.full && self.failure.is_none() && self.rollback.is_none()
     }
 
     /// Returns the IDs of all voters.
@@ -143,6 +145,7 @@ impl Group {
             // openraft also counts the entries that a stalled replica has only accepted.
             applied: readable.or(now.last_applied.as_ref().map(|_| 0)),
             failure: self.0.shared.containment.failure(),
+            rollback: self.0.client.generations.evidence(),
             snapshot: now.snapshot.as_ref().map(|id| id.index),
             purged: now.purged.as_ref().map(|id| id.index),
             voters: voters.len(),

@@ -28,6 +28,7 @@ use crate::peers::forward::ReadIndexBatcher;
 use crate::peers::network::Network;
 use crate::peers::{PeerClient, serve, wire};
 use crate::proposer::Proposer;
+use crate::rollback;
 use crate::runtime;
 use crate::state::StateMachine;
 use crate::types::{BoxedResult, NO_VOTE, Raft, Types, Vote};
@@ -97,6 +98,7 @@ impl Node {
             check(&store, &mark, settings.accept_loss)?;
         }
         let client = Arc::new(PeerClient::new(id, store.clone(), transport, settings.snapshots.clone()));
+        client.generations.load(&store)?;
         Ok(Self { store, id, client, settings, groups: Mutex::default() })
     }
 
@@ -157,7 +159,8 @@ impl Node {
         let finished = blocking(&self.store, move || erase::finish(&store, group)).await;
         finished.map_err(|_| Error::Interrupted { group })??;
         let (alive, gone) = Alive::new();
-        let (shared, log) = Shared::open(&self.store, group, &self.settings, alive.clone())?;
+        let generations = Arc::clone(&self.client.generations);
+        let (shared, log) = Shared::open(&self.store, group, &self.settings, alive.clone(), generations)?;
         let state = StateMachine::open(Arc::clone(&shared), machine, self.settings.snapshots.clone(), alive)?;
         let raft = self.raft(&shared, log, state).await?;
         let (sender, queue) = mpsc::channel(self.settings.queue.max(1));
@@ -174,15 +177,20 @@ impl Node {
             read_index: ReadIndexBatcher::default(),
             limits: self.limits(),
         }));
-        self.lead(&opened, bootstrap).await?;
+        lead(&opened, bootstrap).await?;
         let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, &self.settings);
-        let tasks = vec![
+        let control = self.group(GroupId::CONTROL).unwrap_or_else(|| opened.clone());
+        let mut tasks = vec![
+            tokio::spawn(rollback::survey::run(opened.clone(), control, bootstrap)),
             tokio::spawn(proposer.run()),
             tokio::spawn(resolve::run(opened.clone())),
             tokio::spawn(rebuild::run(opened.clone())),
             tokio::spawn(compact(raft.clone(), Arc::clone(&shared))),
             tokio::spawn(leader_state::track(raft, shared, leader_state)),
         ];
+        if group == GroupId::CONTROL {
+            tasks.push(tokio::spawn(rollback::announce(opened.clone())));
+        }
         Ok(Running { group: opened, tasks, gone })
     }
 
@@ -197,7 +205,7 @@ impl Node {
     async fn raft(&self, shared: &Arc<Shared>, log: LogStore, state: StateMachine) -> Result<Raft, Error> {
         let group = shared.group;
         let mut config = config(group, &self.settings);
-        config.enable_elect = !shared.is_behind_erased_log()?;
+        config.enable_elect = !shared.abstains();
         let config = config.validate().map_err(|cause| Error::Stopped { group, cause: Arc::new(cause) })?;
         let network = Network { client: Arc::clone(&self.client), shared: Arc::clone(shared) };
         Raft::new(self.id.0, Arc::new(config), network, log, state).await.map_err(|fatal| {
@@ -205,31 +213,17 @@ impl Node {
         })
     }
 
-    /// Initializes a new group if `bootstrap` is set, and starts an election if this node is the
-    /// only voter.
-    async fn lead(&self, group: &Group, bootstrap: bool) -> Result<(), Error> {
-        let raft = &group.0.raft;
-        let stopped = |fatal: Fatal<Types>| group.stopped(fatal);
-        if !raft.is_initialized().await.map_err(stopped)? {
-            if !bootstrap {
-                return Ok(());
-            }
-            let members: BTreeSet<u64> = BTreeSet::from([self.id.0]);
-            return match raft.initialize(members).await {
-                // `NotAllowed` means that the group was initialized in the meantime.
-                Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-                Err(RaftError::APIError(error)) => {
-                    Err(Error::Stopped { group: group.id(), cause: Arc::new(error) })
-                }
-                Err(RaftError::Fatal(fatal)) => Err(stopped(fatal)),
-            };
-        }
-        let voters: Vec<u64> = raft.voter_ids().collect();
-        // With several voters, the election timeout starts elections.
-        if voters == [self.id.0] && !group.0.shared.is_behind_erased_log()? {
-            raft.trigger().elect(false).await.map_err(stopped)
-        } else {
-            Ok(())
+    /// Returns the evidence that this node started from an old copy of its store, until it is rebuilt.
+    #[must_use]
+    pub fn rollback(&self) -> Option<String> {
+        self.client.generations.evidence()
+    }
+
+    /// Ends the rebuild after a [rollback](Node::rollback) if all open replicas have regained their
+    /// entries. The caller must first open every group in which this node is a voter.
+    pub fn end_rebuild(&self) {
+        if self.rollback().is_some() && !self.groups().iter().any(|group| group.0.shared.abstains()) {
+            self.client.generations.end_rebuild(&self.store);
         }
     }
 
@@ -432,6 +426,34 @@ impl Node {
     }
 }
 
+/// Initializes a new group if `bootstrap` is set, and starts an election if this node is the
+/// only voter.
+pub(crate) async fn lead(group: &Group, bootstrap: bool) -> Result<(), Error> {
+    let (raft, id) = (&group.0.raft, group.0.client.id.0);
+    let stopped = |fatal: Fatal<Types>| group.stopped(fatal);
+    if !raft.is_initialized().await.map_err(stopped)? {
+        if !bootstrap || group.0.shared.fence.is_closed() {
+            return Ok(());
+        }
+        let members: BTreeSet<u64> = BTreeSet::from([id]);
+        return match raft.initialize(members).await {
+            // `NotAllowed` means that the group was initialized in the meantime.
+            Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
+            Err(RaftError::APIError(error)) => {
+                Err(Error::Stopped { group: group.id(), cause: Arc::new(error) })
+            }
+            Err(RaftError::Fatal(fatal)) => Err(stopped(fatal)),
+        };
+    }
+    let voters: Vec<u64> = raft.voter_ids().collect();
+    // With several voters, the election timeout starts elections.
+    if voters == [id] && !group.0.shared.abstains() {
+        raft.trigger().elect(false).await.map_err(stopped)
+    } else {
+        Ok(())
+    }
+}
+
 fn stop(mut running: Running) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         for task in running.tasks {
@@ -475,6 +497,8 @@ fn config(group: GroupId, settings: &Settings) -> Config {
         replication_lag_threshold: settings.keep_entries.max(1),
         // Entries are replicated in parallel with the local fsync.
         broadcast_submitted_on_append: Some(true),
+        // A follower reports lost entries only after its survey has made it safe to send them again.
+        allow_log_reversion: Some(true),
         ..Config::default()
     }
 }

@@ -4,15 +4,19 @@
 //! never committed take effect. No group may be open on the store. Every function can be repeated.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use estafette_storage::{Batch, Direction, Family, Mark, Read, Store};
+use estafette_storage::{Batch, BlobHash, Direction, Family, Mark, NewBlob, Read, Store};
 
 use crate::codec::{self, Applied};
 use crate::error::Error;
 use crate::keys::{self, Meta};
 use crate::log::LogBounds;
-use crate::types::{Entry, Membership, Payload, Vote};
-use crate::{GroupId, NodeId};
+use crate::types::{Entry, Membership, Payload, StoredMembership, Vote};
+use crate::{GroupId, NodeId, References};
+
+/// The size of one write of copied rows.
+const COPY_BYTES: usize = 256 * 1024;
 
 /// What a store holds of one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +29,8 @@ pub struct Replica {
     pub is_installing: bool,
     /// The number of voters in the last applied membership.
     pub voters: usize,
+    /// The term, the leader and the index of the last entry. The more up-to-date log has the greater value.
+    pub last: Option<(u64, u64, u64)>,
 }
 
 /// The groups that have any metadata.
@@ -60,10 +66,83 @@ pub fn replicas(store: &Store) -> Result<Vec<Replica>, Error> {
             || applied.log_id.map(|id| id.index) > last.map(|id| id.index);
         if last.is_some() || is_installing {
             let voters = applied.membership.membership().voter_ids().count();
-            replicas.push(Replica { group, changed_ms: applied.time_ms, is_installing, voters });
+            let last = last.map(|id| (id.leader_id.term, id.leader_id.node_id, id.index));
+            replicas.push(Replica { group, changed_ms: applied.time_ms, is_installing, voters, last });
         }
     }
     Ok(replicas)
+}
+
+/// Passes the key and the blobs of each unapplied entry to `visit`.
+fn held_blobs(store: &Store, group: GroupId, mut visit: impl FnMut(&[u8], &[BlobHash])) -> Result<(), Error> {
+    let first = applied(store, group)?.log_id.map_or(0, |id| id.index + 1);
+    for row in store.scan(Family::RaftLog, keys::entries(group, first, None), Direction::Forward)? {
+        let row = row?;
+        let index = keys::index(&row.key);
+        let entry = index.and_then(|index| codec::decode_entry(index, &row.value).ok());
+        if let Payload::Normal(data) = entry.ok_or(Error::Undecodable { group, index })?.payload {
+            visit(&row.key, &data.commands.blobs());
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the replica of a group with that of another store, or with none. The blobs that the store
+/// then lacks are recorded as missing. After an interruption, [`replicas`] does not list the group.
+///
+/// # Errors
+/// If a store fails, or a log or a row is corrupt.
+pub fn replace(
+    store: &Store,
+    from: Option<&Store>,
+    group: GroupId,
+    ranges: &[(Family, Range<Vec<u8>>)],
+    references: Option<References>,
+) -> Result<(), Error> {
+    let ranges = || ranges.iter().cloned().chain([(Family::RaftLog, keys::entries(group, 0, None))]);
+    let mut batch = Batch::new();
+    held_blobs(store, group, |holder, blobs| batch.release_blobs(blobs, holder))?;
+    ranges().for_each(|(family, range)| batch.delete_range(family, range));
+    batch.delete_range(Family::RaftMeta, keys::metas(group));
+    commit(store, std::mem::take(&mut batch), vec![Mark { group: group.0, ..Mark::default() }])?;
+    let Some(from) = from else { return crate::snapshot::replace_references(store, group, references) };
+    for (family, range) in ranges() {
+        for row in from.scan(family, range, Direction::Forward)? {
+            let row = row?;
+            batch.put(family, &*row.key, &*row.value);
+            if batch.len_bytes() >= COPY_BYTES {
+                store.apply_batch(std::mem::take(&mut batch))?;
+            }
+        }
+    }
+    store.apply_batch(std::mem::take(&mut batch))?;
+    crate::snapshot::replace_references(store, group, references)?;
+    held_blobs(from, group, |holder, blobs| {
+        blobs.iter().for_each(|hash| batch.add_blob(NewBlob::absent(*hash, None)));
+        batch.hold_blobs(blobs, holder);
+    })?;
+    for row in from.scan(Family::RaftMeta, keys::metas(group), Direction::Forward)? {
+        let row = row?;
+        batch.put(Family::RaftMeta, &*row.key, &*row.value);
+    }
+    commit(store, batch, Vec::new())
+}
+
+/// Starts the log of a group whose rows were written without one, and date from `time_ms`. The node `id`
+/// is its only member. The log is purged, so that a future member gets a snapshot.
+///
+/// # Errors
+/// If the store fails.
+pub fn start_log(store: &Store, group: GroupId, id: NodeId, time_ms: u64) -> Result<(), Error> {
+    let (last, mut batch) = (codec::log_id(1, id.0, 1), Batch::new());
+    let members = Membership::new_with_defaults(vec![BTreeSet::from([id.0])], []);
+    let applied =
+        Applied { log_id: Some(last), membership: StoredMembership::new(Some(last), members), time_ms };
+    batch.put(Family::RaftMeta, keys::NODE, codec::encode_node(id.0));
+    batch.put(Family::RaftMeta, keys::meta(group, Meta::Applied), codec::encode_applied(&applied));
+    batch.put(Family::RaftMeta, keys::meta(group, Meta::Purged), codec::encode_log_id(&last));
+    batch.put(Family::RaftMeta, keys::meta(group, Meta::Vote), codec::encode_vote(&Vote::new(2, id.0)));
+    commit(store, batch, Vec::new())
 }
 
 /// Gives the store to the node `id`, and makes that node the only member of every group that has a
@@ -75,6 +154,7 @@ pub fn make_sole_member(store: &Store, id: NodeId) -> Result<(), Error> {
     crate::erase::finish_all(store)?;
     let (mut batch, mut marks) = (Batch::new(), Vec::new());
     batch.put(Family::RaftMeta, keys::NODE, codec::encode_node(id.0));
+    batch.delete_range(Family::RaftMeta, keys::generations());
     for group in known_groups(store)? {
         let found = LogBounds::read(store, group)?;
         let Some(last) = found.last else {

@@ -352,11 +352,15 @@ pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges)
 
 /// Rebuilds the blob reference counts from the rows, and records absent blobs as missing. This call
 /// blocks.
-pub(crate) fn replace_references(shared: &Shared, references: Option<References>) -> Result<(), Error> {
+pub(crate) fn replace_references(
+    store: &estafette_storage::Store,
+    group: GroupId,
+    references: Option<References>,
+) -> Result<(), Error> {
     /// The capacity of the channel between the walking thread and the counting thread.
     const IN_FLIGHT_MAX: usize = 4096;
     let Some(references) = references else { return Ok(()) };
-    let view = shared.store.view();
+    let view = store.view();
     let (found, counted) = sync_channel(IN_FLIGHT_MAX);
     let complete = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -373,12 +377,11 @@ pub(crate) fn replace_references(shared: &Shared, references: Option<References>
         let broken_off = iter::once_with(|| complete.load(Ordering::Acquire));
         let broken_off =
             broken_off.filter(|complete| !complete).map(|_| Err(estafette_storage::Error::Closed));
-        let rebuilt =
-            shared.store.replace_references(references.scope, counted.into_iter().chain(broken_off));
+        let rebuilt = store.replace_references(references.scope, counted.into_iter().chain(broken_off));
         match walking.join() {
-            Ok(Err(cause)) => Err(Error::Machine { group: shared.group, index: 0, cause: Arc::new(cause) }),
+            Ok(Err(cause)) => Err(Error::Machine { group, index: 0, cause: Arc::new(cause) }),
             Ok(Ok(())) => Ok(rebuilt.map(|_| ())?),
-            Err(_) => Err(Error::Interrupted { group: shared.group }),
+            Err(_) => Err(Error::Interrupted { group }),
         }
     })
 }
@@ -459,7 +462,7 @@ mod tests {
 
     fn machine(store: &Store, folder: &Path) -> Result<StateMachine, Error> {
         let settings = counter::settings(folder);
-        let (shared, _log) = Shared::open(store, GROUP, &settings, Alive::new().0)?;
+        let (shared, _log) = Shared::open(store, GROUP, &settings, Alive::new().0, Default::default())?;
         StateMachine::open(shared, Box::new(Counter::new(7)), settings.snapshots, Alive::new().0)
     }
 

@@ -12,6 +12,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::holds::HoldWrite;
+use crate::journal::Written;
 use crate::new_blob::NewBlob;
 
 /// A list of writes that are applied atomically.
@@ -73,7 +74,7 @@ impl Batch {
         self.push(Kind::Add, family, key.as_ref(), &count::encode(delta));
     }
 
-    /// Stores the concatenation of `pieces` under `hash`, unless that blob already exists. A blob
+    /// Stores the concatenation of `pieces` under `hash`, unless an intact copy exists. A blob
     /// that is neither held nor referenced is garbage-collected after the grace period.
     pub fn put_blob(&mut self, hash: BlobHash, pieces: &[Bytes]) {
         self.add_blob(NewBlob::with_hash(hash, pieces.to_vec()));
@@ -153,6 +154,14 @@ impl Batch {
     pub(crate) fn gc_candidates(&self) -> impl Iterator<Item = BlobHash> {
         let added = self.blobs.iter().map(NewBlob::hash).filter(|hash| !self.referenced.contains(hash));
         self.released.iter().copied().chain(added)
+    }
+
+    /// Returns the keys and ranges that the batch writes.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = Written<'_>> {
+        let bytes = |range: &Range<usize>| self.arena.get(range.clone()).unwrap_or_default();
+        self.rows.iter().map(move |op| {
+            (op.family, bytes(&op.key), matches!(op.kind, Kind::DeleteRange).then(|| bytes(&op.value)))
+        })
     }
 
     /// Appends the row operations, but not the blobs, to a RocksDB write batch.

@@ -81,15 +81,27 @@ impl Store {
     /// [`Error::Invalid`] if `blob` has no content or does not match its hash, or an error of
     /// [`Store::commit`].
     pub fn repair(&self, blob: NewBlob) -> Result<(), Error> {
-        let hash = blob.hash();
         let mut batch = Batch::new();
         batch.add_blob(blob.overwrite()?);
-        self.commit_and_wait(batch)?;
-        if self.database().verification().clear_damage(&hash) && self.blob(&hash)?.is_some() {
-            tracing::info!(blob = %hash, "repaired damaged blob");
-            metrics::counter!("estafette_storage_blobs_repaired_total").increment(1);
+        self.commit_and_wait(batch)
+    }
+
+    /// Returns whether a blob is not stored, or is known to be corrupt. Its content is not read.
+    #[must_use]
+    pub fn is_unreadable(&self, hash: &BlobHash) -> bool {
+        self.database().verification().is_damaged(hash) || matches!(self.blob(hash), Ok(None))
+    }
+
+    /// Returns whether a blob is recorded as missing, or is corrupt. This call reads all of it.
+    #[must_use]
+    pub fn needs_repair(&self, hash: &BlobHash) -> bool {
+        match BlobState::find(self.database(), hash) {
+            Ok(BlobState::Stored(stored)) => {
+                let blob = Blob::at(self.database(), *hash, stored.len, stored.location).uncached();
+                blob.require_undamaged().and_then(|()| blob.verify()).is_err_and(|error| error.is_damage())
+            }
+            state => matches!(state, Ok(BlobState::Missing)),
         }
-        Ok(())
     }
 
     /// Starts a scrub, which verifies every blob against its hash. It resumes after the hash

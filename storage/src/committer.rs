@@ -22,6 +22,7 @@ use crate::compaction::BlobCompactor;
 use crate::database::Database;
 use crate::error::Error;
 use crate::gc::{self, Collected};
+use crate::journal::Journal;
 use crate::observe::SyncMetrics;
 use crate::space::Space;
 use crate::spool::{self, Abandoned, Owned};
@@ -86,6 +87,7 @@ pub(crate) struct Shared {
     /// The total size of the spooled blobs that have an owner.
     pub(crate) spool_bytes: AtomicU64,
     pub(crate) rewritten: Rewritten,
+    pub(crate) journal: Journal,
     pub(crate) spool_max_bytes: u64,
     failed: OnceLock<Arc<str>>,
     queue: Mutex<Queue>,
@@ -108,6 +110,7 @@ impl Shared {
             owned: Owned::default(),
             spool_bytes: AtomicU64::new(0),
             rewritten: Rewritten::default(),
+            journal: Journal::default(),
             spool_max_bytes,
             failed: OnceLock::new(),
             queue: Mutex::default(),
@@ -380,11 +383,12 @@ impl Committer {
         let mut out = WriteBatch::with_capacity_bytes(bytes + bytes / 8 + BATCH_MORE_BYTES);
         // The commit number must be the first entry, where `wal::scan` looks for it.
         out.put_cf(self.shared.database.internal(), COMMIT_KEY, blob::encode_u64(next.commit));
-        self.fill(commits, &mut out)?;
+        let replaced = self.fill(commits, &mut out)?;
         let bytes = out.size_in_bytes();
         self.lower_marks(&next)?;
-        let start = Instant::now();
-        self.shared.sync(out)?;
+        let (start, keys) = (Instant::now(), commits.iter().flat_map(|commit| commit.batch.keys()));
+        self.shared.journal.record(keys, || self.shared.sync(out))?;
+        replaced.iter().for_each(|hash| self.shared.database.verification().repaired(hash));
         self.metrics.record(start.elapsed(), commits.len(), bytes);
         self.file.write(&next).map_err(|error| self.shared.fail(&error))?;
         self.unsynced_since.get_or_insert(start);
@@ -425,14 +429,25 @@ impl Committer {
         Ok(next)
     }
 
-    fn fill(&self, commits: &[Commit], out: &mut WriteBatch) -> Result<(), Error> {
-        let database = &self.shared.database;
+    /// Returns the blobs that were corrupt, and that the batch stores anew.
+    fn fill(&self, commits: &[Commit], out: &mut WriteBatch) -> Result<Vec<BlobHash>, Error> {
+        let (database, mut replaced) = (&self.shared.database, Vec::new());
         let mut written: HashMap<BlobHash, BlobState> = HashMap::new();
         for new in commits.iter().flat_map(|commit| &commit.batch.blobs) {
             let hash = new.hash();
             let known =
                 written.get(&hash).map_or_else(|| BlobState::find(database, &hash), |known| Ok(*known))?;
-            written.insert(hash, new.write(database, out, known)?);
+            if replaced.contains(&hash) {
+                continue;
+            }
+            let replacement = new.replacement(database, known);
+            let state = replacement.as_ref().unwrap_or(new).write(database, out, known)?;
+            // A corrupt blob may have been collected before its content arrived again.
+            let is_new = known.stored().is_none() && state.stored().is_some();
+            if replacement.is_some() || (is_new && database.verification().is_damaged(&hash)) {
+                replaced.push(hash);
+            }
+            written.insert(hash, state);
         }
         let now_ms = now_ms();
         for commit in commits {
@@ -441,7 +456,7 @@ impl Committer {
                 gc::write_candidate(database, out, &hash, now_ms);
             }
         }
-        Ok(())
+        Ok(replaced)
     }
 
     pub(crate) fn collect_garbage(&mut self, until_ms: u64, limit: usize) -> Result<Collected, Error> {

@@ -62,7 +62,7 @@ const PART_BYTES: u64 = 128 * 1024 * 1024;
 const TABLES_AT_ONCE_BYTES: u64 = 1 << 30;
 const MEMORY_BYTES: u64 = 64 * 1024 * 1024;
 /// The most relocation jobs of [`Store::compact_all`], each of which uses all spare space.
-const FULL_ROUNDS_MAX: usize = 16;
+const FULL_ROUNDS_MAX: usize = 256;
 /// More live versions than this indicate a long-running reader, which would keep the old files from
 /// being deleted.
 const VERSIONS_MAX: u64 = 8;
@@ -204,20 +204,27 @@ impl Store {
     /// end of the step in which `stop` is set.
     ///
     /// # Errors
-    /// [`Error::Full`] if space is scarce, or [`Error::Failed`] if a write has failed.
+    /// [`Error::Full`] if space is scarce, [`Error::Failed`] if a write has failed, or
+    /// [`Error::NotWiped`] after a stop.
     pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
         let (database, space) = (self.database(), self.space());
         space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
         self.flush()?;
-        Job::DropGarbage(BlobFiles::of(database).parts()).run(database, stop);
+        // With no share, the job only rewrites the SST files, which also hold the smallest blobs.
+        Job::Relocate { share: 0.0, parts: BlobFiles::of(database).parts() }.run(database, stop);
+        let mut old = self.files("blob")?;
         for _ in 0..FULL_ROUNDS_MAX {
             let files = BlobFiles::of(database);
             let is_blocked = database.verification().damaged_count() > 0 || stop.load(Ordering::Relaxed);
             let share = files.share_within(space.spare_bytes().saturating_sub(files.space_for_tables()));
-            let Some(share) = share.filter(|_| !is_blocked && files.garbage_bytes > files.bytes / 100) else {
+            let Some(share) = share.filter(|_| !is_blocked && files.garbage_bytes > 0) else {
                 break;
             };
             Job::Relocate { share, parts: files.parts() }.run(database, stop);
+            // Garbage in newer files comes from later deletions.
+            if old.extract_if(.., |file| !file.exists()).count() == 0 || old.is_empty() {
+                break;
+            }
         }
         for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
             let table_bytes = database.number(family, "rocksdb.live-sst-files-size");
@@ -225,8 +232,7 @@ impl Store {
                 self.compact(family)?;
             }
         }
-        database.db().compact_range_cf(database.internal(), None::<&[u8]>, None::<&[u8]>);
-        Ok(())
+        self.renew_manifest(stop)
     }
 
     /// Returns the size in bytes of the database's files, including the write-ahead log.

@@ -160,6 +160,14 @@ impl Database {
         self.db().compact_range_cf_opt(self.handle(family), start, end, &options);
     }
 
+    /// Flushes the internal column family, and rewrites all its files.
+    pub(crate) fn compact_internal(&self) {
+        let mut options = CompactOptions::default();
+        options.set_exclusive_manual_compaction(false);
+        options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+        self.db().compact_range_cf_opt(self.internal(), None::<&[u8]>, None::<&[u8]>, &options);
+    }
+
     /// Starts a memtable flush without waiting for it.
     pub(crate) fn flush_soon(&self, family: Family) -> Result<(), rocksdb::Error> {
         let mut options = FlushOptions::default();

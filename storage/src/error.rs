@@ -110,6 +110,12 @@ pub enum Error {
         /// The violated requirement.
         reason: &'static str,
     },
+    /// Deleted data may still be in a file. The operation can be retried.
+    #[error("deleted data is still in the files of the store: {reason}")]
+    NotWiped {
+        /// The obstacle.
+        reason: &'static str,
+    },
     /// The system's random number generator failed. This error is transient.
     #[error("the system's random number generator failed")]
     Random,
@@ -128,9 +134,22 @@ impl Error {
                 | Error::Busy { .. }
                 | Error::Missing { .. }
                 | Error::Invalid { .. }
+                | Error::NotWiped { .. }
                 | Error::Random
                 | Error::Closed
         )
+    }
+
+    /// Returns the blob that is missing or corrupt on this node, if that is the cause.
+    #[must_use]
+    pub fn unreadable_blob(&self) -> Option<BlobHash> {
+        match self {
+            Error::Missing { hash } => Some(*hash),
+            Error::Damaged { location, .. } => {
+                BlobHash::from_slice(&hex::decode(location.strip_prefix("blob ")?).ok()?)
+            }
+            _ => None,
+        }
     }
 
     /// Returns whether the error indicates corrupt or lost data.

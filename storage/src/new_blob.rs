@@ -270,6 +270,19 @@ impl NewBlob {
         }
     }
 
+    /// Returns this blob as the replacement for the stored copy, if that copy is corrupt.
+    pub(crate) fn replacement(&self, database: &Arc<Database>, known: BlobState) -> Option<NewBlob> {
+        let old = known.stored().filter(|old| self.is_elsewhere(old))?;
+        let has_content = match &self.content {
+            Content::Memory(_) => true,
+            Content::Spooled(owner) => owner.is_uncommitted(),
+            Content::Stored(_) | Content::Absent { .. } => false,
+        };
+        let probe = || Blob::at(database, self.hash, old.len, old.location).uncached().probe();
+        let is_needed = has_content && probe().is_err_and(|error| error.is_damage());
+        is_needed.then(|| self.clone().overwrite().ok()).flatten()
+    }
+
     /// Returns false if this spooled blob is itself the stored copy.
     fn is_elsewhere(&self, stored: &Stored) -> bool {
         !matches!(&self.content, Content::Spooled(owner) if owner.location() == stored.location)
@@ -319,6 +332,7 @@ impl NewBlob {
         if let Some(row) = &self.structure {
             out.put_cf(database.handle(Family::Structure), self.hash.0, row);
         }
+        database.verification().mark_recent(self.hash);
         Ok(BlobState::Stored(stored))
     }
 }

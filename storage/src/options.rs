@@ -53,6 +53,8 @@ impl<'a> Tuning<'a> {
         options.set_max_background_jobs(self.settings.background_jobs);
         options.set_max_open_files(self.settings.open_files);
         options.set_bytes_per_sync(MIB as u64);
+        // RocksDB raises this limit with the number of files. `wipe` must be able to reach it.
+        options.set_max_manifest_file_size(MIB);
         options.set_keep_log_file_num(2);
         options.set_max_log_file_size(4 * MIB);
         options.set_log_level(LogLevel::Warn);

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 const VARIABLE: &str = "ESTAFETTE_PLANTED";
 
 /// The names of all planted bugs.
-pub const NAMES: [&str; 17] = [
+pub const NAMES: [&str; 18] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
@@ -21,6 +21,7 @@ pub const NAMES: [&str; 17] = [
     "recent-outlives-snapshot",
     "reference-stays",
     "repair-never-rewinds",
+    "rollback-ignored",
     "snapshot-without-queue",
     "sync-left-out",
     "verdict-ignored",

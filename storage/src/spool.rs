@@ -4,7 +4,7 @@
 //! The hash is known only at the end, so the chunks are written to a random location. The blob is
 //! invisible until a commit ([`crate::Batch::add_blob`]) records that location under the hash. The
 //! commit's fsync also covers the chunks, which precede it in the write-ahead log. If the same blob
-//! is already stored, the spooled chunks are deleted.
+//! is already stored intact, the spooled chunks are deleted.
 //!
 //! The internal column family tracks each location:
 //!
@@ -146,6 +146,10 @@ impl SpoolWriter {
         }
         let hash = BlobHash(self.hasher.finalize().into());
         self.owner.shared.owned.lock().insert(self.owner.location, Some(hash));
+        // The result is recorded, so that the committer need not read a large duplicate.
+        if let Ok(Some(stored)) = Blob::find(&self.owner.shared.database, &hash) {
+            let _ = stored.probe();
+        }
         Ok(NewBlob::spooled(hash, self.len, self.owner))
     }
 
@@ -271,6 +275,12 @@ impl Owner {
         out.put_cf(database.internal(), internal_key(FINALIZED, &self.location), finalized.encode());
         out.put_cf(database.handle(Family::BlobRef), hash.0, stored.encode(hash));
         Ok(())
+    }
+
+    /// Returns whether no commit has taken the spooled chunks yet.
+    pub(crate) fn is_uncommitted(&self) -> bool {
+        let (database, key) = (&self.shared.database, internal_key(IN_FLIGHT, &self.location));
+        matches!(database.db().get_pinned_cf(database.internal(), key), Ok(Some(_)))
     }
 
     pub(crate) fn location(&self) -> Location {

@@ -199,7 +199,7 @@ impl Store {
         }
         let batch = transaction.to_write(self.database(), now_ms())?;
         self.0.shared.rewritten.note(transaction.rewritten());
-        self.0.shared.write_unsynced(batch)?;
+        self.0.shared.journal.record(transaction.keys(), || self.0.shared.write_unsynced(batch))?;
         transaction.written();
         Ok(())
     }
@@ -217,7 +217,7 @@ impl Store {
         for hash in batch.gc_candidates() {
             gc::write_candidate(self.database(), &mut out, &hash, now_ms());
         }
-        self.0.shared.write_unsynced(out)
+        self.0.shared.journal.record(batch.keys(), || self.0.shared.write_unsynced(out))
     }
 
     /// Submits a batch to be made durable, in a group commit with other queued batches. The call
@@ -333,7 +333,11 @@ impl Store {
         Ok(size?.unwrap_or(0))
     }
 
-    pub(crate) fn commit_and_wait(&self, batch: Batch) -> Result<(), Error> {
+    /// Like [`Store::commit`], but blocks until the batch is durable.
+    ///
+    /// # Errors
+    /// The result of the commit.
+    pub fn commit_and_wait(&self, batch: Batch) -> Result<(), Error> {
         let (sender, receiver) = mpsc::channel();
         self.commit(batch, Vec::new(), move |result| {
             // The receiver waits for this result, so sending cannot fail.

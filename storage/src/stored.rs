@@ -129,6 +129,31 @@ impl Blob {
         self.check_hash(BlobHash(hasher.finalize().into()))
     }
 
+    /// Fails if an earlier read has found the blob corrupt. The call is cheap.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`].
+    pub fn require_undamaged(&self) -> Result<(), Error> {
+        match self.database.verification().is_damaged(&self.hash) {
+            true => Err(Error::damaged(format!("blob {}", self.hash), "it waits for its repair")),
+            false => Ok(()),
+        }
+    }
+
+    /// Checks the disk's copy against RocksDB's checksums without unpacking it, unless the blob was
+    /// written or checked in the last minute. This call blocks.
+    ///
+    /// # Errors
+    /// As for [`Blob::read`].
+    pub fn probe(&self) -> Result<(), Error> {
+        self.require_undamaged()?;
+        if !self.database.verification().is_recent(&self.hash) {
+            (0..chunks(self.len)).try_for_each(|number| self.value(number.into()).map(drop))?;
+            self.database.verification().mark_recent(self.hash);
+        }
+        Ok(())
+    }
+
     /// Verifies the complete content, unless it has been verified since startup.
     fn verify_once(&self, pieces: &[Bytes]) -> Result<(), Error> {
         if self.database.verification().is_verified(&self.location()?) {

@@ -15,6 +15,7 @@ use crate::error::Error;
 use crate::family::Family;
 use crate::gc;
 use crate::holds::HoldWrite;
+use crate::journal::Written;
 use crate::overlay::{self, Entry, Overlay};
 use crate::read::{Cursor, Direction, Pinned, Read, Scan};
 use crate::row_cache::RowCache;
@@ -230,6 +231,16 @@ impl Transaction {
             Family::RaftMeta => raft_meta,
             Family::MessageLog => message_log,
         }
+    }
+
+    /// Returns the keys and ranges that the transaction writes.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = Written<'_>> {
+        Family::ALL.into_iter().zip(&self.overlays).flat_map(|(family, overlay)| {
+            let ranges = overlay.deleted_ranges.iter();
+            let ranges =
+                ranges.map(move |range| (family, range.start.as_slice(), Some(range.end.as_slice())));
+            ranges.chain(overlay.rows.keys().map(move |key| (family, key.as_slice(), None)))
+        })
     }
 
     /// Updates the row cache after the transaction has been written.

@@ -5,14 +5,17 @@
 //! - The verified locations, whose content matched the hash once. Later reads skip hashing and rely
 //!   on RocksDB's checksums (decision 014). This is a direct-mapped table, so a new entry may evict
 //!   an old one.
+//! - The blobs that were written or checked in the last minute, which a duplicate need not check.
 //! - Up to [`DAMAGED_MAX`] corrupt blobs with the reasons, until they are repaired or deleted.
 //! - The first error that showed rows to be corrupt. Rows cannot be repaired locally.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use quick_cache::sync::Cache;
 
 use crate::blob::{BlobHash, Location};
 
@@ -21,11 +24,15 @@ use crate::blob::{BlobHash, Location};
 const DAMAGED_MAX: usize = 10_000;
 /// The number of slots for verified locations, which take 512 KiB.
 const VERIFIED_SLOTS: usize = 64 * 1024;
+/// The number of blobs that are remembered as recent, and for how long.
+const RECENT_MAX: usize = 4096;
+const RECENT_AGE_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) struct VerificationCache {
     /// Each slot holds a tag from the first eight bytes of a location, or 0 if it is empty. The
     /// next eight bytes select the slot.
     verified: Box<[AtomicU64]>,
+    recent: Cache<BlobHash, Instant>,
     damaged: Mutex<BTreeMap<BlobHash, Arc<str>>>,
     rows: OnceLock<Arc<str>>,
 }
@@ -33,7 +40,28 @@ pub(crate) struct VerificationCache {
 impl VerificationCache {
     pub(crate) fn new() -> VerificationCache {
         let verified = (0..VERIFIED_SLOTS).map(|_| AtomicU64::new(0)).collect();
-        VerificationCache { verified, damaged: Mutex::default(), rows: OnceLock::new() }
+        let recent = Cache::new(RECENT_MAX);
+        VerificationCache { verified, recent, damaged: Mutex::default(), rows: OnceLock::new() }
+    }
+
+    pub(crate) fn mark_recent(&self, hash: BlobHash) {
+        self.recent.insert(hash, Instant::now());
+    }
+
+    pub(crate) fn is_recent(&self, hash: &BlobHash) -> bool {
+        self.recent.get(hash).is_some_and(|time| time.elapsed() < RECENT_AGE_MAX)
+    }
+
+    pub(crate) fn is_damaged(&self, hash: &BlobHash) -> bool {
+        self.damaged.lock().contains_key(hash)
+    }
+
+    /// Records that an intact copy of a blob has been written.
+    pub(crate) fn repaired(&self, hash: &BlobHash) {
+        if self.clear_damage(hash) {
+            tracing::info!(blob = %hash, "repaired damaged blob");
+            metrics::counter!("estafette_storage_blobs_repaired_total").increment(1);
+        }
     }
 
     /// Returns whether the content at `location` is known to match its hash.

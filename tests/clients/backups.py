@@ -6,8 +6,10 @@ import os
 import random
 import re
 import subprocess
+import time
 
 import mail
+from api import metrics
 from nodes import COMMAND_SECONDS_MAX, PROGRAM, Node
 
 DATE = '"17-Jul-2021 02:44:25 +0000"'
@@ -31,8 +33,8 @@ class Repository:
         assert program("backup", "key", self.key).returncode == 0
         self.options = ["--repository", str(self.path), "--key-file", str(self.key)]
 
-    def settings(self, more='time = ""'):
-        return f'[backup]\nrepository = "{self.path}"\nkey_file = "{self.key}"\n{more}\n'
+    def settings(self, more='time = ""', interval="0s"):
+        return f'[backup]\nrepository = "{self.path}"\nkey_file = "{self.key}"\ninterval = "{interval}"\n{more}\n'
 
     def __call__(self, node, *arguments, code=None):
         return outcome(node.command("backup", *map(str, arguments), *self.options, "--json", check=False), code)
@@ -52,10 +54,21 @@ class Repository:
 
     def objects(self, kind):
         folder = self.path / kind
-        return {folder / name for name in os.listdir(folder)} if folder.exists() else set()
+        return {folder / name for name in os.listdir(folder) if not name.endswith(".pruned")} if folder.exists() else set()
 
     def size(self):
         return sum(path.stat().st_size for path in self.path.glob("*/*"))
+
+
+def next_pass(node, seconds=90):
+    """Waits until the continuous backup has everything that was acknowledged before the call."""
+    now = time.time()
+    is_current = lambda: metrics(node).get("estafette_backup_continuous_timestamp_seconds", 0) > now
+    mail.wait_for(lambda: time.sleep(0.1) or is_current(), "a pass of the continuous backup", seconds)
+
+
+def scanned(node):
+    return metrics(node).get("estafette_backup_scanned_bytes_total", 0)
 
 
 def message(subject, size=200):

@@ -60,7 +60,7 @@ def equal(cluster):
     cluster.settle()
 
     def look():
-        groups = json.loads(cluster.command("cluster", "compare", "--json").stdout)
+        groups = json.loads(cluster.command("cluster", "compare", "--json", check=False).stdout)
         assert "different" not in [group["verdict"] for group in groups], groups
         return {group["verdict"] for group in groups} == {"equal"}
 

@@ -178,7 +178,8 @@ def move(model, dice, site, to_stranger):
     old, new = account.address, f"{account.address.partition('@')[0]}@{domain}"
     require(not model.at(new))
     account.address, account.guests = new, set()
-    model.add_alias(old, [Destination(account, by_address=False)])
+    has_bcc = any(not to.is_deleted_account for to in account.lists.get("bcc", []))
+    model.add_alias(old, [Destination(account, by_address=has_bcc)])
     yield f"move {old} to {new}"
     site.operate("POST", f"{site.home(account)}/move", {"address": new})
 

@@ -279,6 +279,7 @@ def is_whole(report, nodes):
         return group["leader"] is not None and len(voters) == len(group["members"]) == wanted
 
     return len(report["nodes"]) == nodes and all(node["reachable"] for node in report["nodes"]) \
+        and not any(node["state"] in ("behind", "rebuilding") for node in report["nodes"]) \
         and all(good(group) for group in report["groups"])
 
 

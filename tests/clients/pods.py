@@ -137,6 +137,8 @@ class Pod:
             return self.bind(self.volume, path)
         self.machine.run("mount", "-t", "tmpfs", "-o", f"mode={777 if 'emptyDir' in volume else 755}", "none", path)
         files = self.cluster.find("ConfigMap", volume["configMap"]["name"])["data"] if "configMap" in volume else {}
+        if "secret" in volume:
+            files = self.cluster.find("Secret", volume["secret"]["secretName"])["stringData"]
         if "projected" in volume:
             files = {"token": TOKEN, "ca.crt": pathlib.Path(self.cluster.ca.path).read_text()}
         for file, text in files.items():

@@ -13,6 +13,7 @@ import pytest
 from cryptography import x509
 
 import api
+import store_files
 from conftest import needs
 from internet import txt
 from mail import wait_for
@@ -89,6 +90,8 @@ def test_every_listener_serves_the_certificate_and_a_restart_keeps_it(node, pebb
 
     orders = pebble.orders
     node.stop()
+    found = store_files.find(node.data, [HOST.encode(), b"PRIVATE KEY", b"key_pkcs8"])
+    assert list(found) == [HOST.encode()], "the keys are sealed"
     node.start()
     assert served(node, HOST, pebble.tls()) == first
     node.command("certificate", "request", HOST, "--wait")

@@ -625,7 +625,7 @@ def test_the_commands_of_the_guide(start, tmp_path):
     for line in (line for kind, body in blocks if kind == "sh" for line in body.splitlines()):
         if line == "systemctl restart estafette":
             node.stop()
-            node.config_file.write_text(node.config_file.read_text() + settings + 'time = ""\n')
+            node.config_file.write_text(node.config_file.read_text() + settings + 'time = ""\ninterval = "0s"\n')
         elif line.endswith("--uid 2"):
             expunge(node, ann, "Invoices", "1:*")
         elif line.startswith("estafette backup list --config"):

@@ -6,7 +6,7 @@ import time
 
 import clustered
 from api import metrics
-from backups import Repository, append, contents, expunge, folders, message
+from backups import Repository, append, contents, expunge, folders, message, next_pass
 from clock import Clock
 from conftest import needs
 from mail import wait_for
@@ -47,6 +47,9 @@ def test_a_cluster_is_saved_through_any_node_and_rebuilt_on_three(tmp_path):
         expunge(old, tenant.ann, "Remote", "1:*")
         assert json.loads(last.command("backup", "restore", "--account", tenant.ann["address"], "--json").stdout)["messages"] == 2
         assert contents(old, tenant.ann) == wanted
+        last.command("domain", "delete", tenant.name, "--confirm", tenant.name, "--purge")
+        last.command("backup", "restore", "--domain", tenant.name)
+        assert [folders(old, account) for account in accounts] == before
         first.kill()
         wait_for(lambda: last.command("backup", "verify", check=False).returncode == 0, "another node's verification", 90)
         assert (second.data / "backup").exists()
@@ -91,4 +94,22 @@ def test_one_node_runs_the_schedule_and_another_takes_over(tmp_path):
         assert not runs(third)
     finally:
         cluster.stop()
+    shutil.rmtree(tmp_path)
+
+
+def test_another_node_takes_over_the_continuous_backup(tmp_path):
+    repository = Repository(tmp_path)
+    cluster = Cluster(tmp_path, nodes=3, shards=1, demo=False, config=repository.settings(interval="500ms"))
+    try:
+        first, second, third = cluster.start().nodes
+        ann = Tenant(cluster).ann
+        append(third, ann, "INBOX", message("one"))
+        next_pass(first)
+        first.kill()
+        next_pass(second)
+        append(third, ann, "INBOX", message("two"))
+        next_pass(second)
+    finally:
+        cluster.stop()
+    assert repository.offline("verify", "--backup", "latest")["messages"] == 2
     shutil.rmtree(tmp_path)

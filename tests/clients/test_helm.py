@@ -101,7 +101,8 @@ def keeps_waiting(pod):
 @pytest.fixture
 def kubernetes(tmp_path):
     settings = {"node": {"hostname": "@POD@.example.org", "threads": 1, "shards": 1, "io": IO}}
-    made = Kubernetes(tmp_path, "mail", render(IMAGE | {"settings": settings}))
+    secret = {"kind": "Secret", "metadata": {"name": "sealing"}, "stringData": {"key": "k" * 32}}
+    made = Kubernetes(tmp_path, "mail", render(IMAGE | {"settings": settings, "sealingKeySecret": "sealing"}) + [secret])
     yield made
     made.close()
 
@@ -132,6 +133,7 @@ def test_the_cluster_forms_and_survives_restarts(kubernetes):
     cluster, password = form(kubernetes)
     first, *others = pods = kubernetes.pods
     assert base64.b64decode(kubernetes.secret["cluster-id"]).decode() == cluster
+    assert [path.name for pod in pods for path in pod.volume.glob("node/keys/*")] == ["data.key"] * 3
 
     kubernetes.api_works = False
     for pod in reversed(pods):

@@ -10,6 +10,7 @@ import pytest
 import mail
 from clock import Clock
 from conftest import needs
+from dav import Dav, card, event
 from jmap import Jmap
 from tenants import Tenant, call, console
 
@@ -216,3 +217,38 @@ def test_expired_junk_is_kept_until_the_history_expires(tmp_path, new_server):
     node.stop()
     report = json.loads(node.command("check", "--json").stdout)
     assert report["good"] and report["references"] == 0
+
+
+def test_an_overwritten_contact_returns_in_place_or_beside(server, tenant):
+    ann, history, address = Dav(server, tenant.ann), History(server, tenant.ann), tenant.ann["address"]
+    url = ann.book + "a.vcf"
+    for name in ("Zoe", "Wrong", "Wrong"):
+        ann.put(url, card("a", name))
+    [version] = json.loads(server.command("history", "documents", address, "--search", "zoe", "--json").stdout)
+    assert history.get("/documents")["items"] == [version] and (version["kind"], version["deleted"]) == ("contact", False)
+    assert History(server, tenant.ann, tenant.admin).request("GET", "/documents")[0] == 403
+    assert history.post("/restore-documents", documents=[version["id"], "9999"]) == "unknown-version"
+    server.command("history", "restore-documents", address, version["id"], "--beside")
+    assert (ann("GET", url).text, ann("GET", ann.books + "restored/a.vcf").text) == (card("a", "Wrong"), card("a", "Zoe"))
+    token = ann.sync(ann.book)[1]
+    assert [history.post("/restore-documents", documents=[version["id"]])["restored"] for _ in range(2)] == [1, 0]
+    assert ann("GET", url).text == card("a", "Zoe") and ann.sync(ann.book, token)[0] == {"a.vcf": True}
+    first = history.get("/documents", limit=1)
+    assert [one["title"] for one in first["items"] + history.get("/documents", after=first["next"])["items"]] == ["Wrong", "Zoe"]
+    server.command("history", "erase", address, "--all", "--yes")
+    assert history.get("/documents")["items"] == []
+
+
+def test_deleted_events_return_with_their_calendar(server, tenant):
+    ann = Dav(server, tenant.ann)
+    work = ann.calendars + "work/"
+    assert ann.xml("MKCALENDAR", work, "C:mkcalendar", "<D:set><D:prop><D:displayname>Office</D:displayname></D:prop></D:set>").status == 201
+    for url, uid, title in [(work, "a", "First"), (work, "a", "Second"), (ann.calendar, "b", "Lunch")]:
+        ann.put(url + "x.ics", event(uid, f"SUMMARY:{title}"))
+    assert ann("DELETE", work).status == ann("DELETE", ann.calendar + "x.ics").status == 204
+    ann.put(ann.calendar + "x.ics", event("c", "SUMMARY:Later"))
+    assert "restored: 2" in server.command("history", "restore-documents", tenant.ann["address"], "--since", "1h").stdout
+    assert ann("GET", work + "x.ics").text == event("a", "SUMMARY:First")
+    assert ann.find(work, "<D:displayname/>", "0")["work"].findtext(".//{DAV:}displayname") == "Office"
+    texts = {ann("GET", ann.calendar + name).text for name in ann.sync(ann.calendar)[0]}
+    assert texts == {event("b", "SUMMARY:Lunch"), event("c", "SUMMARY:Later")}

@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import smtplib
 
+from backups import Repository
 from clustered import deliver, found, text
 from mail import wait_for
 
@@ -38,5 +39,19 @@ def test_mail_is_deferred_while_a_domain_is_restored_and_the_purge_finishes(new_
     node.command("domain", "delete", node.domain, "--confirm", node.domain, "--purge")
     assert node.command("account", "show", last["username"], check=False).returncode != 0
     wait_for(lambda: json.loads(node.command("status", "--json").stdout)["purging_accounts"] == 0, "the purge", 120)
+    node.stop()
+    node.command("check")
+
+
+def test_a_domain_returns_from_a_backup_right_after_its_purge(new_server, tmp_path):
+    node, repository = new_server(accounts=ACCOUNTS // 4), Repository(tmp_path)
+    some = [*node.accounts[::100], node.accounts[-1]]
+    for account in some:
+        deliver(node, account, text(account["username"]))
+    repository(node, "create")
+    node.command("domain", "delete", node.domain, "--confirm", node.domain, "--purge")
+    assert repository(node, "restore", "--domain", node.domain)["created_count"] > len(node.accounts)
+    wait_for(lambda: json.loads(node.command("status", "--json").stdout)["purging_accounts"] == 0, "the purge", 120)
+    assert all(found(node, account) == [text(account["username"])] for account in some)
     node.stop()
     node.command("check")

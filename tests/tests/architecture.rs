@@ -64,7 +64,7 @@ const EDGES: &[(&str, &str)] = &[
     // engine/hosting
     ("acme", "api-types directory egress node reactor types"),
     ("auth", "directory mailbox mailstore node raft reactor record sasl storage types"),
-    ("backup", "api-types directory egress mailbox mailstore message node raft record storage types"),
+    ("backup", "api-types directory egress mailbox mailstore message node queue raft record storage types"),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
     // engine/mail

@@ -18,8 +18,6 @@ const ANSWER_WAIT: Duration = Duration::from_secs(20);
 pub(super) const MOVE_WAIT: Duration = Duration::from_secs(600);
 /// Timeout for comparing all rows of all replicas.
 const COMPARE_WAIT: Duration = Duration::from_secs(60);
-/// The result of `cluster compare` for replicas that it could not compare.
-const UNKNOWN: &str = "unknown";
 /// The length of the output excerpt in a finding.
 const OUTPUT_BYTES: usize = 2000;
 
@@ -184,8 +182,7 @@ pub(crate) async fn status(program: &Path, data: &Path) -> Option<Status> {
 
 /// Compares the replicas of all groups. Fails with the output if some differ or cannot be compared.
 pub(crate) async fn compare(program: &Path, data: &Path) -> Result<(), String> {
-    let text = cluster(program, data, &["compare", "--json"], COMPARE_WAIT).await?;
-    if text.contains(UNKNOWN) { Err(text) } else { Ok(()) }
+    cluster(program, data, &["compare", "--json"], COMPARE_WAIT).await.map(drop)
 }
 
 fn finding(command: &str) -> impl FnOnce(String) -> Stop {

@@ -181,6 +181,28 @@ impl Cluster {
         });
     }
 
+    /// Copies the data directory of a running node, like the snapshot of a virtual machine's disk.
+    pub(super) fn copy_disk(&self, id: u64) -> Result<PathBuf, String> {
+        let live = self.live(id).ok_or("the node is down")?;
+        let copy = live.folder.with_extension("copy");
+        self.copy(&live.folder, &copy).map(|()| copy)
+    }
+
+    /// Crashes a node, and gives it an earlier copy of its data directory for its next start.
+    pub(super) fn roll_back(&self, id: u64, copy: &Path) -> Result<(), String> {
+        self.crash(id, Loss::Process, &mut Random::new(id));
+        self.0.trace.say(format_args!("the disk of node {id} is rolled back"));
+        let mut places = self.0.places.lock();
+        let place = places.get_mut(&id).ok_or("the node is retired")?;
+        place.lives += 1;
+        self.copy(copy, &self.folder(id, place.lives))
+    }
+
+    fn copy(&self, from: &Path, to: &Path) -> Result<(), String> {
+        let copied = self.0.plan.disks.lock().crash(from, to, Loss::Process, &mut Random::new(0));
+        copied.map_err(|error| error.to_string())
+    }
+
     /// Marks a node as down. Returns its instance and the number of its next incarnation.
     fn take(&self, id: u64) -> Option<(Arc<Live>, u32)> {
         let mut places = self.0.places.lock();

@@ -22,7 +22,7 @@ pub(super) async fn wait(cluster: &Cluster) -> Result<(), String> {
     let end = Instant::now() + TIMEOUT;
     loop {
         cluster.retire_removed();
-        match check(&cluster.all()) {
+        match check(&cluster.all()).and_then(|()| check_nodes(cluster)) {
             Ok(()) => return Ok(()),
             Err(reason) if Instant::now() > end => {
                 return Err(format!("the cluster does not converge: {reason}; {}", describe(cluster)));
@@ -59,6 +59,20 @@ fn check(nodes: &[Arc<Live>]) -> Result<(), String> {
         }
         if let Some((hash, _)) = live.store.missing(None, 1).map_err(|error| error.to_string())?.first() {
             return Err(format!("node {} lacks blob {hash}", live.id));
+        }
+    }
+    Ok(())
+}
+
+/// Every node is ready, and the directory has its address.
+fn check_nodes(cluster: &Cluster) -> Result<(), String> {
+    for live in cluster.all() {
+        if let Some(reason) = live.peers().waiting_for() {
+            return Err(format!("node {} waits for {reason}", live.id));
+        }
+        let listed = live.mail.directory().read().node(NodeId(live.id)).map(|node| node.address.clone());
+        if cluster.network().address(live.id).is_some_and(|address| Some(address) != listed) {
+            return Err(format!("the directory has an old address of node {}", live.id));
         }
     }
     Ok(())

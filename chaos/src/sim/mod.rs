@@ -23,6 +23,7 @@ mod node;
 mod operator;
 mod plan;
 mod read;
+mod relocation;
 mod report;
 mod seed;
 mod setup;

@@ -32,6 +32,10 @@ pub(super) struct Network(Arc<Mutex<Links>>);
 struct Links {
     random: Random,
     nodes: BTreeMap<u64, Host>,
+    /// The addresses of the nodes that have moved. Such a node is reached only by those that know this.
+    addresses: BTreeMap<u64, String>,
+    /// The setting `cluster.peers` of all nodes.
+    configured: BTreeMap<NodeId, String>,
     /// Since when each direction has been cut.
     cut: BTreeMap<(u64, u64), Instant>,
     slow: BTreeSet<(u64, u64)>,
@@ -55,6 +59,8 @@ impl Network {
         Network(Arc::new(Mutex::new(Links {
             random,
             nodes: BTreeMap::new(),
+            addresses: BTreeMap::new(),
+            configured: BTreeMap::new(),
             cut: BTreeMap::new(),
             slow: BTreeSet::new(),
             lost_per_mille: 0,
@@ -67,6 +73,23 @@ impl Network {
     pub(super) fn join(&self, endpoint: &Endpoint, node: &Arc<Node>) {
         let (handlers, running) = (Arc::clone(&endpoint.handlers), endpoint.running.clone());
         self.0.lock().nodes.insert(endpoint.id, Host { node: Arc::downgrade(node), handlers, running });
+    }
+
+    /// Moves a stopped node to another address. With `configure`, the settings of all nodes name it.
+    pub(super) fn set_address(&self, id: u64, address: String, configure: bool) {
+        let mut links = self.0.lock();
+        links.configured.extend(configure.then(|| (NodeId(id), address.clone())));
+        links.addresses.insert(id, address);
+    }
+
+    /// The address of a node, if it has moved.
+    pub(super) fn address(&self, id: u64) -> Option<String> {
+        self.0.lock().addresses.get(&id).cloned()
+    }
+
+    /// The addresses that the settings of all nodes name.
+    pub(super) fn configured(&self) -> BTreeMap<NodeId, String> {
+        self.0.lock().configured.clone()
     }
 
     /// Detaches a node.
@@ -165,14 +188,20 @@ impl Network {
 pub(super) struct Endpoint {
     /// False for a standalone node.
     pub(super) is_joined: bool,
-    /// The other nodes, as the directory last listed them.
-    pub(super) nodes: Mutex<Vec<NodeId>>,
+    /// The other nodes and their addresses, as this node knows them.
+    pub(super) nodes: Mutex<BTreeMap<NodeId, String>>,
     pub(super) handlers: Arc<Handlers>,
     pub(super) network: Network,
     pub(super) id: u64,
     pub(super) running: watch::Receiver<bool>,
     /// Turns true when the node crashes: nothing is sent after that.
     pub(super) dead: watch::Receiver<bool>,
+}
+
+impl Endpoint {
+    fn finds(&self, node: NodeId) -> bool {
+        self.network.address(node.0).is_none_or(|address| self.nodes.lock().get(&node) == Some(&address))
+    }
 }
 
 impl Transport for Endpoint {
@@ -187,16 +216,15 @@ impl estafette_node::Network for Endpoint {
     }
 
     fn nodes(&self) -> Vec<NodeId> {
-        self.nodes.lock().clone()
+        self.nodes.lock().keys().copied().collect()
     }
 
     fn set_nodes(&self, nodes: Vec<(NodeId, String)>) {
-        *self.nodes.lock() =
-            nodes.into_iter().map(|(node, _)| node).filter(|node| node.0 != self.id).collect();
+        *self.nodes.lock() = nodes.into_iter().filter(|(node, _)| node.0 != self.id).collect();
     }
 
     fn is_connected(&self, node: NodeId) -> bool {
-        self.network.is_connected(self.id, node.0)
+        self.finds(node) && self.network.is_connected(self.id, node.0)
     }
 
     fn handlers(&self) -> &Handlers {
@@ -204,6 +232,9 @@ impl estafette_node::Network for Endpoint {
     }
 
     fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
+        if !self.finds(to) {
+            return Box::pin(async { Err(TransportError::NotSent) });
+        }
         let (network, from, to) = (self.network.clone(), self.id, to.0);
         let (mut running, dead) = (self.running.clone(), self.dead.clone());
         let lane = match lane {

@@ -188,7 +188,9 @@ async fn start_services(
     let control = open_group(&raft, GroupId::CONTROL, Box::new(machine), bootstrap).await?;
     open_group(&raft, GroupId::SHARED_STATE, Box::new(EmptyMachine), bootstrap).await?;
     let timeouts = Timeouts::default();
+    let network = endpoint.network.clone();
     let peers = Peers::new(endpoint, raft, GroupClient::new(control, timeouts), directory);
+    peers.set_addresses(network.address(id.0), network.configured());
     peers.sync_nodes();
     let mail = MailStore::new(&estafette_mailstore::Settings::default(), store, Arc::clone(&peers), timeouts);
     let settings = estafette_controller::Settings {

@@ -9,7 +9,7 @@ use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
 use super::violation::{Rule, Violation};
-use super::{client, containment, operator, setup, verify};
+use super::{client, containment, operator, relocation, setup, verify};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;
@@ -93,8 +93,16 @@ impl Seed {
                 tokio::spawn(observer.clone().sample_membership(cluster.clone()));
                 let run = async {
                     let clock = Arc::new(clock);
-                    faults = load(&cluster, &accounts, Arc::clone(&clock)).await;
+                    tokio::select! {
+                        biased;
+                        done = load(&cluster, &accounts, Arc::clone(&clock)) => faults = done,
+                        reason = relocation::detected_rollback(&cluster) => {
+                            return cluster.history().violation(Rule::Lost, reason);
+                        }
+                    }
                     verify::verify(&cluster, &accounts).await;
+                    let fault = Box::pin(relocation::run(&cluster, &accounts, Arc::clone(&clock))).await;
+                    faults.extend(fault.map(|name| (name.to_owned(), 1)));
                     if Box::pin(containment::run(&cluster, &accounts, clock)).await {
                         faults.insert("FailingCommands".to_owned(), 1);
                     }

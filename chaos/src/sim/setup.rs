@@ -7,7 +7,7 @@ use super::cluster::Cluster;
 use super::convergence;
 use super::node::Live;
 use estafette_directory::{
-    Administrator, AuthorityKey, Change, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, PlanSource,
+    Administrator, Change, DataKey, NewAccount, NewCluster, NewDomain, PlanFields, PlanId, PlanSource,
     QuotaChoice, Reply, Role,
 };
 use estafette_node::{Error, FIRST_NODE};
@@ -101,7 +101,7 @@ pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
         let new = NewCluster {
             id: [1; 16],
             authority_certificate: Vec::new(),
-            authority_key: AuthorityKey::new(Vec::new()),
+            authority_key: DataKey::default().seal(&[]),
             node: FIRST_NODE,
             address: address(FIRST_NODE.0),
             zone: String::new(),

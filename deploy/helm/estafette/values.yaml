@@ -22,6 +22,10 @@ settings: {}
 # The names of Secrets, each of which is mounted at /etc/estafette/secrets/NAME.
 secrets: []
 
+# The name of a Secret whose entry `key` is the sealing key (docs/guides/secrets.md). Without it, each
+# node keeps its sealing key on its volume.
+sealingKeySecret: ""
+
 storage:
   size: 20Gi
   # The default is the default class of the cluster. Estafette replicates, so local disks suffice.

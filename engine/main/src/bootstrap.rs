@@ -7,11 +7,10 @@ use crate::node::StartError;
 use crate::services::Services;
 use estafette_directory::{
     Administrator, Change, NewAccount, NewDomain, Plan, PlanFields, PlanSource, QuotaChoice, Reply, Role,
-    password,
+    Sealed, password,
 };
 use estafette_types::{Domain, LocalPart, ShardId, Username};
 use serde::{Deserialize, Serialize};
-use std::io::Write;
 use std::path::Path;
 
 /// The name of the first operator.
@@ -20,7 +19,7 @@ const OPERATOR: &str = "admin";
 const DEMO_DOMAIN: &str = "demo.test";
 const DEMO_PLAN: &str = "demonstration";
 /// The file in the data directory that keeps the demo credentials for later starts.
-const DEMO_FILE: &str = "demo.json";
+const DEMO_FILE: &str = "demo.sealed";
 
 /// The credentials of the first operator.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -89,9 +88,9 @@ pub(crate) async fn demo(
     accounts: usize,
     first_operator: Option<&FirstOperator>,
 ) -> Result<Demo, StartError> {
-    let path = data.join(DEMO_FILE);
-    let known: Option<Demo> = std::fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
-    let mut demo = match known {
+    let (path, key) = (data.join(DEMO_FILE), services.peers.directory().data_key());
+    let known = std::fs::read(&path).ok().and_then(|bytes| key.open(&Sealed::from_bytes(bytes)).ok());
+    let mut demo: Demo = match known.and_then(|text| serde_json::from_slice(&text).ok()) {
         Some(demo) => demo,
         None => Demo { domain: DEMO_DOMAIN.to_owned(), accounts: Vec::new(), admin: first_operator.cloned() },
     };
@@ -101,7 +100,8 @@ pub(crate) async fn demo(
     };
     if demo.accounts.len() < accounts {
         grow(services, &mut demo, accounts, &secret).await?;
-        write_secret(&path, &demo).map_err(|source| StartError::File { path, source })?;
+        let text = serde_json::json!(demo).to_string();
+        estafette_node::write_private(&path, &key.seal(text.as_bytes()).into_bytes())?;
     }
     Ok(demo)
 }
@@ -182,13 +182,4 @@ async fn create_demo_domain(
         Reply::Domain { id, .. } => Ok(id),
         _ => Err(StartError::UnexpectedReply),
     }
-}
-
-fn write_secret(path: &Path, demo: &Demo) -> std::io::Result<()> {
-    use std::os::unix::fs::OpenOptionsExt;
-    let text = serde_json::to_vec_pretty(demo)?;
-    let mut file =
-        std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;
-    file.write_all(&text)?;
-    file.sync_all()
 }

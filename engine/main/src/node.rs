@@ -13,6 +13,7 @@ use crate::services::Services;
 use crate::signals::Signals;
 use crate::{background, services};
 use estafette_controller::{ConnectionCounts, Shutdown, StoreFailure, is_dispensable};
+use estafette_directory::Sealed;
 use estafette_node::job::Jobs;
 use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
 use estafette_outbound::Sender;
@@ -134,6 +135,7 @@ impl Node {
         let descriptors = Descriptors::of_system();
         let joined = NodeIdentity::read(&options.data)?.is_some();
         estafette_node::may_start(&options.data)?;
+        config.secrets.check(&options.data)?;
         let limits = |io| descriptors.limits(io, config.node.threads(), config.sessions.max, joined);
         let runtime = tokio::runtime::Handle::current();
         let connections = |io| limits(io).connections;
@@ -164,7 +166,8 @@ impl Node {
         options: &StartOptions,
     ) -> Result<(Node, Ready), StartError> {
         let data = &options.data;
-        let network = Arc::new(MeshNetwork::new(data, config.cluster.listen, limits.streams)?);
+        let key = config.secrets.unlock(data)?;
+        let network = Arc::new(MeshNetwork::new(data, key, config.cluster.listen, limits.streams)?);
         let startup = listeners::start_provisional(&config, data)?;
         let enter = |phase: estafette_api::Phase| {
             crate::systemd::notify(&format!("STATUS=Waiting for {}", phase.describe()));
@@ -179,14 +182,14 @@ impl Node {
         } else {
             bootstrap::initialize(&services, &config, unattended).await?
         };
-        services::open_shards(&services.cluster, &services.mail).await?;
+        peers.announcing(services::open_shards(&services.cluster, &services.mail)).await?;
         let demo = match options.demo_accounts {
             Some(accounts) if peers.id() == FIRST_NODE => {
                 Some(bootstrap::demo(&services, data, accounts, first_operator.as_ref()).await?)
             }
             _ => None,
         };
-        let (files, authority) = certificates(&config, &services.hostname, data)?;
+        let (files, authority) = certificates(&config, &services, data)?;
         let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
         let mut jobs = services.mail.job_runner();
@@ -200,6 +203,7 @@ impl Node {
         let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs)?;
         services.certificates.start_renewal(&mut jobs);
+        estafette_api::run_erasures(&protocols.api, &mut jobs);
         let api = protocols.api.services();
         let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut jobs)?;
         let queue = sender.handle();
@@ -309,16 +313,18 @@ async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Sto
 /// Returns the certificate files to load, and the CA certificate if they are self-signed.
 pub(crate) fn certificates(
     config: &Config,
-    hostname: &str,
+    services: &Services,
     data: &Path,
 ) -> Result<(Vec<tls::CertificateFiles>, Option<PathBuf>), StartError> {
     if config.tls.certificates.is_empty() {
-        let mut names = vec![hostname.to_owned()];
+        let (mut names, key) = (vec![services.hostname.to_string()], services.peers.directory().data_key());
         names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
         names.extend(config.listen.addresses().iter().map(ToString::to_string));
         let mut known = std::collections::HashSet::new();
         names.retain(|name| known.insert(name.clone()));
-        let (files, authority) = tls::self_signed(&data.join("tls"), &names)?;
+        let seal = |pem: Vec<u8>| key.seal(&pem).into_bytes();
+        let open = |bytes| Some(key.open(&Sealed::from_bytes(bytes)).ok()?.to_vec());
+        let (files, authority) = tls::self_signed(&data.join("tls"), &names, seal, open)?;
         return Ok((vec![files], Some(authority)));
     }
     Ok((config.tls.files(), None))

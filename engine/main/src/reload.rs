@@ -67,7 +67,7 @@ impl Reloader {
         new.relay.check()?;
         new.shaping.check()?;
         let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
-        self.certificates.replace(certificates(&new, hostname, &self.data)?.0)?;
+        self.certificates.replace(certificates(&new, &self.services, &self.data)?.0)?;
         self.services.shaper.reload(&new.shaping)?;
         self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
         self.services.auth.reload(new.login.clone());

@@ -103,7 +103,8 @@ pub(crate) async fn open(
     let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
     let cache = Arc::new(CredentialCache::new(&config.login)?);
-    let machine = DirectoryMachine::new().observed_by(Arc::clone(&cache) as _);
+    let machine =
+        DirectoryMachine::sealed_with(network.data_key().clone()).observed_by(Arc::clone(&cache) as _);
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
     let (failures, filter_state) = (machine.auth.view(), machine.spam_filter.view());
@@ -117,8 +118,8 @@ pub(crate) async fn open(
     peers.configure(&config.cluster);
     membership.connect().await?;
     enter(Phase::Quorum(Arc::clone(&peers)));
-    wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT)).await?;
-    wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT)).await?;
+    peers.announcing(wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT))).await?;
+    peers.announcing(wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT))).await?;
 
     enter(Phase::Shards(Arc::clone(&peers)));
     let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
@@ -178,7 +179,7 @@ pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -
         shards.all().into_iter().filter_map(|shard| shards.group(shard).ok()).collect();
     groups.extend(shards.learned().into_iter().map(|(_, group)| group));
     futures_util::future::try_join_all(groups.iter().map(|group| wait_for_leader(group, timeout))).await?;
-    cluster.serve_caught_up_shards().await;
+    tokio::join!(cluster.serve_caught_up_shards(), mail.peers().await_confirmation());
     Ok(())
 }
 

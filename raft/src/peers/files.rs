@@ -76,6 +76,13 @@ impl Files {
         &self.folder
     }
 
+    /// Removes the files of abandoned transfers, and returns whether any other is incomplete.
+    pub(crate) fn is_receiving(&self) -> bool {
+        let mut all = self.incoming.lock();
+        all.retain(|_, incoming| incoming.since.elapsed() < PART_WAIT);
+        !all.is_empty()
+    }
+
     /// Appends a part, and returns the file after the last one. This call blocks.
     pub(crate) fn add(
         &self,

@@ -31,6 +31,7 @@ use self::blob_cache::{BlobCache, PinnedBlobs};
 use self::files::Files;
 use self::wire::{Refused, Request, Rpc};
 use crate::blocking::blocking;
+use crate::rollback::Generations;
 use crate::{Channel, GroupId, NodeId, Transport, TransportError};
 
 /// A node's RPC client and transfer state, shared by all groups.
@@ -40,6 +41,7 @@ pub(crate) struct PeerClient {
     pub(crate) blob_cache: BlobCache,
     pub(crate) pinned: Arc<PinnedBlobs>,
     pub(crate) files: Files,
+    pub(crate) generations: Arc<Generations>,
     transport: Arc<dyn Transport>,
 }
 
@@ -56,6 +58,7 @@ impl PeerClient {
             blob_cache: BlobCache::default(),
             pinned: Arc::default(),
             files: Files::new(snapshots),
+            generations: Arc::default(),
             transport,
         }
     }
@@ -78,7 +81,8 @@ impl PeerClient {
         call: Rpc,
         tail: impl IntoIterator<Item = Bytes>,
     ) -> Result<T, TransportError> {
-        let request = wire::request(&Request { group: group.0, call }, tail);
+        let remembered = self.generations.of_peer(to);
+        let request = wire::request(&Request { group: group.0, call, remembered }, tail);
         let response = self.transport.call(to, channel, request).await?;
         wire::read_response(&response).map_err(|_| {
             tracing::warn!(%to, %group, "cannot decode response from peer");

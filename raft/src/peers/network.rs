@@ -126,7 +126,13 @@ impl Peer {
         rpc: VoteRequest<Types>,
         pre: bool,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        // openraft may have begun the election before a rollback was detected.
+        let generation = Some(self.client.generations.own());
+        if self.shared.abstains() {
+            return Err(unreachable_error(&TransportError::NotSent));
+        }
         let call = Rpc::Vote {
+            generation,
             pre,
             vote: VoteRow::from(&rpc.vote),
             last: rpc.last_log_id.as_ref().map(LogIdRow::from),

@@ -23,6 +23,7 @@ use crate::codec::{LogIdRow, VoteRow};
 use crate::error::Error;
 use crate::group::Inner;
 use crate::invariants;
+use crate::rollback::survey;
 use crate::snapshot::Reader;
 use crate::state::Source;
 use crate::types::{BoxedResult, LogId, SnapshotMeta, Vote};
@@ -39,7 +40,17 @@ pub(crate) async fn serve(
     request: Request,
     tail: Bytes,
 ) -> Bytes {
+    if let Some(remembered) = request.remembered {
+        client.generations.check(from, remembered);
+    }
     match (request.call, group) {
+        (Rpc::Generation(generation), _) => {
+            reply(Ok(client.generations.remember(&client.store, from, generation).await))
+        }
+        (Rpc::Survey, group) => {
+            let answer = survey::answer(&client.store, crate::GroupId(request.group), group.as_ref());
+            reply(answer.map_err(|error| refused(&error)))
+        }
         (Rpc::BlobPart(part), _) => reply(client.take_part(from, part, tail).await),
         (Rpc::BlobRead { hash, chunk }, _) => {
             reply(client.part_of(estafette_storage::BlobHash(hash), chunk).await)
@@ -61,13 +72,18 @@ fn of_group<'a>(
     Box::pin(async move {
         let inner = &group.0;
         match call {
+            Rpc::Append(_) | Rpc::Vote { .. } | Rpc::SnapshotPart(_) if inner.shared.fence.is_closed() => {
+                closed(&call)
+            }
+            // The candidate runs on an old copy of its store, and does not know it yet.
+            Rpc::Vote { generation: Some(own), .. } if Some(own) < client.generations.of_peer(from) => {
+                closed(&call)
+            }
             Rpc::Append(append) => wire::response(&appended(client, inner, append, tail).await),
-            Rpc::Vote { pre, vote, last, transfer } => {
+            Rpc::Vote { pre, vote, last, transfer, .. } => {
                 wire::response(&voted(inner, pre, vote, last, transfer).await)
             }
-            Rpc::TimeoutNow { .. } if inner.shared.is_behind_erased_log().unwrap_or(true) => {
-                reply::<()>(Err(Refused::Closed))
-            }
+            Rpc::TimeoutNow { .. } if inner.shared.abstains() => reply::<()>(Err(Refused::Closed)),
             Rpc::TimeoutNow { from, to, last } => {
                 let request = TransferLeaderRequest::new(from.into(), to, last.map(LogId::from));
                 reply(match inner.raft.handle_transfer_leader(request).await {
@@ -97,9 +113,12 @@ fn of_group<'a>(
             Rpc::Checksum => reply(group.checksum().await.map_err(|error| refused(&error))),
             Rpc::Members(change) => reply(reconfigure_as_leader(group, change).await),
             Rpc::SnapshotPart(part) => reply(snapshot_part(client, group, from, part, tail).await),
-            Rpc::BlobPart(_) | Rpc::BlobRead { .. } | Rpc::BlobsRead { .. } | Rpc::HasAllBlobs => {
-                reply::<()>(Err(Refused::Unknown))
-            }
+            Rpc::BlobPart(_)
+            | Rpc::BlobRead { .. }
+            | Rpc::BlobsRead { .. }
+            | Rpc::HasAllBlobs
+            | Rpc::Generation(_)
+            | Rpc::Survey => reply::<()>(Err(Refused::Unknown)),
         }
     })
 }
@@ -166,21 +185,35 @@ async fn appended(client: &Arc<PeerClient>, inner: &Inner, append: Append, mut t
     match inner.raft.append_entries(request).await {
         Ok(AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)) => {
             client.blob_cache.used(&append.blobs);
+            *inner.shared.led_at.lock() = Some(tokio::time::Instant::now());
             Appended::Success
         }
-        Ok(AppendEntriesResponse::Conflict) => Appended::Conflict,
+        Ok(AppendEntriesResponse::Conflict) => conflict(inner, &append),
         Ok(AppendEntriesResponse::HigherVote(vote)) => Appended::HigherVote(VoteRow::from(&vote)),
         Err(_) => Appended::Refused(Refused::Stopped),
     }
 }
 
+/// Responds to a request whose preceding entry is not in the log. A heartbeat is preceded by the last
+/// entry that this node has acknowledged, so its conflict reveals a rollback.
+fn conflict(inner: &Inner, append: &Append) -> Appended {
+    let (fence, group) = (&inner.shared.fence, inner.shared.group);
+    let is_heartbeat = append.entries.is_empty() && !append.follows;
+    if let Some(lost) =
+        append.prev.map(LogId::from).filter(|prev| is_heartbeat && Some(*prev) > fence.floor())
+    {
+        fence
+            .generations
+            .begin_rebuild(format!("the acknowledged entry {} of {group} is missing", lost.index));
+    }
+    // A conflict makes the leader forget the acknowledgement, so the rollback must be stored first.
+    if fence.is_closed() { Appended::Refused(Refused::Closed) } else { Appended::Conflict }
+}
+
 async fn voted(inner: &Inner, pre: bool, vote: VoteRow, last: Option<LogIdRow>, transfer: bool) -> Voted {
-    // An erased replica must not vote yet. It could elect a candidate that lacks entries which this
-    // node once acknowledged.
-    match inner.shared.is_behind_erased_log() {
-        Ok(false) => {}
-        Ok(true) => return Voted::Refused(Refused::Closed),
-        Err(_) => return Voted::Refused(Refused::Storage),
+    // The candidate may lack entries that this node has acknowledged and then lost.
+    if last.map(LogId::from) < inner.shared.fence.floor() {
+        return Voted::Refused(Refused::Closed);
     }
     let mut request = VoteRequest::new(Vote::from(vote), last.map(LogId::from));
     request.leadership_transfer = transfer;

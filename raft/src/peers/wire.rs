@@ -18,6 +18,8 @@ pub(crate) struct Request {
     /// The ID of the addressed group.
     #[n(0)] pub(crate) group: u32,
     #[n(1)] pub(crate) call: Rpc,
+    /// The receiver's generation, as the sender remembers it.
+    #[n(2)] pub(crate) remembered: Option<u64>,
 }
 
 /// The request types, each with its response type.
@@ -33,6 +35,8 @@ pub(crate) enum Rpc {
         #[n(1)] vote: VoteRow,
         #[n(2)] last: Option<LogIdRow>,
         #[n(3)] transfer: bool,
+        /// The candidate's generation.
+        #[n(4)] generation: Option<u64>,
     },
     /// A leadership transfer from the sender to the node `to`. → [`Done`]
     #[n(2)] TimeoutNow { #[n(0)] from: VoteRow, #[n(1)] to: u64, #[n(2)] last: Option<LogIdRow> },
@@ -63,6 +67,10 @@ pub(crate) enum Rpc {
     #[n(12)] BlobsRead { #[cbor(n(0), with = "as_bytes")] hashes: Vec<[u8; 32]> },
     /// Asks the leader for a snapshot, because the sender is stalled after entry `applied`. → [`Done`]
     #[n(13)] Rebuild { #[n(0)] applied: u64 },
+    /// Announces the sender's generation, and requests the one that was known before. → [`Reply<u64>`]
+    #[n(14)] Generation(#[n(0)] u64),
+    /// Requests the receiver's vote and the end of its log. → [`Reply<crate::rollback::survey::Answer>`]
+    #[n(15)] Survey,
 }
 
 /// The head of [`Rpc::Append`].
@@ -260,6 +268,7 @@ mod tests {
     fn requests_and_responses_round_trip() {
         let asked = Request {
             group: 17,
+            remembered: Some(5),
             call: Rpc::Propose {
                 command_bytes: 3,
                 blobs: vec![BlobHead {
@@ -307,8 +316,10 @@ mod tests {
             joint: true,
             full: true,
             failure: None,
+            rollback: None,
         };
-        let requests = calls.map(|call| fixture::record(&call.clone(), &Request { group: 16, call }));
+        let requests =
+            calls.map(|call| fixture::record(&call.clone(), &Request { group: 16, call, remembered: None }));
         let replies = [Reply::Value(status), Reply::Refused(Refused::NotLeader(Some(2)))];
         let replies = replies.map(|reply| fixture::record(&reply, &reply));
         fixture::check("src/tests/fixtures/wire.hex", requests.iter().chain(&replies));
@@ -317,7 +328,11 @@ mod tests {
     #[test]
     fn damage_is_an_error_and_never_a_panic() {
         let whole = request(
-            &Request { group: 1, call: Rpc::Members(Reconfiguration::TransferLeadership(NodeId(3))) },
+            &Request {
+                group: 1,
+                call: Rpc::Members(Reconfiguration::TransferLeadership(NodeId(3))),
+                remembered: None,
+            },
             [],
         )
         .concat();

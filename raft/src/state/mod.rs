@@ -133,7 +133,7 @@ impl StateMachine {
             let applied = reader.applied.clone();
             let (ranges, references) = (state.ranges(), state.references());
             snapshot::replace_rows(&state.shared, reader, &ranges)?;
-            snapshot::replace_references(&state.shared, references)?;
+            snapshot::replace_references(&state.shared.store, state.shared.group, references)?;
             state.shared.store.apply_batch(snapshot::installed(state.shared.group, &applied))?;
         }
         state.load()?;
@@ -410,7 +410,7 @@ impl StateMachine {
         let shared = Arc::clone(&self.shared);
         let work = move || {
             snapshot::replace_rows(&shared, reader, &ranges)?;
-            snapshot::replace_references(&shared, references)
+            snapshot::replace_references(&shared.store, group, references)
         };
         blocking(&self.shared.store, work).await.map_err(interrupted)??;
         durable(&self.shared, snapshot::installed(group, &applied)).await?;

@@ -122,7 +122,7 @@ async fn fixture_rows_are_readable() {
 /// Opens the state machine of a store.
 fn state(store: &Store) -> StateMachine {
     let settings = counter::settings(store.dir());
-    let (shared, _log) = Shared::open(store, GROUP, &settings, Alive::new().0).unwrap();
+    let (shared, _log) = Shared::open(store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
     StateMachine::open(shared, Box::new(Counter::new(7)), settings.snapshots, Alive::new().0).unwrap()
 }
 
@@ -132,7 +132,7 @@ async fn a_snapshot_stays_readable_when_a_newer_one_is_written() {
     let folder = tempfile::tempdir().unwrap();
     let store = counter::store(folder.path());
     let settings = counter::settings(folder.path());
-    let (shared, _log) = Shared::open(&store, GROUP, &settings, Alive::new().0).unwrap();
+    let (shared, _log) = Shared::open(&store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
     let write = |index| {
         let applied = Applied { log_id: Some(log_id(1, 1, index)), ..applied() };
         let mut batch = Batch::new();
@@ -168,7 +168,7 @@ async fn a_snapshot_matches_the_fixture() {
     assert_eq!(reader.applied, applied());
     let other = counter::store(to.path());
     let settings = counter::settings(to.path());
-    let (shared, _log) = Shared::open(&other, GROUP, &settings, Alive::new().0).unwrap();
+    let (shared, _log) = Shared::open(&other, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
     let ranges = state(&other).rows().ranges;
     snapshot::replace_rows(&shared, reader, &ranges).unwrap();
     other.apply_batch(snapshot::installed(GROUP, &applied())).unwrap();

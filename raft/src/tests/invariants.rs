@@ -109,7 +109,8 @@ async fn a_peer_that_sends_a_gap_is_refused_and_the_group_continues() {
             entries: indexes.into_iter().zip(rows.iter().map(|row| row.len().try_into().unwrap())).collect(),
             blobs: Vec::new(),
         };
-        let request = wire::request(&Request { group: GROUP.0, call: Rpc::Append(append) }, rows);
+        let request =
+            wire::request(&Request { group: GROUP.0, call: Rpc::Append(append), remembered: None }, rows);
         wire::read_response::<Appended>(&node.serve(NodeId(2), request.concat().into()).await).unwrap()
     };
     for gap in [[0, 2], [1, 2]] {

@@ -55,7 +55,7 @@ impl Drop for Folder {
 /// Opens the group's log as at startup.
 fn open(store: &Store) -> LogStore {
     let settings = counter::settings(store.dir());
-    Shared::open(store, GROUP, &settings, Alive::new().0).unwrap().1
+    Shared::open(store, GROUP, &settings, Alive::new().0, Default::default()).unwrap().1
 }
 
 /// Returns the blob of an entry.

@@ -66,7 +66,8 @@ impl Sender {
         let folder = tempfile::tempdir().unwrap();
         let store = counter::store(folder.path());
         let settings = crate::Settings { commit_notify_delay_ms, ..counter::settings(folder.path()) };
-        let (shared, _log) = Shared::open(&store, GROUP, &settings, Alive::new().0).unwrap();
+        let (shared, _log) =
+            Shared::open(&store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
         let (empties, came) = (Arc::new(Semaphore::new(0)), Arc::default());
         let transport = Arc::new(Peer { empties: Arc::clone(&empties), came: Arc::clone(&came) });
         let client = Arc::new(PeerClient::new(NodeId(1), store, transport, settings.snapshots));

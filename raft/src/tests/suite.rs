@@ -57,7 +57,8 @@ impl StoreBuilder<Types, LogStore, Peer, Folder> for Builds {
     async fn build(&self) -> Result<(Folder, LogStore, Peer), StorageError<Types>> {
         let dir = Folder::new();
         let (store, settings) = (counter::store(dir.path()), counter::settings(dir.path()));
-        let (shared, log) = Shared::open(&store, GROUP, &settings, Alive::new().0).unwrap();
+        let (shared, log) =
+            Shared::open(&store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
         shared.unchecked.store(true, std::sync::atomic::Ordering::Relaxed);
         let machine = Box::new(Counter::new(7));
         let state = StateMachine::open(shared, machine, settings.snapshots, Alive::new().0).unwrap();

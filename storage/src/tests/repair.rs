@@ -138,6 +138,22 @@ fn a_flipped_bit_names_the_blob() {
     assert_eq!(problems(&store), []);
 }
 
+#[test]
+fn duplicates_replace_a_copy_that_no_read_has_found_corrupt() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    let hashes = [2, 3].map(|seed| commit_blobs(&store, spooled(&store, seed)));
+    store.flush().unwrap();
+    drop(store);
+    [2, 3].into_iter().for_each(|seed| flip(dir.path(), &text(seed, CHUNK_BYTES)[5000..5050]));
+    let store = open(dir.path());
+    let (mut batch, twice) = (Batch::new(), spooled(&store, 3));
+    [blob(2), twice.clone(), blob(3), twice].into_iter().for_each(|blob| batch.add_blob(blob));
+    commit(&store, batch, Vec::new()).unwrap();
+    assert_eq!(hashes.map(|hash| store.needs_repair(&hash)), [false; 2]);
+    assert_eq!(problems(&store), []);
+}
+
 /// Shows why blobs are not relocated while one is corrupt. After the repair, relocation works.
 #[test]
 fn moving_a_damaged_blob_stops_all_writes() {

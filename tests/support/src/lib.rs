@@ -62,7 +62,9 @@ impl TestNode {
             Some(faults) => faulty_client(control, faults),
             None => GroupClient::new(control, Timeouts::default()),
         };
-        let network = Arc::new(MeshNetwork::new(folder.path(), Endpoint::loopback(0), usize::MAX).unwrap());
+        let network = Arc::new(
+            MeshNetwork::new(folder.path(), Default::default(), Endpoint::loopback(0), usize::MAX).unwrap(),
+        );
         network.connect(&raft).await.unwrap();
         let peers = Peers::new(Arc::clone(&network) as _, raft, control, directory);
         let settings = estafette_mailstore::Settings::default();

@@ -13,7 +13,8 @@ pub fn write_identity(data: &Path, authority: &Authority, node: NodeId) {
     let public = key.public_key().unwrap();
     let certificate = authority.certify(NodeName(node.0), public, Duration::from_secs(3600)).unwrap();
     let ca = authority.certificate().to_vec();
-    NodeIdentity::new(authority.cluster(), node, &key, certificate, ca, Vec::new()).write(data).unwrap();
+    let key = estafette_directory::DataKey::default().seal(key.pkcs8());
+    NodeIdentity::new(authority.cluster(), node, key, certificate, ca, Vec::new()).write(data).unwrap();
 }
 
 /// Gives every node the addresses of all, and waits until they are connected.

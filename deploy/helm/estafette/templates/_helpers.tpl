@@ -33,6 +33,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "estafette.settings" -}}
 {{- $address := printf "@POD@.%s-nodes.%s.svc.%s:7400" (include "estafette.name" .) .Release.Namespace .Values.clusterDomain -}}
 {{- $own := dict "cluster" (dict "listen" "*:7400" "advertise" $address) "listen" (dict "http" (list "*:80")) -}}
+{{- if .Values.sealingKeySecret -}}
+{{- $_ := set $own "secrets" (dict "key_file" "/etc/estafette/sealing/key") -}}
+{{- end -}}
 {{- range $section, $keys := mergeOverwrite (deepCopy .Values.settings) $own }}
 [{{ $section }}]
 {{- range $key, $value := $keys }}

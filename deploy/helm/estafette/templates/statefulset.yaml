@@ -50,6 +50,9 @@ spec:
         - name: join
           command: [sh, /etc/estafette/chart/join.sh]
           {{- include "estafette.script" . | nindent 10 }}
+            {{- if .Values.sealingKeySecret }}
+            - { name: sealing, mountPath: /etc/estafette/sealing, readOnly: true }
+            {{- end }}
       containers:
         - name: estafette
           command: [estafette, serve, --config, /run/estafette/estafette.toml]
@@ -78,6 +81,9 @@ spec:
             - { name: data, mountPath: /var/lib/estafette }
             - { name: run, mountPath: /run/estafette, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            {{- if .Values.sealingKeySecret }}
+            - { name: sealing, mountPath: /etc/estafette/sealing, readOnly: true }
+            {{- end }}
             {{- range $index, $secret := .Values.secrets }}
             - { name: secret-{{ $index }}, mountPath: /etc/estafette/secrets/{{ $secret }}, readOnly: true }
             {{- end }}
@@ -95,6 +101,9 @@ spec:
               - configMap: { name: kube-root-ca.crt }
         {{- range $index, $secret := .Values.secrets }}
         - { name: secret-{{ $index }}, secret: { secretName: {{ $secret | quote }} } }
+        {{- end }}
+        {{- with .Values.sealingKeySecret }}
+        - { name: sealing, secret: { secretName: {{ . | quote }} } }
         {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -26,6 +26,7 @@ mod audit;
 mod cluster;
 mod convert;
 mod domains;
+mod erasure;
 mod http;
 mod listings;
 mod login;
@@ -40,6 +41,7 @@ pub use accounts::own_account::expire_disposables;
 pub use cluster::monitoring::{recorder, sample_metrics};
 pub use convert::explanation;
 pub use domains::overcommit::watch_overcommitted;
+pub use erasure::run_erasures;
 pub use http::listen::{serve_local, serve_network};
 pub use http::openapi::openapi_document;
 pub use http::proxy::serve_proxied;
@@ -169,6 +171,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(accounts::bulk_creation::routes())
         .merge(domains::address_test::routes())
         .merge(accounts::deleted::routes())
+        .merge(erasure::routes())
         .merge(domains::warnings::routes())
         .merge(audit::routes())
         .merge(cluster::backups::account_routes())
@@ -214,6 +217,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(cluster::routes())
         .merge(login::blocks::routes())
         .merge(cluster::shard_moves::routes())
+        .merge(cluster::lost_data::routes())
         .merge(http::openapi::routes())
         .merge(mail::queue::routes())
         .merge(mail::queue::summary::routes())

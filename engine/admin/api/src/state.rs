@@ -98,9 +98,9 @@ pub struct ClusterServices {
 /// The API of a node, which all its listeners share.
 pub struct Server {
     pub(crate) services: Arc<Services>,
-    for_domains: Arc<DomainServices>,
+    pub(crate) for_domains: Arc<DomainServices>,
     for_mail: Arc<MailServices>,
-    for_cluster: Arc<ClusterServices>,
+    pub(crate) for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
     pub(crate) import_bodies: Pool,
     pub(crate) import_tests: Pool,

@@ -184,13 +184,14 @@ pub struct Change {
     primary: Option<String>,
 }
 
-const COLUMNS: [Column<wire::AccountDetails>; 7] = [
+const COLUMNS: [Column<wire::AccountDetails>; 8] = [
     ("USERNAME", |v| v.account.username.clone()),
     ("ADDRESS", |v| optional(v.account.addresses.first().map(|primary| &primary.address))),
     ("NAME", |v| v.account.real_name.clone()),
     ("USED", |v| optional(v.used_bytes.map(bytes))),
     ("QUOTA", |v| limit(v.account.quota_bytes.map(bytes))),
     ("ROLE", |v| v.account.role.as_str().to_owned()),
+    ("SHARD", |v| optional(v.account.shard)),
     ("STATE", state),
 ];
 
@@ -235,6 +236,7 @@ fn addresses(details: &wire::AccountDetails) -> String {
 fn state(details: &wire::AccountDetails) -> String {
     let account = &details.account;
     set_flags(&[
+        (details.awaits_data, "awaits data"),
         (account.disabled, "disabled"),
         (account.locked, "locked"),
         (!account.has_password, "no password"),

@@ -17,6 +17,15 @@ const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(5), Duration:
 /// The arguments of `estafette backup`.
 #[derive(Args, Debug)]
 pub struct BackupArguments {
+    #[command(flatten)]
+    repository: RepositoryArguments,
+    #[command(subcommand)]
+    command: BackupCommand,
+}
+
+/// The options that name a backup repository.
+#[derive(Args, Debug)]
+pub struct RepositoryArguments {
     /// A folder on the server, or s3://BUCKET/PREFIX [default: the setting backup.repository]
     #[arg(long, global = true, value_name = "PATH_OR_URL")]
     repository: Option<String>,
@@ -26,8 +35,6 @@ pub struct BackupArguments {
     /// Use a repository that is not encrypted
     #[arg(long, global = true, conflicts_with = "key_file")]
     no_encryption: bool,
-    #[command(subcommand)]
-    command: BackupCommand,
 }
 
 #[derive(Debug, Subcommand)]
@@ -73,15 +80,50 @@ enum BackupCommand {
         #[command(flatten)]
         backup: Choice,
     },
-    /// Bring back messages, a folder, an account, a domain, or everything
+    /// Bring back messages, a folder, an account, a domain, a customer, or everything
     ///
     /// Except with --all, a restore only adds what the destination lacks, and can be repeated.
     Restore(Box<Restore>),
+    #[command(flatten)]
+    Image(ImageCommand),
+}
+
+#[derive(Debug, Subcommand)]
+enum ImageCommand {
+    /// Write an account, a domain or a customer to an image file for another cluster
+    ///
+    /// The image holds password hashes and private keys. It needs --key-file or --no-encryption.
+    #[command(group(ArgGroup::new("what").required(true).args(["account", "domain", "customer"])))]
+    Export {
+        /// The file, which the server writes. It must not exist
+        file: PathBuf,
+        /// Export this account (a username or an address)
+        #[arg(long)]
+        account: Option<String>,
+        /// Export this domain with its accounts
+        #[arg(long)]
+        domain: Option<String>,
+        /// Export this customer with its domains
+        #[arg(long)]
+        customer: Option<String>,
+    },
+    /// Import an image file. This only adds what the cluster lacks, and can be repeated
+    Import {
+        /// The file, which the server reads
+        file: PathBuf,
+        /// Only check the image, and show what would change
+        #[arg(long)]
+        dry_run: bool,
+        /// Accept an image that lacks messages. Use this only if you trust its source
+        #[arg(long)]
+        allow_missing: bool,
+    },
 }
 
 #[derive(Args, Debug)]
 struct Choice {
-    /// The backup [default: the newest]
+    /// The backup or `latest` [default: the newest that is not continuous; `latest` for --all
+    /// and for accounts that await their data]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
 }
@@ -94,7 +136,7 @@ struct Settings {
 }
 
 #[derive(Args, Debug)]
-#[command(group(ArgGroup::new("what").required(true).args(["account", "domain", "all"])))]
+#[command(group(ArgGroup::new("what").required(true).args(["account", "domain", "customer", "all"])))]
 struct Restore {
     /// Restore this account (a username or an address)
     #[arg(long)]
@@ -102,29 +144,38 @@ struct Restore {
     /// Restore all accounts of this domain
     #[arg(long)]
     domain: Option<String>,
+    /// Restore all domains of this customer
+    #[arg(long)]
+    customer: Option<String>,
+    /// With --domain or --customer: also bring back the accounts that were purged on their own
+    #[arg(long, conflicts_with_all = ["account", "all"])]
+    with_purged: bool,
+    /// Only report what the restore would create, add and leave out
+    #[arg(long, conflicts_with = "all")]
+    dry_run: bool,
     /// Restore everything into the empty data directory that --data names, without a server
     #[arg(long)]
     all: bool,
     /// Restore only this folder and its subfolders
-    #[arg(long, conflicts_with_all = ["domain", "all"])]
+    #[arg(long, conflicts_with_all = ["domain", "customer", "all"])]
     folder: Option<String>,
     /// Restore only the message that has this UID in the backup; may be repeated
-    #[arg(long, requires = "folder", conflicts_with_all = ["domain", "all"])]
+    #[arg(long, requires = "folder", conflicts_with_all = ["domain", "customer", "all"])]
     uid: Vec<u32>,
     /// Restore below this folder instead of in place
     #[arg(long, value_name = "FOLDER", conflicts_with = "all")]
     beside: Option<String>,
     /// Restore into this other account
-    #[arg(long, value_name = "ACCOUNT", conflicts_with_all = ["domain", "all"])]
+    #[arg(long, value_name = "ACCOUNT", conflicts_with_all = ["domain", "customer", "all"])]
     into: Option<String>,
     /// With --all: give every folder a new UIDVALIDITY, so that clients download all mail again
-    #[arg(long, conflicts_with_all = ["account", "domain"])]
+    #[arg(long, conflicts_with_all = ["account", "domain", "customer"])]
     new_uidvalidity: bool,
     /// With --all: leave out the messages and accounts that are damaged in the backup
-    #[arg(long, conflicts_with_all = ["account", "domain"])]
+    #[arg(long, conflicts_with_all = ["account", "domain", "customer"])]
     allow_missing: bool,
     /// With --all: take the repository, the key and S3 access from this settings file
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["account", "domain"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["account", "domain", "customer"])]
     config: Option<PathBuf>,
     #[command(flatten)]
     backup: Choice,
@@ -195,6 +246,21 @@ fn absolute(path: &Path) -> Result<String, CliError> {
     Ok(absolute.to_string_lossy().into_owned())
 }
 
+impl RepositoryArguments {
+    /// The repository and its key, with absolute paths.
+    ///
+    /// # Errors
+    /// Fails if a path is empty, or the working directory is gone.
+    pub fn location(&self) -> Result<wire::BackupLocation, CliError> {
+        let resolve = |name: String| if name.contains("://") { Ok(name) } else { absolute(Path::new(&name)) };
+        Ok(wire::BackupLocation {
+            repository: self.repository.clone().map(resolve).transpose()?,
+            key_file: self.key_file.as_deref().map(absolute).transpose()?,
+            no_encryption: self.no_encryption,
+        })
+    }
+}
+
 impl BackupArguments {
     /// Runs the command. `offline` gets the path of the settings file, if one was given.
     ///
@@ -205,12 +271,7 @@ impl BackupArguments {
         context: &Context,
         offline: impl FnOnce(Option<PathBuf>, OfflineRequest) -> Result<BackupOutcome, CliError>,
     ) -> Result<(), CliError> {
-        let resolve = |name: String| if name.contains("://") { Ok(name) } else { absolute(Path::new(&name)) };
-        let location = wire::BackupLocation {
-            repository: self.repository.map(resolve).transpose()?,
-            key_file: self.key_file.as_deref().map(absolute).transpose()?,
-            no_encryption: self.no_encryption,
-        };
+        let location = self.repository.location()?;
         let is_offline = |config: &Option<PathBuf>| config.is_some() || context.client().is_err();
         let mut columns_of_messages = false;
         let outcome = match self.command {
@@ -243,6 +304,7 @@ impl BackupArguments {
                     &wire::BackupBrowse { location, backup, account: Some(account), folder, before },
                 )
             }
+            BackupCommand::Image(command) => command.run(context, location),
             BackupCommand::Restore(restore) => restore.run(context, location, offline),
         };
         match outcome? {
@@ -252,6 +314,24 @@ impl BackupArguments {
             }
             BackupOutcome::List(list) => print_list(context, &list),
             BackupOutcome::Job(job) => print_job(context, &job, columns_of_messages),
+        }
+    }
+}
+
+impl ImageCommand {
+    fn run(self, context: &Context, location: wire::BackupLocation) -> Result<BackupOutcome, CliError> {
+        let wire::BackupLocation { repository: None, key_file, no_encryption } = location else {
+            return Err(CliError::argument("--repository", "an image does not use a repository"));
+        };
+        let (ImageCommand::Export { file, .. } | ImageCommand::Import { file, .. }) = &self;
+        let image = wire::ImageFile { path: absolute(file)?, key_file, no_encryption };
+        match self {
+            ImageCommand::Export { account, domain, customer, .. } => {
+                job(context, "/backups/export", &wire::ImageExport { image, account, domain, customer })
+            }
+            ImageCommand::Import { dry_run, allow_missing, .. } => {
+                job(context, "/backups/import", &wire::ImageImport { image, dry_run, allow_missing })
+            }
         }
     }
 }
@@ -272,7 +352,20 @@ impl Restore {
                 OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing },
             );
         }
-        let request = wire::BackupRestore { location, backup, account, domain, folder, uids, into, beside };
+        let (customer, with_purged, dry_run) = (self.customer, self.with_purged, self.dry_run);
+        let request = wire::BackupRestore {
+            location,
+            backup,
+            account,
+            domain,
+            customer,
+            with_purged,
+            dry_run,
+            folder,
+            uids,
+            into,
+            beside,
+        };
         job(context, "/backups/restore", &request)
     }
 }
@@ -287,14 +380,81 @@ fn job(context: &Context, path: &str, request: &impl Serialize) -> Result<Backup
     Ok(BackupOutcome::Job(Box::new(job)))
 }
 
+/// Reports the end of `estafette cluster recover`.
+///
+/// # Errors
+/// Fails if the backup was damaged, or accounts are `awaiting` their data.
+pub fn print_recovery(
+    context: &Context,
+    plan: &impl Serialize,
+    restored: &wire::BackupResult,
+    awaiting: &[String],
+) -> Result<(), CliError> {
+    let result = serde_json::json!({
+        "found": plan,
+        "accounts_without_mail": awaiting.len(),
+        "awaiting_data": awaiting,
+        "held_queued": restored.held_queued,
+        "problems": restored.problems,
+    });
+    let output = context.output;
+    output.done(
+        &result,
+        "this node is standalone now; start it, run `estafette cluster init`, and join new nodes",
+    )?;
+    print_held(context, restored)?;
+    restored.problems.iter().try_for_each(|one| output.line(&format!("{}: {}", one.object, one.reason)))?;
+    awaiting.iter().try_for_each(|name| output.line(&format!("{name}: awaits its data")))?;
+    if awaiting.is_empty() && restored.problem_count == 0 {
+        return Ok(());
+    }
+    let message = "the node is recovered, but data is missing; start the node, and use `estafette backup restore` \
+                   or `estafette cluster abandon-data`";
+    Err(CliError::Refused { code: "data-missing".to_owned(), message: message.to_owned() })
+}
+
+fn print_held(context: &Context, result: &wire::BackupResult) -> Result<(), CliError> {
+    match result.held_queued {
+        0 => Ok(()),
+        held => context.output.line(&format!("queued messages held until `estafette queue release`: {held}")),
+    }
+}
+
 fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError> {
     match (&list.repository, &list.error) {
         (_, Some(error)) => {
             Err(CliError::Refused { code: "backup-failed".to_owned(), message: error.clone() })
         }
         (None, _) => Err(CliError::argument("--repository", "name a repository, or set backup.repository")),
-        _ => context.output.list(&list.items, &BACKUPS),
+        _ => {
+            let mut all = [list.continuous.as_slice(), &list.items].concat();
+            all.sort_by_key(|backup| std::cmp::Reverse(backup.time_ms));
+            context.output.list(&all, &BACKUPS)
+        }
     }
+}
+
+/// The lines that name the objects that a restore has created, and the things that it has left out.
+fn differences(result: &wire::BackupResult) -> Vec<String> {
+    let verb = if result.dry_run { "would create" } else { "created" };
+    let rest = |count: u64, listed: usize| {
+        count.checked_sub(listed as u64).filter(|more| *more > 0).map(|more| format!("and {more} more"))
+    };
+    let mut lines = Vec::from_iter(result.created.iter().map(|name| format!("{verb} {name}")));
+    lines.extend(rest(result.created_count, result.created.len()));
+    lines.extend(result.left_out.iter().map(|one| format!("note: {}: {}", one.object, one.reason)));
+    lines.extend(rest(result.left_out_count, result.left_out.len()));
+    lines
+}
+
+/// Says what a restore has left to the operator.
+fn print_remarks(context: &Context, result: &wire::BackupResult) -> Result<(), CliError> {
+    let remarks = [
+        (result.held_scheduled, "scheduled messages held until `estafette sender release`"),
+        (result.changed_documents, "changed contacts and events, whose earlier versions --beside restores"),
+    ];
+    let mut due = remarks.into_iter().filter(|(count, _)| *count > 0 && !context.output.is_json());
+    due.try_for_each(|(count, text)| context.output.line(&format!("{text}: {count}")))
 }
 
 fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> Result<(), CliError> {
@@ -302,6 +462,9 @@ fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> 
     let (result, output, backup) = (&job.result, context.output, optional(job.result.backup.as_ref()));
     let counts = format!("accounts: {accounts}, messages: {messages}");
     let sentence = match job.kind {
+        _ if result.dry_run => format!(
+            "dry run of {backup} ({counts}, already there: {present}, contacts and events: {documents})"
+        ),
         _ if job.state == State::Failed => format!("restored in part ({counts})"),
         Kind::Create | Kind::Scheduled => {
             format!("saved {backup} ({counts}, written: {})", bytes(result.written_bytes))
@@ -318,10 +481,19 @@ fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> 
         Kind::Restore => format!(
             "restored from {backup} ({counts}, already there: {present}, contacts and events: {documents})"
         ),
+        Kind::Export => format!("exported ({counts}, written: {})", bytes(result.written_bytes)),
+        Kind::Import => format!("imported ({counts}, already there: {present})"),
         Kind::Browse => format!("backup {backup}"),
     };
-    if output.is_json() || job.state == State::Done || (job.kind == Kind::Restore && messages > 0) {
+    if output.is_json()
+        || job.state == State::Done
+        || (matches!(job.kind, Kind::Restore | Kind::Import) && messages > 0)
+    {
         output.done(result, &sentence)?;
+        print_remarks(context, result)?;
+    }
+    if result.repaired > 0 {
+        output.line(&format!("damaged messages repaired: {}", result.repaired))?;
     }
     if job.kind == Kind::Browse && job.state == State::Done && !output.is_json() {
         if lists_messages {
@@ -330,6 +502,8 @@ fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> 
             output.list(&result.folders, &FOLDERS)
         }?;
     }
+    output.lines(&differences(result))?;
+    print_held(context, result)?;
     for wire::BackupProblem { object, reason } in &result.problems {
         output.line(&format!("{object}: {reason}"))?;
     }

@@ -58,6 +58,18 @@ pub enum ClusterCommand {
         #[arg(long)]
         no_wait: bool,
     },
+    /// Give up the data that an account awaits after a recovery, so that it starts empty
+    AbandonData {
+        /// The username or an address of the account
+        #[arg(required_unless_present = "all")]
+        account: Option<String>,
+        /// All accounts that await their data
+        #[arg(long, conflicts_with = "account")]
+        all: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Migrate accounts until the shards are balanced
     Rebalance {
         /// Only show the planned migrations
@@ -123,7 +135,7 @@ impl ClusterCommand {
     /// removed from the cluster, which `leave` checks when the local server exits.
     ///
     /// # Errors
-    /// Fails if the server is unreachable or rejects a request, or if `compare` finds differences.
+    /// Fails if the server is unreachable or rejects a request, or unless `compare` finds all equal.
     pub fn run(self, context: &Context, was_removed: fn(&Path) -> bool) -> Result<(), CliError> {
         let client = &mut context.client()?;
         match self {
@@ -145,6 +157,9 @@ impl ClusterCommand {
             ClusterCommand::Migrate { account, to, no_wait, .. } => {
                 shard_move::start(context, client, wire::NewMigration { account, to }, no_wait)
             }
+            ClusterCommand::AbandonData { account, all, yes } => {
+                abandon_data(context, client, &wire::AbandonData { account, all }, yes)
+            }
             ClusterCommand::Rebalance { dry_run, without } => {
                 shard_move::rebalance(context, client, wire::RebalanceRequest { dry_run, without })
             }
@@ -162,6 +177,22 @@ impl ClusterCommand {
     }
 }
 
+fn abandon_data(
+    context: &Context,
+    client: &mut Client,
+    body: &wire::AbandonData,
+    yes: bool,
+) -> Result<(), CliError> {
+    if !yes {
+        crate::ask("clients delete their own copies of the mail, contacts and events")?;
+    }
+    let done: wire::AbandonedData = client.post("/cluster/abandoned-data", body)?;
+    if done.accounts.is_empty() && !body.all {
+        return Err(CliError::argument("ACCOUNT", "this account does not await its data"));
+    }
+    context.output.done(&done, &format!("empty and in service now: {}", joined(&done.accounts)))
+}
+
 fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
     let token: wire::JoinToken = client.post("/cluster/tokens", &body)?;
     context.output.done(&token, &token.token)
@@ -170,8 +201,10 @@ fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Re
 fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
     let wire::Comparison { groups } = client.get("/cluster/comparison")?;
     context.output.list(&groups, &COMPARISONS)?;
+    let unknown: Vec<_> = groups.iter().filter(|group| group.verdict == "unknown").collect();
     match groups.iter().filter(|group| group.verdict == "different").count() {
-        0 => Ok(()),
+        0 if unknown.is_empty() => Ok(()),
+        0 => Err(CliError::NotCompared(joined(unknown.iter().map(|group| group.group.clone())))),
         count => Err(CliError::Damaged { count: count as u64 }),
     }
 }

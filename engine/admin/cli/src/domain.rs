@@ -319,10 +319,9 @@ impl DomainCommand {
                 client.call(Method::PUT, &alias_path(&name, &alias))?,
                 format!("{alias} is now an alias of {name}"),
             ),
-            DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => (
-                client.delete(&alias_path(&name, &alias))?,
-                format!("{alias} is no longer an alias of {name}"),
-            ),
+            DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => {
+                return alias_removed(context, &alias, &client.delete(&alias_path(&name, &alias))?);
+            }
             DomainCommand::CatchAll { name, to, none: _ } => {
                 let path = format!("{}/catch-all", path(&name));
                 let sentence = format!("catch-all of {name}: {}", to.as_deref().unwrap_or("none"));
@@ -334,6 +333,14 @@ impl DomainCommand {
         };
         context.output.done(&details, &sentence)
     }
+}
+
+fn alias_removed(context: &Context, alias: &str, result: &wire::RemovedDomainAlias) -> Result<(), CliError> {
+    context
+        .output
+        .done(result, &format!("{alias} is no longer an alias of {}", result.details.domain.name))?;
+    let warn = |list| context.output.line(&format!("warning: {list} still passes mail to {alias}"));
+    result.still_named_by.iter().try_for_each(warn)
 }
 
 impl Create {

@@ -110,6 +110,11 @@ pub enum CliError {
     /// A check of DNS records found no fault, but could not look up all of them.
     #[error("the check is incomplete, because DNS look-ups failed; try again")]
     DnsFailed,
+    /// The replicas of the named groups could not be compared.
+    #[error(
+        "cannot compare the replicas of {0}: a node is down or lags; see `estafette cluster status`, and try again"
+    )]
+    NotCompared(String),
     /// The server runs, but defers mail for the given reason.
     #[error("the server does not accept mail: {0}")]
     Unhealthy(&'static str),
@@ -132,6 +137,7 @@ impl CliError {
             }
             CliError::DnsRecords { .. } => "dns-records-wrong",
             CliError::DnsFailed => "dns-failed",
+            CliError::NotCompared(_) => "not-compared",
             CliError::Unhealthy(_) => "unhealthy",
             CliError::Incomplete { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",

@@ -36,6 +36,22 @@ pub enum HistoryCommand {
     /// Messages get new UIDs and the flags that they had. Nothing is removed, and no message is added
     /// to a mailbox that has it, so the command can be repeated.
     Restore(Restore),
+    /// List the earlier versions of overwritten and deleted contacts and events
+    Documents(Documents),
+    /// Bring back earlier versions of contacts and events
+    ///
+    /// Of several versions of one contact or event, the oldest is restored. The version that it
+    /// replaces enters the history. Attendees get no mail.
+    RestoreDocuments {
+        #[command(flatten)]
+        selection: Documents,
+        /// The IDs of the versions, from `estafette history documents`
+        #[arg(required_unless_present = "since", conflicts_with_all = ["since", "search"])]
+        ids: Vec<String>,
+        /// Restore into the address book or calendar "Restored", and keep the present versions
+        #[arg(long)]
+        beside: bool,
+    },
     /// Erase deleted messages, or the whole history, for good
     Erase {
         /// Username or address
@@ -43,7 +59,7 @@ pub enum HistoryCommand {
         /// The IDs of deleted messages, from `estafette history list` without --at
         #[arg(required_unless_present = "all")]
         ids: Vec<String>,
-        /// Erase all deleted mail, and all former flags and names
+        /// Erase all deleted mail, all former flags and names, and all earlier contacts and events
         #[arg(long, conflicts_with = "ids")]
         all: bool,
         /// Skip the prompt
@@ -87,6 +103,27 @@ pub struct Restore {
     #[arg(long, requires = "at")]
     reset_flags: bool,
 }
+
+#[derive(Debug, Args)]
+pub struct Documents {
+    /// Username or address
+    account: String,
+    /// Only the versions that were overwritten or deleted from this time on
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    since: Option<u64>,
+    /// Only the versions with this text in their name or summary
+    #[arg(long, value_name = "TEXT")]
+    search: Option<String>,
+}
+
+const DOCUMENTS: [Column<wire::PastDocument>; 6] = [
+    ("ID", |v| v.id.clone()),
+    ("KIND", |v| format!("{:?}", v.kind).to_lowercase()),
+    ("COLLECTION", |v| v.collection.clone()),
+    ("UNTIL", |v| timestamp(v.until_ms)),
+    ("NOW", |v| if v.deleted { "deleted" } else { "present" }.to_owned()),
+    ("TITLE", |v| v.title.clone()),
+];
 
 const EXTENT: [Column<wire::MailHistory>; 5] = [
     ("retention", |v| humantime::format_duration(Duration::from_millis(v.retention_ms)).to_string()),
@@ -140,6 +177,11 @@ impl HistoryCommand {
             }
             HistoryCommand::List { selection, search } => list(context, &mut client, selection, search),
             HistoryCommand::Restore(restore) => restore.run(context, &mut client),
+            HistoryCommand::Documents(selection) => output.list(&selection.list(&mut client)?, &DOCUMENTS),
+            HistoryCommand::RestoreDocuments { selection, ids, beside } => {
+                let total = selection.restore(&mut client, ids, beside)?;
+                output.done(&total, &format!("contacts and events restored: {}", total.restored))
+            }
             HistoryCommand::Erase { account, ids, all, yes } => {
                 if !yes {
                     confirm::ask(&format!("deleted mail of {account} would be erased"))?;
@@ -175,6 +217,42 @@ fn list(
         if query.after.is_none() {
             return pages.finish();
         }
+    }
+}
+
+impl Documents {
+    fn list(&self, client: &mut Client) -> Result<Vec<wire::PastDocument>, CliError> {
+        let (search, mut all) = (self.search.clone().unwrap_or_default(), Vec::new());
+        let mut query = wire::PastDocumentQuery { since_ms: self.since, search, ..Default::default() };
+        loop {
+            let page: wire::Page<wire::PastDocument> =
+                client.get(&with_query(&path(&self.account, "/documents"), &query)?)?;
+            all.extend(page.items);
+            query.after = page.next;
+            if query.after.is_none() {
+                return Ok(all);
+            }
+        }
+    }
+
+    fn restore(
+        &self,
+        client: &mut Client,
+        mut ids: Vec<String>,
+        beside: bool,
+    ) -> Result<wire::DocumentsRestored, CliError> {
+        if ids.is_empty() {
+            // The oldest versions come last, and therefore stay.
+            ids = self.list(client)?.into_iter().map(|version| version.id).collect();
+        }
+        let mut restored = 0;
+        for part in ids.chunks(PAGE) {
+            let body = wire::DocumentRestore { documents: part.to_vec(), beside };
+            let done: wire::DocumentsRestored =
+                client.post(&path(&self.account, "/restore-documents"), &body)?;
+            restored += done.restored;
+        }
+        Ok(wire::DocumentsRestored { restored })
     }
 }
 

@@ -32,6 +32,7 @@ mod customer;
 mod deleted;
 mod domain;
 mod domain_dns;
+mod erase;
 mod error;
 mod export;
 mod failed_commands;
@@ -69,7 +70,7 @@ mod trace;
 mod units;
 mod user_rules;
 
-pub use backup::{BackupArguments, BackupOutcome, OfflineRequest};
+pub use backup::{BackupArguments, BackupOutcome, OfflineRequest, RepositoryArguments, print_recovery};
 pub use cluster::ClusterCommand;
 pub use confirm::ask;
 pub use error::CliError;
@@ -121,6 +122,12 @@ pub enum Command {
     /// List, restore and purge deleted accounts and domains
     #[command(subcommand)]
     Deleted(deleted::DeletedCommand),
+    /// Erase all data of an account or a customer on all nodes
+    ///
+    /// This cannot be undone, not even from a backup. Each node rewrites its store. The exit status is 1
+    /// while data remains on a node.
+    #[command(subcommand)]
+    Erase(erase::EraseCommand),
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
@@ -203,6 +210,7 @@ impl Command {
             Command::Search(arguments) => arguments.run(context),
             Command::Ticket(command) => command.run(context),
             Command::Deleted(command) => command.run(context),
+            Command::Erase(command) => command.run(context),
             Command::Operator(command) => command.run(context),
             Command::Certificate(command) => command.run(context),
             Command::Mailbox(command) => command.run(context),

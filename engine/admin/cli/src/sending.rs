@@ -41,7 +41,7 @@ pub enum SenderCommand {
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// End the hold on an account, and send its held mail
+    /// End the hold on an account, and send its held mail, including scheduled mail from a backup
     Release(AccountArgument),
     /// Delete the scheduled and queued mail of a held account, and reset its counts; the hold stays
     Purge {
@@ -182,8 +182,9 @@ const FIELDS: [Column<wire::Sender>; 10] = [
     ("scheduled messages", |v| optional(v.scheduled_count)),
 ];
 
-const SCHEDULED: [Column<wire::ScheduledMessage>; 4] = [
+const SCHEDULED: [Column<wire::ScheduledMessage>; 5] = [
     ("SCHEDULED FOR (UTC)", |v| timestamp(v.send_ms)),
+    ("STATE", |v| if v.held { "held" } else { "waiting" }.to_owned()),
     ("SENDER", |v| v.sender.clone()),
     ("RECIPIENTS", |v| v.recipient_count.to_string()),
     ("TO", |v| v.recipients.join(", ")),

@@ -82,6 +82,6 @@ fn why_mail_is_deferred(status: &wire::NodeStatus) -> &'static str {
     } else if status.health != wire::StoreHealth::Good {
         "its store cannot be written; see the log"
     } else {
-        "a Raft group has no leader or no quorum; see `estafette cluster status`"
+        "a Raft group has no leader or no quorum, or the node is not up to date; see `estafette cluster status`"
     }
 }

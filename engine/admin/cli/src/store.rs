@@ -1,5 +1,6 @@
 //! `estafette store`: maintains the store of one node.
 
+use crate::client::with_query;
 use crate::output::bytes;
 use crate::{CliError, Context};
 use clap::Subcommand;
@@ -10,10 +11,20 @@ use hyper::Method;
 pub enum StoreCommand {
     /// Free disk space now: expire deleted mail, collect garbage, and rewrite the files
     Compact,
+    /// List the rows of an account by table, without secrets, to compare two copies of it
+    Dump {
+        /// The username or an address
+        #[arg(long)]
+        account: String,
+    },
 }
 
 impl StoreCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        if let StoreCommand::Dump { account } = self {
+            let path = with_query("/store/dump", &wire::DumpQuery { account })?;
+            return context.client()?.download(&path, &mut std::io::stdout()).map(drop);
+        }
         let done: wire::StoreCompaction = context.client()?.call(Method::POST, "/store/compact")?;
         let [before, after] = [done.bytes_before, done.bytes_after].map(bytes);
         let sentence =

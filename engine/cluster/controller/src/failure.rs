@@ -97,6 +97,7 @@ async fn has_quorum_without_us(mail: &MailStore, group: &Group) -> bool {
     let (raft, voting) = (mail.peers().raft(), group.status().voter_ids());
     let others = voting.iter().filter(|node| **node != mail.peers().id());
     let answers = join_all(others.map(|node| raft.status_at(*node, group.id()))).await;
-    let running = answers.into_iter().flatten().filter(|status| status.running).count();
+    let running =
+        answers.into_iter().flatten().filter(|status| status.running && status.rollback.is_none()).count();
     running > voting.len() / 2
 }

@@ -164,8 +164,14 @@ fn placement_state(cluster: &ClusterController) -> Placement {
 }
 
 async fn sync_replicas(cluster: &ClusterController) -> Result<(), Error> {
+    // After a rollback, only the current directory names all shards in which this node votes.
+    let raft = cluster.peers.raft();
+    let may_end_rebuild = raft.rollback().is_some() && cluster.peers.directory_barrier().await.is_ok();
     cluster.open_shards().await?;
     cluster.serve_caught_up_shards().await;
+    if may_end_rebuild {
+        raft.end_rebuild();
+    }
     let placements = cluster.peers.directory().read().placements();
     let wanted = wanted(cluster, &placements);
     for (shard, replicas) in placements.iter().filter(|(shard, _)| !wanted.contains(shard)) {

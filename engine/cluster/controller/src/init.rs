@@ -3,7 +3,7 @@
 //! The key of the cluster's CA is in the directory, so every node can issue certificates.
 
 use crate::{Error, JoinToken};
-use estafette_directory::{Actor, AuthorityKey, Change, NewCluster, NodeChange, Origin, View};
+use estafette_directory::{Actor, Change, NewCluster, NodeChange, Origin, View};
 use estafette_mesh::{Authority, ClusterId, NodeKey, NodeName};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_node::{CERTIFICATE_LIFE, FIRST_NODE, MeshNetwork, Network, NodeIdentity, Peers, Settings};
@@ -13,19 +13,21 @@ use std::time::Duration;
 
 /// The default lifetime of a join token, in milliseconds.
 pub const TOKEN_VALID_MS: u64 = 24 * 3600 * 1000;
+const ZONE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The hash under which the directory stores a public key.
+/// The hash under which the directory recognizes a node's key.
 pub(crate) fn key_hash(key: &[u8]) -> [u8; 32] {
     blake3::hash(key).into()
 }
 
-fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette_mesh::Error>)> {
-    let directory = directory.read();
+fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette_node::Error>)> {
+    let (data_key, directory) = (directory.data_key(), directory.read());
     let cluster = directory.cluster()?;
     let id = ClusterId(cluster.id);
     let certificate = cluster.authority_certificate.clone();
-    Some((id, Authority::from_parts(id, certificate, cluster.authority_key.as_bytes())))
+    let key = data_key.open(&cluster.authority_key).map_err(estafette_node::Error::from);
+    Some((id, key.and_then(|key| Ok(Authority::from_parts(id, certificate, &key)?))))
 }
 
 /// The id and the CA of this node's cluster.
@@ -54,10 +56,11 @@ impl Membership {
         Arc::new(Membership { peers, network, settings })
     }
 
-    /// Starts accepting join requests, activating formats and renewing the certificate.
+    /// Starts accepting join requests, activating formats, publishing the zone and renewing the certificate.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.network.handlers().register_join(self);
         crate::upgrade::start(&self.peers, jobs);
+        jobs.add(Job::every("node-zone", ZONE_CHECK_INTERVAL), self, Membership::publish_zone);
         let job = Job::every("mesh-certificate-renewal", RENEWAL_CHECK_INTERVAL);
         jobs.add(job, self, |membership| async move { membership.renew_certificate() });
     }
@@ -100,7 +103,7 @@ impl Membership {
         let cluster = NewCluster {
             id: id.0,
             authority_certificate: authority.certificate().to_vec(),
-            authority_key: AuthorityKey::new(authority.key().to_vec()),
+            authority_key: self.network.data_key().seal(authority.key()),
             node: FIRST_NODE,
             address,
             zone: self.settings.zone.clone(),
@@ -109,7 +112,9 @@ impl Membership {
         self.peers.change(actor, origin, Change::InitCluster(cluster)).await?;
         let certificate = authority.certify(NodeName(FIRST_NODE.0), public, CERTIFICATE_LIFE)?;
         let ca = authority.certificate().to_vec();
-        self.network.set_identity(NodeIdentity::new(id, FIRST_NODE, &key, certificate, ca, Vec::new()))?;
+        let key = self.network.data_key().seal(key.pkcs8());
+        let identity = NodeIdentity::new(id, FIRST_NODE, key, certificate, ca, Vec::new());
+        self.network.set_identity(identity.with_zone(&self.settings.zone))?;
         self.network.connect(self.peers.raft()).await?;
         tracing::info!(cluster = %id, "cluster initialized");
         Ok(())
@@ -154,6 +159,19 @@ impl Membership {
         self.peers.change(actor, origin, change).await?;
         let addresses = self.peers.directory().read().nodes().map(|node| node.address.clone()).collect();
         Ok(JoinToken { cluster: id.0, fingerprint: authority.fingerprint(), secret, addresses })
+    }
+
+    /// Writes `cluster.zone` to the directory after the setting has changed.
+    async fn publish_zone(self: Arc<Self>) -> JobResult {
+        let zone = &self.settings.zone;
+        let outdated = self.network.identity().filter(|identity| identity.zone != *zone);
+        if let Some(identity) = outdated.filter(|_| self.peers.has_current_directory()) {
+            let change = NodeChange::Zone(zone.clone());
+            self.peers.system_change(Change::ChangeNode { node: identity.node, change }).await?;
+            self.network.set_identity(identity.with_zone(zone))?;
+            tracing::info!(zone, "the zone of this node has changed");
+        }
+        Ok(Done)
     }
 
     fn renew_certificate(&self) -> JobResult {

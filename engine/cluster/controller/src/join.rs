@@ -2,14 +2,15 @@
 //!
 //! The new node generates its key and sends only the public part. The cluster stores only the hash
 //! of a token's secret. Joining is idempotent: a retry from the same data directory presents the same
-//! key and gets the same node id.
+//! key and gets the same node id. The response has the cluster's data key, so a used token and a public
+//! key must not suffice for a retry.
 
 use crate::init::{authority_of, key_hash};
 use crate::{Error, JoinToken, Membership};
 use bytes::Bytes;
-use estafette_directory::{Actor, Change, FORMAT_NEWEST, Origin, Reply};
+use estafette_directory::{Actor, Change, DataKey, FORMAT_NEWEST, Origin, Reply};
 use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, request_join};
-use estafette_node::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Settings, may_start};
+use estafette_node::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Sealing, Settings, may_start};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode, as_bytes};
 use std::net::SocketAddr;
@@ -31,6 +32,8 @@ struct JoinRequest {
     #[cbor(n(2), with = "as_bytes")] public_key: [u8; 32],
     #[n(3)] address: String,
     #[n(4)] label: String,
+    /// A value that only the holder of the private key can repeat.
+    #[cbor(n(5), with = "as_bytes")] retry_secret: [u8; 32],
 }
 
 #[rustfmt::skip]
@@ -40,6 +43,7 @@ struct JoinResponse {
     #[cbor(n(1), with = "as_bytes")] certificate: Vec<u8>,
     #[cbor(n(2), with = "as_bytes")] authority: Vec<u8>,
     #[n(3)] peers: Vec<(u64, String)>,
+    #[n(4)] data_key: DataKey,
 }
 
 impl JoinHandler for Membership {
@@ -77,7 +81,7 @@ async fn admit_known(
     let (_, authority) = authority_of(peers.directory())?;
     let change = Change::AdmitNode {
         secret_hash: JoinToken::secret_hash(&join_request.secret),
-        key_hash: key_hash(&join_request.public_key),
+        key_hash: key_hash([join_request.public_key, join_request.retry_secret].as_flattened()),
         address: join_request.address,
         zone: join_request.label,
     };
@@ -90,7 +94,8 @@ async fn admit_known(
     let nodes = peers.directory().read().nodes().map(|node| (node.id.0, node.address.clone())).collect();
     peers.sync_nodes();
     tracing::info!(%node, %from, "node admitted");
-    Ok(JoinResponse { node: node.0, certificate, authority: authority.certificate().to_vec(), peers: nodes })
+    let (authority, data_key) = (authority.certificate().to_vec(), peers.directory().data_key().clone());
+    Ok(JoinResponse { node: node.0, certificate, authority, peers: nodes, data_key })
 }
 
 /// The result of [`join`].
@@ -108,7 +113,12 @@ pub struct Joined {
 /// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`]; [`Error::NotAdmitted`] with the
 /// cluster's reason.
 #[crate::boxed]
-pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result<Joined, Error> {
+pub async fn join(
+    data: &Path,
+    settings: &Settings,
+    sealing: &Sealing,
+    token: &JoinToken,
+) -> Result<Joined, Error> {
     let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
     may_start(data)?;
     match NodeIdentity::read(data)? {
@@ -121,7 +131,7 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
         None => {}
     }
     let address = settings.advertised().map_err(Error::Advertised)?;
-    let key = key(data)?;
+    let key = key(data, sealing)?;
     let public = key.public_key()?;
     let join_request = JoinRequest {
         format: FORMAT_NEWEST,
@@ -129,13 +139,16 @@ pub async fn join(data: &Path, settings: &Settings, token: &JoinToken) -> Result
         public_key: public.0,
         address,
         label: settings.zone.clone(),
+        retry_secret: blake3::derive_key("Estafette join retry 1", key.pkcs8()),
     };
     let request = Bytes::from(estafette_record::encode(&join_request));
     let admitted = request_admission(token, request).await?;
     let node = NodeId(admitted.node);
     let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();
-    let identity = NodeIdentity::new(cluster, node, &key, admitted.certificate, admitted.authority, peers);
-    identity.write(data)?;
+    sealing.install(data, &admitted.data_key)?;
+    let key = admitted.data_key.seal(key.pkcs8());
+    let identity = NodeIdentity::new(cluster, node, key, admitted.certificate, admitted.authority, peers);
+    identity.with_zone(&settings.zone).write(data)?;
     let _ = std::fs::remove_file(data.join(KEY_FILE));
     Ok(Joined { node, already: false })
 }
@@ -165,21 +178,10 @@ async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResp
 }
 
 /// Loads the key of an interrupted join, or generates and stores a new one.
-fn key(data: &Path) -> Result<NodeKey, Error> {
-    use std::io::Write;
-    use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-    let path = data.join(KEY_FILE);
-    let failed = |source| estafette_node::Error::File { path: path.clone(), source };
-    if let Ok(bytes) = std::fs::read(&path)
-        && let Ok(key) = NodeKey::from_pkcs8(&bytes)
-    {
-        return Ok(key);
-    }
-    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(data).map_err(failed)?;
-    let key = NodeKey::create()?;
-    let mut options = std::fs::OpenOptions::new();
-    let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&path).map_err(failed)?;
-    file.write_all(key.pkcs8()).and_then(|()| file.sync_all()).map_err(failed)?;
+fn key(data: &Path, sealing: &Sealing) -> Result<NodeKey, Error> {
+    let stored = sealing.read_file(data, KEY_FILE)?;
+    let key = stored.map_or_else(NodeKey::create, |bytes| NodeKey::from_pkcs8(&bytes))?;
+    sealing.write_file(data, KEY_FILE, key.pkcs8())?;
     Ok(key)
 }
 
@@ -196,12 +198,19 @@ mod tests {
         let certificate =
             authority.certify(NodeName(3), key.public_key().unwrap(), CERTIFICATE_LIFE).unwrap();
         let authority = authority.certificate().to_vec();
-        NodeIdentity::new(id, NodeId(3), &key, certificate, authority, Vec::new())
-            .write(folder.path())
-            .unwrap();
+        NodeIdentity::new(
+            id,
+            NodeId(3),
+            DataKey::default().seal(key.pkcs8()),
+            certificate,
+            authority,
+            Vec::new(),
+        )
+        .write(folder.path())
+        .unwrap();
         let join = async |cluster| {
             let token = JoinToken { cluster, fingerprint: [0; 32], secret: [0; 32], addresses: Vec::new() };
-            super::join(folder.path(), &Settings::default(), &token).await
+            super::join(folder.path(), &Settings::default(), &Sealing::default(), &token).await
         };
         assert_eq!(join(id.0).await.unwrap(), Joined { node: NodeId(3), already: true });
         assert!(matches!(join([8; 16]).await, Err(Error::Joined)));

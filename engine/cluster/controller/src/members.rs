@@ -133,6 +133,7 @@ mod tests {
                 .collect(),
             quorum_ms: None,
             failure: None,
+            rollback: None,
             running: true,
         }
     }

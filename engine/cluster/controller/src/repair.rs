@@ -3,11 +3,12 @@
 //! A replica that was installed from a snapshot refers to blobs that it does not have. They are
 //! fetched here under a rate limit; the mail store fetches at once any that a session needs. Each
 //! blob is verified by its hash. The scrub reads all blobs continuously, so that corruption is
-//! found while another node still has a good copy.
+//! found while another node still has a good copy. A blob that no node supplies is taken from the
+//! backup repository, also on a standalone node.
 
 use crate::Settings;
 use crate::throttle::Throttle;
-use estafette_mailstore::{HEDGE_DELAY, MailStore};
+use estafette_mailstore::{BLOBS_FROM_BACKUP, HEDGE_DELAY, MailStore};
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::{NodeId, blocking};
 use estafette_storage::{BlobHash, NewBlob, Scrub, Store};
@@ -16,7 +17,7 @@ use futures_util::{StreamExt, stream};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::sleep_until;
 
 /// The polling interval while nothing needs repair.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -55,9 +56,6 @@ async fn fetch_missing(
     throttle: Arc<Throttle>,
     after: &mut Option<BlobHash>,
 ) -> JobResult {
-    if !mail.peers().is_joined() {
-        return Ok(Done);
-    }
     let (store, from) = (mail.store().clone(), after.take());
     let missing = next_batch(blocking(mail.store(), move || store.missing(from, BATCH_BLOBS)).await??);
     *after = missing.last().copied();
@@ -70,8 +68,8 @@ async fn fetch_missing(
         return Ok(if from.is_some() { NotDue } else { Done });
     }
     let count = missing.len();
-    if !fetch(&mail, missing, &throttle).await {
-        return Err(format!("no reachable node has the missing blobs ({count} tried)").into());
+    if !fetch(&mail, missing.clone(), &throttle).await && !fetch_from_backup(&mail, missing).await {
+        return Err(format!("no reachable node and no backup has the missing blobs ({count} tried)").into());
     }
     Ok(Pause(Duration::ZERO))
 }
@@ -144,28 +142,22 @@ async fn fetch_small_from(
 
 /// Replaces the blobs that reads or the scrub have found corrupt.
 async fn replace_damaged(mail: Arc<MailStore>) -> JobResult {
-    let damaged = mail.store().damaged(BATCH_BLOBS);
+    let damaged: Vec<BlobHash> = mail.store().damaged(usize::MAX).into_iter().map(|(hash, _)| hash).collect();
     let mut repaired = damaged.is_empty();
-    for (hash, reason) in damaged {
-        repaired |= repair_one(&mail, hash, &reason).await;
+    for batch in damaged.chunks(BATCH_BLOBS) {
+        repaired |= mail.repair_from_peers(batch.to_vec()).await > 0
+            || fetch_from_backup(&mail, batch.to_vec()).await;
     }
-    if repaired { Ok(Done) } else { Err("no corrupt blob could be repaired; the log names them".into()) }
+    let failure = "no reachable node and no backup has the corrupt blobs; the log names them";
+    if repaired { Ok(Done) } else { Err(failure.into()) }
 }
 
-async fn repair_one(mail: &Arc<MailStore>, hash: BlobHash, reason: &str) -> bool {
-    let Some(body) = mail.fetch_blob(hash, &|_| Instant::now()).await else {
-        tracing::error!(blob = %hash, reason, "cannot repair a corrupt blob: no reachable node has a copy");
-        return false;
-    };
-    let store = mail.store().clone();
-    match blocking(mail.store(), move || store.repair(body)).await {
-        Ok(Ok(())) => true,
-        Ok(Err(error)) => {
-            tracing::error!(blob = %hash, %error, "cannot repair a corrupt blob");
-            false
-        }
-        Err(_) => false,
-    }
+/// Fetches blobs through any node that has a repository. Returns whether any was stored.
+async fn fetch_from_backup(mail: &MailStore, wanted: Vec<BlobHash>) -> bool {
+    let peers = mail.peers();
+    let nodes = peers.members().into_iter().filter(|node| peers.reaches(*node)).collect();
+    let found = peers.call_any(BLOBS_FROM_BACKUP, nodes, &wanted).await;
+    mail.repair_from_peers(found.unwrap_or_default()).await > 0
 }
 
 /// Verifies the next `rate` bytes in the cycle through all blobs.

@@ -9,7 +9,7 @@ use estafette_api_types::{
 use estafette_directory::NodeState;
 use estafette_mailbox::{AccountRef, AccountState, read};
 use estafette_raft::{GroupId, NodeId, Status};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// A voter with a greater or unknown lag, in entries, does not count towards the remaining quorum.
@@ -33,24 +33,17 @@ impl ClusterController {
             groups.push((group, self.peers.leader_status(group).await));
         }
         let failed_commands = self.failed_commands().await;
-        let degraded = degraded(self, nodes.iter().map(|node| node.id)).await;
+        let (degraded, mut healthy) =
+            tokio::join!(degraded(self, nodes.iter().map(|node| node.id)), healthy_voters(self, &groups));
+        healthy.retain(|(_, node)| !degraded.contains_key(node));
         let peers = self.peers.network().links();
         let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
         let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into_iter().collect();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
-            let (safe_to_stop, advice) = advice(self, node.id, &degraded, &groups, &failed_commands);
-            let (state, advice) = match degraded.get(&node.id) {
-                Some(Degraded::Failed) => ("failed".to_owned(), failure_advice(self, node.id, safe_to_stop)),
-                Some(Degraded::Full) => {
-                    ("full".to_owned(), format!("{advice} Its disk is full: free some space."))
-                }
-                None if node.state == NodeState::Active && !self.peers.reaches(node.id) => {
-                    ("unreachable".to_owned(), advice)
-                }
-                None => (node.state.to_string(), advice),
-            };
+            let (safe_to_stop, advice) = advice(self, node.id, &healthy, &groups, &failed_commands);
+            let (state, advice) = state(self, node, degraded.get(&node.id), safe_to_stop, advice);
             ClusterNode {
                 id: node.id.0,
                 address: node.address.clone(),
@@ -216,6 +209,53 @@ enum Degraded {
     Failed,
     /// Its disk is full.
     Full,
+    /// It started from an old copy of its data directory.
+    Rebuilding,
+    /// No leader has confirmed its directory lately.
+    Behind,
+}
+
+/// The state of a node, and `advice` with the explanation of that state.
+fn state(
+    cluster: &ClusterController,
+    node: &estafette_directory::ClusterNode,
+    degraded: Option<&Degraded>,
+    safe_to_stop: bool,
+    advice: String,
+) -> (String, String) {
+    let (state, advice) = match degraded {
+        Some(Degraded::Failed) => ("failed", failure_advice(cluster, node.id, safe_to_stop)),
+        Some(Degraded::Full) => ("full", format!("{advice} Its disk is full: free some space.")),
+        _ if node.state != NodeState::Active => return (node.state.to_string(), advice),
+        Some(Degraded::Rebuilding) => {
+            ("rebuilding", format!("{advice} It started from an old copy of its data directory."))
+        }
+        Some(Degraded::Behind) => ("behind", format!("{advice} It is starting, or no leader reaches it.")),
+        None if cluster.peers.reaches(node.id) => ("active", advice),
+        None => ("unreachable", advice),
+    };
+    (state.to_owned(), advice)
+}
+
+/// The voters that lag little, and confirm that they run and have the entries that their leader assumes.
+async fn healthy_voters(
+    cluster: &ClusterController,
+    groups: &[(GroupId, Option<Status>)],
+) -> BTreeSet<(GroupId, NodeId)> {
+    let mut checks = Vec::new();
+    for (group, status) in groups {
+        let Some(status) = status else { continue };
+        for member in &status.members {
+            let is_close = status.lag(member.node).is_some_and(|lag| lag <= HEALTHY_LAG_MAX);
+            if member.is_voter && is_close && cluster.peers.reaches(member.node) {
+                checks.push(async move {
+                    let there = cluster.peers.raft().status_at(member.node, *group).await?;
+                    (there.running && there.last >= member.match_index).then_some((*group, member.node))
+                });
+            }
+        }
+    }
+    futures_util::future::join_all(checks).await.into_iter().flatten().collect()
 }
 
 async fn degraded(
@@ -231,8 +271,12 @@ async fn degraded(
         };
         if has_failed {
             Some((node, Degraded::Failed))
+        } else if status.full {
+            Some((node, Degraded::Full))
+        } else if status.rollback.is_some() {
+            Some((node, Degraded::Rebuilding))
         } else {
-            status.full.then_some((node, Degraded::Full))
+            (!cluster.peers.is_current_at(node).await).then_some((node, Degraded::Behind))
         }
     };
     let reached: Vec<NodeId> = nodes.filter(|node| cluster.peers.reaches(*node)).collect();
@@ -259,7 +303,7 @@ fn failure_advice(cluster: &ClusterController, node: NodeId, safe_to_stop: bool)
 fn advice(
     cluster: &ClusterController,
     node: NodeId,
-    degraded: &BTreeMap<NodeId, Degraded>,
+    healthy: &BTreeSet<(GroupId, NodeId)>,
     groups: &[(GroupId, Option<Status>)],
     failed_commands: &[FailedCommand],
 ) -> (bool, String) {
@@ -281,11 +325,7 @@ fn advice(
         {
             return (false, format!("No: a replica is stalled at the failed command {}.", one.id));
         }
-        let good = |other: &&NodeId| {
-            !degraded.contains_key(*other)
-                && cluster.peers.reaches(**other)
-                && status.lag(**other).is_some_and(|lag| lag <= HEALTHY_LAG_MAX)
-        };
+        let good = |other: &&NodeId| healthy.contains(&(*group, **other));
         let others = voting.iter().filter(|other| **other != node).filter(good).count();
         let needed = voting.len() / 2 + 1;
         if others < needed {

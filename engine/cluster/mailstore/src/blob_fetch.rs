@@ -1,4 +1,4 @@
-//! Fetches blobs from other nodes.
+//! Fetches blobs from other nodes. A corrupt blob is treated like a missing one.
 //!
 //! After a snapshot or a shard move, a replica refers to blobs that it does not have yet. A request
 //! that reads messages must therefore fetch them, whereas background work waits for the repair.
@@ -8,6 +8,7 @@
 
 use crate::{Error, MailStore};
 use estafette_node::admission::while_idle;
+use estafette_node::{Channel, PeerCall};
 use estafette_raft::{GroupId, NodeId};
 use estafette_storage::{Batch, BlobHash, NewBlob};
 use futures_util::StreamExt;
@@ -28,7 +29,31 @@ const BATCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// The most concurrent fetches of one batch.
 const FETCHES_MAX: usize = 8;
 
+/// Asks a node to copy blobs from its backup repository to its store, from which any node can fetch
+/// them. The response lists those that it has found.
+pub const BLOBS_FROM_BACKUP: PeerCall<Vec<BlobHash>, Option<Vec<BlobHash>>> =
+    PeerCall::new("backup-blobs", Channel::Bulk, Duration::from_secs(60));
+
 impl MailStore {
+    /// Whether a blob that no connected node has supplied counts as damaged, and not merely as late.
+    pub fn is_lost(&self, hash: &BlobHash) -> bool {
+        self.store.is_unreadable(hash)
+            && (!self.peers.is_joined()
+                || self.peers.members().into_iter().all(|node| self.peers.reaches(node)))
+    }
+
+    /// Fetches those of the blobs that this node cannot read, and returns how many it can read then.
+    #[crate::boxed]
+    pub async fn repair_from_peers(&self, blobs: Vec<BlobHash>) -> usize {
+        let mut readable = 0;
+        for hash in blobs {
+            if !self.store.is_unreadable(&hash) || self.fetch_and_store(hash).await.unwrap_or(false) {
+                readable += 1;
+            }
+        }
+        readable
+    }
+
     /// Runs `read`, and repeats it after fetching each blob that it finds missing.
     ///
     /// # Errors
@@ -37,7 +62,7 @@ impl MailStore {
         let deadline = Instant::now() + BATCH_TIMEOUT;
         loop {
             let result = read();
-            match result.as_ref().err().and_then(Error::missing_blob) {
+            match result.as_ref().err().and_then(Error::unreadable_blob) {
                 Some(_) if Instant::now() >= deadline => return Err(Error::FetchFailed),
                 Some(hash) if self.fetch_on_demand(hash).await? => {}
                 _ => return result,
@@ -55,7 +80,7 @@ impl MailStore {
             return Ok(());
         }
         let mut seen = BTreeSet::new();
-        let is_missing = |hash: &BlobHash| matches!(self.store.blob(hash), Ok(None)) && seen.insert(*hash);
+        let is_missing = |hash: &BlobHash| self.store.is_unreadable(hash) && seen.insert(*hash);
         let missing: Vec<BlobHash> = blobs.into_iter().filter(is_missing).collect();
         if missing.is_empty() {
             return Ok(());

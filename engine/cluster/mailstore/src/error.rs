@@ -46,6 +46,9 @@ pub enum Error {
     /// The cutover of the account's shard move took longer than the timeout.
     #[error("account {} is migrating to another shard; try again later", .0.0)]
     ShardMoveInProgress(AccountId),
+    /// A restore or a recovery has not brought back the rows of the account yet.
+    #[error("account {} is waiting for its data from a backup; try again later", .0.0)]
+    AwaitingData(AccountId),
     /// The transfer of a blob that this replica lacks has failed or timed out.
     #[error("cannot fetch messages from another node; try again later")]
     FetchFailed,
@@ -85,7 +88,7 @@ impl Error {
             Error::Mailbox(_) | Error::MessageLog(_) | Error::Tickets(_) | Error::Unexpected => true,
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
-            Error::NotCleared | Error::FetchFailed | Error::Random => false,
+            Error::AwaitingData(_) | Error::NotCleared | Error::FetchFailed | Error::Random => false,
         }
     }
 
@@ -93,7 +96,7 @@ impl Error {
     /// count: on a standalone node it is lost.
     pub fn is_transient(&self) -> bool {
         !self.is_fatal()
-            && self.missing_blob().is_none()
+            && self.unreadable_blob().is_none()
             && !matches!(self, Error::Refused(_) | Error::MailboxGone)
     }
 
@@ -127,12 +130,12 @@ impl Error {
         matches!(self, Error::Raft(estafette_raft::Error::Interrupted { .. }))
     }
 
-    /// The blob that a row refers to and this node does not have, if that is the cause.
-    pub fn missing_blob(&self) -> Option<BlobHash> {
-        use estafette_storage::Error::Missing;
+    /// The blob that is missing or corrupt on this node, if that is the cause.
+    pub fn unreadable_blob(&self) -> Option<BlobHash> {
         match self {
-            Error::Storage(Missing { hash })
-            | Error::Mailbox(estafette_mailbox::Error::Storage(Missing { hash })) => Some(*hash),
+            Error::Storage(error) | Error::Mailbox(estafette_mailbox::Error::Storage(error)) => {
+                error.unreadable_blob()
+            }
             _ => None,
         }
     }

@@ -30,10 +30,12 @@
 mod account;
 mod blob_fetch;
 mod clearance;
+mod erasure;
 mod error;
 mod history;
 mod import;
 mod indexer;
+mod install;
 mod jobs;
 mod line_endings;
 mod locator;
@@ -58,13 +60,14 @@ pub mod verify;
 use async_recursion::async_recursion as boxed;
 
 pub use account::AccountWatch;
-pub use blob_fetch::HEDGE_DELAY;
+pub use blob_fetch::{BLOBS_FROM_BACKUP, HEDGE_DELAY};
 pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop};
 pub use error::Error;
 pub use estafette_search_index::{
     EmailFilter, EmailSearch, Filter, Snippet, SortAddress, SortFields, SortKeys, TextField,
 };
 pub use indexer::IndexStatus;
+pub use install::Installation;
 pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, shard_move_id};
 pub use maildrop::MaildropSession;

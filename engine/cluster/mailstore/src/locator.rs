@@ -10,6 +10,7 @@
 //!   nothing, and the retry carries the same request ID.
 //! - [`AccountLocator::read_barrier`] returns a shard whose local rows contain every write that was
 //!   acknowledged before the call.
+//! - An account that awaits its data is neither read nor written, so it never looks empty.
 //! - The shard's row is read before the directory, because a shard move appears in the directory
 //!   before it appears in a row.
 
@@ -117,6 +118,19 @@ impl AccountLocator {
         locate(&self.directory, account)
     }
 
+    /// Whether the local directory says that a restore has yet to bring back the rows of an account.
+    pub fn awaits_data(&self, account: AccountId) -> bool {
+        self.directory.read().awaits_data(account)
+    }
+
+    pub(crate) async fn require_data(&self, account: AccountId) -> Result<(), Error> {
+        if !self.awaits_data(account) {
+            return Ok(());
+        }
+        self.control.read_barrier().await?;
+        if self.awaits_data(account) { Err(Error::AwaitingData(account)) } else { Ok(()) }
+    }
+
     /// Whether the local directory places the account in another shard.
     fn has_moved(&self, at: AccountRef) -> bool {
         self.of(at.account).is_some_and(|home| home != at)
@@ -127,9 +141,10 @@ impl AccountLocator {
     ///
     /// # Errors
     /// [`Error::Raft`] if a group is unavailable, [`Error::NoShard`], or [`Error::ShardMoveInProgress`] if
-    /// the cutover times out.
+    /// the cutover times out; [`Error::AwaitingData`].
     #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
+        self.require_data(at.account).await?;
         let (deadline, mut backoff) = (self.shards.deadline(), BACKOFF);
         let mut at = self.of(at.account).unwrap_or(at);
         loop {
@@ -209,6 +224,7 @@ impl AccountLocator {
         blobs: Vec<NewBlob>,
         deadline: Deadline,
     ) -> Result<(AccountRef, Response), Error> {
+        self.require_data(at.account).await?;
         let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
         let mut command = self.shards.command(at, action)?;
         command.retention = command.action.concerns_history().then(|| self.retention(at.account));
@@ -355,6 +371,8 @@ fn fixup(
     match state {
         Sealed if leaves => Fixup::Nothing,
         Arriving | Ready if comes => Fixup::Nothing,
+        // The account was purged in this shard, and then restored into another.
+        Gone if comes => Fixup::Do(Action::Revive),
         Sealed if home => Fixup::Do(Action::Unseal { of }),
         Ready if home => Fixup::Do(Action::Adopt { of }),
         Sealed if !home => Fixup::RemoveLater(Action::Clear { of }),
@@ -383,6 +401,13 @@ mod tests {
         assert_eq!(fixup(AccountState::Sealed, OF, SOURCE, Some(true), Some(&shard_move)), Fixup::Nothing);
         assert_eq!(fixup(AccountState::Arriving, OF, TARGET, Some(false), Some(&shard_move)), Fixup::Nothing);
         assert_eq!(fixup(AccountState::Ready, OF, TARGET, Some(false), Some(&shard_move)), Fixup::Nothing);
+    }
+
+    #[test]
+    fn a_restored_account_can_move_to_a_shard_that_has_purged_it() {
+        let moving = shard_move(6);
+        let gone = |shard_move| fixup(AccountState::Gone, OF, TARGET, Some(false), shard_move);
+        assert_eq!([gone(None), gone(Some(&moving))], [Fixup::Nothing, Fixup::Do(Action::Revive)]);
     }
 
     #[test]

@@ -111,7 +111,13 @@ impl MaildropSession {
         self.begun = found;
         let Some((_, hash, size)) = found else { return Ok(None) };
         let store = &self.mail.store;
-        self.mail.read_fetching(|| Ok(Some(store.blob_with_len(hash, size).read(range.clone())?))).await
+        let read = || {
+            let blob = store.blob_with_len(hash, size);
+            // Damage that shows only after the first range ends the session.
+            blob.require_undamaged()?;
+            Ok(Some(blob.read(range.clone())?))
+        };
+        self.mail.read_fetching(read).await
     }
 
     /// Retries a failed lookup in the account's new shard, if it has moved.

@@ -20,8 +20,6 @@ const GC_BLOBS_MAX: usize = 500;
 const NICENESS: i32 = 10;
 /// The number of accounts whose mail is deleted concurrently, so that they share log entries.
 const PURGED_AT_ONCE: usize = 32;
-/// How long the Raft groups get to purge their logs, which they do in the background.
-const LOG_PURGE_WAIT: Duration = Duration::from_millis(500);
 
 /// The result of [`MailStore::compact`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,7 +63,7 @@ fn collect_garbage(store: &Store, should_stop: impl Fn() -> bool) -> Result<u64,
 
 impl MailStore {
     /// Runs `work` at a low priority. Its flag is set when the future is dropped.
-    async fn in_background<T: Send + 'static>(
+    pub(crate) async fn in_background<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Store, &AtomicBool) -> Result<T, estafette_storage::Error> + Send + 'static,
     ) -> Result<T, Error> {
@@ -98,7 +96,7 @@ impl MailStore {
     }
 
     /// Does all pending work that frees space on this node: expires the deleted mail of the shards that
-    /// it leads, collects garbage unless `is_paused`, and rewrites the files.
+    /// it leads, collects garbage unless `is_paused`, purges the Raft logs and rewrites the files.
     ///
     /// # Errors
     /// [`Error::Storage`] if the store fails, or has too little free space for the work.
@@ -111,10 +109,9 @@ impl MailStore {
             collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
         });
         let deleted = collect.await?;
-        for group in self.peers.raft().groups() {
-            group.compact().await?;
+        if let Err(error) = self.peers.raft().purge_logs().await {
+            tracing::warn!(%error, "the compaction leaves a Raft log as it is");
         }
-        tokio::time::sleep(LOG_PURGE_WAIT).await;
         self.in_background(Store::compact_all).await?;
         Ok(Compacted { bytes_before, bytes_after: self.store.disk_bytes(), deleted })
     }
@@ -135,6 +132,10 @@ impl MailStore {
     }
 
     async fn purge_account(&self, at: AccountRef, _counted: Purging<'_>) -> bool {
+        // A restore may have brought the account back while it waited for its turn.
+        if self.directory().read().kept_account(at.account).is_some_and(|kept| kept.shard == Some(at.shard)) {
+            return true;
+        }
         let removed = self.locator().remove(at, Action::DeleteAccount).await;
         if let Err(error) = &removed {
             tracing::warn!(account = at.account.0, shard = at.shard.0, %error, "orphan cleanup will remove the mail of a purged account");

@@ -180,9 +180,10 @@ impl MailStore {
     /// Returns the sign-in history of an account.
     ///
     /// # Errors
-    /// [`Error::NoShard`] if no replica responds.
+    /// [`Error::NoShard`] if no replica responds; [`Error::AwaitingData`].
     #[crate::boxed]
     pub async fn sign_ins(&self, at: AccountRef) -> Result<SignInHistory, Error> {
+        self.locator().require_data(at.account).await?;
         match self.query(at.shard, Query::SignIns(at.account)).await? {
             Response::SignIns(history) => Ok(history),
             _ => Err(Error::NoShard(at.shard)),

@@ -37,7 +37,7 @@ impl MailStore {
             let mut fetched = Ok(());
             let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch(blobs);
             let keys = index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map);
-            keys.or_else(|error| fetched.and(Err(error.into())))
+            fetched.and(keys.map_err(Error::from))
         })
     }
 

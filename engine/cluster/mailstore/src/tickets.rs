@@ -11,7 +11,7 @@ use std::time::Duration;
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(600);
 
 impl MailStore {
-    fn ticket_shard(&self) -> Result<ShardId, Error> {
+    pub(crate) fn ticket_shard(&self) -> Result<ShardId, Error> {
         self.directory().read().shards().iter().min().copied().ok_or(Error::NoShard(ShardId(0)))
     }
 
@@ -53,9 +53,7 @@ impl MailStore {
             let Some(last) = accounts.last() else { break };
             first = AccountId(last.0.saturating_add(1));
             // An account that is missing from a lagging directory may be new.
-            if self.peers().directory_barrier().await.is_err() {
-                break;
-            }
+            self.peers().directory_barrier().await?;
             accounts.retain(|id| {
                 let directory = self.directory().read();
                 directory.account(*id).is_none() && directory.deleted_account(*id).is_none()

@@ -6,10 +6,15 @@
 
 use crate::Error;
 use estafette_directory::Directory;
+use estafette_mailbox::{AccountRef, read};
 use estafette_raft::{Failure, GroupId, commands_set_aside, stalled_at};
-use estafette_storage::{Problem, Progress, View};
-use estafette_types::{AccountId, ShardId};
+use estafette_storage::{BlobHash, Problem, Progress, View};
+use estafette_types::{AccountId, ShardId, Uid};
 use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// The most damaged messages that are named.
+const NAMED_MAX: usize = 10_000;
 
 /// The result of [`verify`].
 #[derive(Debug, Default, Serialize)]
@@ -30,7 +35,8 @@ pub struct Report {
     pub log_references: u64,
     /// The number of unfinished uploads.
     pub spooled: u64,
-    /// The number of problems, which may exceed the length of `problems`.
+    /// The number of problems, which may exceed the length of `problems`. The messages of a blob do
+    /// not count separately.
     pub problem_count: u64,
     /// The first problems of each kind.
     pub problems: Vec<ProblemReport>,
@@ -69,9 +75,10 @@ pub struct ShardReport {
 /// An inconsistency or damage.
 #[derive(Debug, Serialize)]
 pub struct ProblemReport {
-    /// `mailbox`, `queue`, `blob`, `log` or `command`.
+    /// `mailbox`, `queue`, `blob`, `message`, `log` or `command`.
     pub part: &'static str,
-    /// The key of the row, the hash of the blob, or the ID of the failed command.
+    /// The key of the row, the hash of the blob, the account, folder and UID of the message, or the ID
+    /// of the failed command.
     pub location: String,
     /// What is wrong.
     pub description: String,
@@ -119,6 +126,7 @@ pub fn verify(
         check_shard(view, *shard, &mut report, &mut references)?;
     }
     let blobs = view.verify(references.into_iter().map(Ok), progress)?;
+    name_messages(view, directory, &blobs.problems, &mut report);
     for (location, description) in blobs.problems.iter().map(blob_problem) {
         report.add("blob", location, description);
     }
@@ -137,13 +145,51 @@ pub fn verify(
     })
 }
 
-/// Reports the failed commands of a group, and returns the blobs of those that are set aside.
-fn check_commands(
+/// Reports the messages whose blobs are corrupt or missing.
+fn name_messages(view: &View, directory: &Directory, problems: &[Problem], report: &mut Report) {
+    let unreadable = problems.iter().filter_map(|problem| match problem {
+        Problem::Damaged { hash, .. } | Problem::ToFetch { hash } | Problem::Missing { hash, .. } => {
+            Some(*hash)
+        }
+        _ => None,
+    });
+    let blobs: BTreeSet<BlobHash> = unreadable.collect();
+    let accounts = directory.shards().iter().filter(|_| !blobs.is_empty()).flat_map(|shard| {
+        let next = move |after| read::next_account(view, *shard, after).ok().flatten().map(|found| found.at);
+        std::iter::successors(next(None), move |at| next(Some(at.account)).filter(|next| next != at))
+    });
+    let named = accounts.filter_map(|at| {
+        let account = directory.kept_account(at.account)?;
+        let address = directory.primary_address(account).map(|address| address.to_string());
+        Some(users_of(view, &address.unwrap_or_else(|| account.username.to_string()), at, &blobs))
+    });
+    for (hash, place) in named.flatten().take(NAMED_MAX) {
+        report.add("message", place, format!("blob {hash} is corrupt or missing"));
+    }
+}
+
+/// Names the messages of an account that have one of `blobs`, as "OWNER, folder NAME, UID N". Rows
+/// that this node lacks or cannot read are skipped.
+pub fn users_of(
     view: &View,
-    directory: &Directory,
-    group: GroupId,
-    report: &mut Report,
-) -> Vec<estafette_storage::BlobHash> {
+    owner: &str,
+    at: AccountRef,
+    blobs: &BTreeSet<BlobHash>,
+) -> Vec<(BlobHash, String)> {
+    let mut found = Vec::new();
+    for folder in read::mailboxes(view, at).unwrap_or_default() {
+        let Some((mailbox, _)) = folder.mailbox else { continue };
+        let Ok(messages) = read::messages(view, mailbox, Uid::MIN..=Uid::MAX) else { continue };
+        let damaged = messages.map_while(Result::ok).filter(|message| blobs.contains(&message.row.blob));
+        for message in damaged.take(NAMED_MAX - found.len()) {
+            found.push((message.row.blob, format!("{owner}, folder {}, UID {}", folder.name, message.uid)));
+        }
+    }
+    found
+}
+
+/// Reports the failed commands of a group, and returns the blobs of those that are set aside.
+fn check_commands(view: &View, directory: &Directory, group: GroupId, report: &mut Report) -> Vec<BlobHash> {
     let (stalled, kept) = match (stalled_at(view, group), commands_set_aside(view, group)) {
         (Ok(stalled), Ok(kept)) => (stalled, kept),
         (Err(error), _) | (_, Err(error)) => {
@@ -172,7 +218,7 @@ fn check_shard(
     view: &View,
     shard: ShardId,
     report: &mut Report,
-    references: &mut Vec<(u32, estafette_storage::BlobHash)>,
+    references: &mut Vec<(u32, BlobHash)>,
 ) -> Result<(), Error> {
     let mut note = |hash, _| references.push((shard.0, hash));
     let mail = estafette_mailbox::check(view, shard, &mut note)?;
@@ -201,7 +247,7 @@ fn blob_problem(problem: &Problem) -> (String, String) {
     match problem {
         Problem::Damaged { hash, reason } => (hash.to_string(), format!("damaged: {reason}")),
         Problem::ToFetch { hash } => {
-            (hash.to_string(), "missing; waiting for repair from another node".to_owned())
+            (hash.to_string(), "missing; waiting for repair from another node or the backup".to_owned())
         }
         Problem::Missing { hash, scope: Some(shard) } => {
             (hash.to_string(), format!("missing, but referenced by shard {shard}"))

@@ -42,6 +42,12 @@ pub enum Error {
         /// What is wrong with it.
         reason: String,
     },
+    /// The sealing key or the data key is missing or wrong.
+    #[error(transparent)]
+    Key(#[from] crate::KeyError),
+    /// A stored secret cannot be opened.
+    #[error(transparent)]
+    Seal(#[from] estafette_directory::SealError),
     /// The mesh port cannot be bound.
     #[error("cannot listen on {} for other nodes: {source}", String::from(*address))]
     Listen {

@@ -1,15 +1,16 @@
 //! The node's identity: the files in `cluster/` of its data directory.
 //!
-//! A data directory belongs to one node of one cluster for ever. The private key never leaves it.
+//! A data directory belongs to one node of one cluster for ever. The private key never leaves it,
+//! and is sealed with the data key.
 
 use crate::Error;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use estafette_directory::{DataKey, Sealed};
 use estafette_mesh::{Authority, ClusterId, Identity, NodeKey, NodeName};
 use estafette_raft::NodeId;
 use estafette_storage::Store;
 use serde::{Deserialize, Serialize};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ const REMOVED_FILE: &str = "removed";
 const STARTED_FILE: &str = "started";
 /// The name of `cluster/` while the node is being made standalone.
 const RECOVERING_FOLDER: &str = "cluster.recovering";
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 /// The validity of a node's mesh certificate.
 pub const CERTIFICATE_LIFE: Duration = Duration::from_secs(90 * 24 * 3600);
 /// The certificate is renewed when this much of its validity is left.
@@ -45,6 +46,10 @@ pub struct NodeIdentity {
     certified_s: u64,
     /// The addresses of the other nodes at the time of joining.
     pub(crate) peers: Vec<(NodeId, String)>,
+    /// The value of `cluster.zone` that was last applied. A join token or an operator may have chosen
+    /// another zone, which holds until the setting changes.
+    #[serde(default)]
+    pub zone: String,
 }
 
 mod base {
@@ -69,7 +74,7 @@ impl NodeIdentity {
     pub fn new(
         cluster: ClusterId,
         node: NodeId,
-        key: &NodeKey,
+        key: Sealed,
         certificate: Vec<u8>,
         authority: Vec<u8>,
         peers: Vec<(NodeId, String)>,
@@ -78,12 +83,19 @@ impl NodeIdentity {
             version: VERSION,
             cluster: cluster.to_string(),
             node,
-            key: key.pkcs8().to_vec(),
+            key: key.into_bytes(),
             certificate,
             authority,
             certified_s: now_s(),
             peers,
+            zone: String::new(),
         }
+    }
+
+    /// This identity with another applied value of `cluster.zone`.
+    #[must_use]
+    pub fn with_zone(&self, zone: &str) -> NodeIdentity {
+        NodeIdentity { zone: zone.to_owned(), ..self.clone() }
     }
 
     fn path(data: &Path) -> PathBuf {
@@ -93,7 +105,7 @@ impl NodeIdentity {
     /// Reads the identity from a data directory; `None` if the node is standalone.
     ///
     /// # Errors
-    /// [`Error::File`]; [`Error::BadIdentity`] if the file is corrupt or of a newer version.
+    /// [`Error::File`]; [`Error::BadIdentity`] if the file is corrupt or of another version.
     pub fn read(data: &Path) -> Result<Option<NodeIdentity>, Error> {
         NodeIdentity::read_file(NodeIdentity::path(data))
     }
@@ -115,7 +127,8 @@ impl NodeIdentity {
         let identity: NodeIdentity = serde_json::from_slice(&text)
             .map_err(|error| Error::BadIdentity { path: path.clone(), reason: error.to_string() })?;
         if identity.version != VERSION {
-            let reason = format!("version {} is newer than this program", identity.version);
+            let reason =
+                format!("it has version {}, but this program reads version {VERSION}", identity.version);
             return Err(Error::BadIdentity { path, reason });
         }
         Ok(Some(identity))
@@ -136,32 +149,39 @@ impl NodeIdentity {
         ClusterId::parse(&self.cluster)
     }
 
-    fn key(&self) -> Result<NodeKey, Error> {
-        Ok(NodeKey::from_pkcs8(&self.key)?)
+    fn key(&self, data_key: &DataKey) -> Result<NodeKey, Error> {
+        Ok(NodeKey::from_pkcs8(&data_key.open(&Sealed::from_bytes(self.key.clone()))?)?)
     }
 
     /// The certificate and key for the mesh.
-    pub(crate) fn credentials(&self) -> Result<Identity, Error> {
+    pub(crate) fn credentials(&self, data_key: &DataKey) -> Result<Identity, Error> {
         let cluster = self.cluster().ok_or_else(|| Error::BadIdentity {
             path: Path::new(FOLDER).join(FILE),
             reason: "the cluster id is invalid".to_owned(),
         })?;
         let node = NodeName(self.node.0);
-        Ok(Identity::new(cluster, node, self.certificate.clone(), &self.key()?, self.authority.clone())?)
+        Ok(Identity::new(
+            cluster,
+            node,
+            self.certificate.clone(),
+            &self.key(data_key)?,
+            self.authority.clone(),
+        )?)
     }
 
     /// Whether the certificate is invalid or close to its expiry.
-    pub fn is_to_be_renewed(&self) -> bool {
+    pub fn is_to_be_renewed(&self, data_key: &DataKey) -> bool {
         let age = now_s().saturating_sub(self.certified_s);
-        age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs() || self.credentials().is_err()
+        age + CERTIFICATE_LEFT_MIN.as_secs() >= CERTIFICATE_LIFE.as_secs()
+            || self.credentials(data_key).is_err()
     }
 
     /// This identity with a new certificate.
     ///
     /// # Errors
     /// [`Error::Mesh`] if the key is invalid or signing fails.
-    pub fn renewed(&self, authority: &Authority) -> Result<NodeIdentity, Error> {
-        let public = self.key()?.public_key()?;
+    pub fn renewed(&self, data_key: &DataKey, authority: &Authority) -> Result<NodeIdentity, Error> {
+        let public = self.key(data_key)?.public_key()?;
         let certificate = authority.certify(NodeName(self.node.0), public, CERTIFICATE_LIFE)?;
         Ok(NodeIdentity { certificate, certified_s: now_s(), ..self.clone() })
     }
@@ -169,20 +189,7 @@ impl NodeIdentity {
 
 /// Writes a file in `cluster/` atomically, readable only by its owner.
 fn write(data: &Path, name: &str, text: &[u8]) -> Result<(), Error> {
-    use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-    let folder = data.join(FOLDER);
-    let path = folder.join(name);
-    let written = || -> std::io::Result<()> {
-        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
-        let part = path.with_extension("part");
-        let mut options = std::fs::OpenOptions::new();
-        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&part)?;
-        file.write_all(text)?;
-        file.sync_all()?;
-        std::fs::rename(&part, &path)?;
-        std::fs::File::open(&folder)?.sync_all()
-    };
-    written().map_err(|source| Error::File { path: path.clone(), source })
+    crate::write_private(&data.join(FOLDER).join(name), text)
 }
 
 /// Records that the node was removed, for commands that wait for it after its server has exited.
@@ -271,7 +278,7 @@ mod tests {
         let identity = NodeIdentity::new(
             cluster,
             NodeId(3),
-            &key,
+            DataKey::default().seal(key.pkcs8()),
             certificate,
             authority.certificate().to_vec(),
             Vec::new(),
@@ -279,8 +286,8 @@ mod tests {
         identity.write(folder.path()).unwrap();
         let read = NodeIdentity::read(folder.path()).unwrap().unwrap();
         assert_eq!((read.node, read.cluster()), (NodeId(3), Some(cluster)));
-        read.credentials().unwrap();
-        assert!(!read.is_to_be_renewed());
+        read.credentials(&DataKey::default()).unwrap();
+        assert!(!read.is_to_be_renewed(&DataKey::default()));
         let mode = NodeIdentity::path(folder.path()).metadata().unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
     }

@@ -15,6 +15,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod addresses;
 pub mod admission;
 mod call;
 mod error;
@@ -23,6 +24,8 @@ mod identity;
 pub mod job;
 mod network;
 mod quorum;
+mod readiness;
+mod sealing;
 mod settings;
 mod transport;
 
@@ -34,6 +37,7 @@ pub use identity::{
     was_removed,
 };
 pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
+pub use sealing::{KeyError, Sealing, bind_store, write_private};
 pub use settings::Settings;
 pub use transport::MeshNetwork;
 
@@ -43,9 +47,8 @@ use bytes::Bytes;
 use estafette_directory::{Actor, Change, Command, FORMAT_FIRST, Origin, Reply, View};
 use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
 use estafette_types::{AccountId, ShardId};
-use futures_util::future::join_all;
-use job::{Done, Job, JobResult, Jobs};
-use parking_lot::RwLock;
+use job::{Done, Job, Jobs};
+use parking_lot::{Mutex, RwLock};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -60,8 +63,6 @@ const CATCH_UP: PeerCall<(), ()> =
     PeerCall::new("directory-barrier", Channel::Entries, Duration::from_secs(5));
 /// How long a directory change waits for each other node to apply it.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(250);
-/// The interval between attempts to connect to unreachable nodes.
-const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The interval at which the directory frees decoded records.
 const TRIM_INTERVAL: Duration = Duration::from_secs(1);
@@ -72,6 +73,9 @@ pub struct Peers {
     raft: Arc<RaftNode>,
     control: GroupClient,
     directory: View,
+    addresses: Mutex<addresses::Addresses>,
+    /// The start of the last read barrier that confirmed the directory.
+    confirmed_at: Mutex<Option<Instant>>,
     quorum_lost: AtomicBool,
     /// The groups that lack a quorum, each with the time when that was first seen.
     without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
@@ -100,6 +104,8 @@ impl Peers {
             raft,
             control,
             directory,
+            addresses: Mutex::default(),
+            confirmed_at: Mutex::default(),
             quorum_lost,
             without_quorum: RwLock::default(),
             stale_reads_for,
@@ -108,6 +114,8 @@ impl Peers {
             jobs: job::Registry::default(),
             changes: ChangeLimits::new(),
         });
+        addresses::serve(&peers);
+        readiness::serve(&peers);
         // The caller does not wait for a node that cannot catch up.
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
         peers.serve(
@@ -118,15 +126,17 @@ impl Peers {
         peers
     }
 
-    /// Applies the settings that concern formats and quorum loss. Call it once, before [`Peers::start`].
+    /// Applies the settings that concern addresses, formats and quorum loss. Call it once, before [`Peers::start`].
     pub fn configure(&self, settings: &Settings) {
         let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
         self.limit_format(settings.max_format);
+        self.set_addresses(settings.advertised().ok(), settings.peer_addresses().unwrap_or_default());
     }
 
-    /// Starts the quorum monitor and the reconnection loop.
+    /// Starts the jobs that announce this node and watch its quorum and its directory.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
-        jobs.add(Job::every("peer-reconnect", RECONNECT_INTERVAL), self, Peers::reconnect);
+        addresses::start(self, jobs);
+        readiness::start(self, jobs);
         jobs.add(Job::every("directory-trim", TRIM_INTERVAL), &self.directory, |directory| async move {
             directory.trim();
             Ok(Done)
@@ -248,16 +258,6 @@ impl Peers {
         self.call_all(CATCH_UP, self.connected(), &()).await;
     }
 
-    /// Gives the network the nodes that the directory lists.
-    pub fn sync_nodes(&self) {
-        let nodes: Vec<_> =
-            self.directory.read().nodes().map(|node| (node.id, node.address.clone())).collect();
-        // The directory of a new node is empty at first; the addresses from its join stay until then.
-        if self.is_joined() && !nodes.is_empty() {
-            self.network.set_nodes(nodes);
-        }
-    }
-
     /// The status of a group as its leader reports it; `None` if no leader can be found.
     #[crate::boxed]
     pub async fn leader_status(&self, group: GroupId) -> Option<Status> {
@@ -288,13 +288,5 @@ impl Peers {
             directory.nodes().map(|node| node.id).filter(|node| !nodes.contains(node)).collect();
         nodes.extend(others);
         nodes
-    }
-
-    /// Calls unreachable nodes. A new node sends nothing by itself, and the reconciler adds only
-    /// connected nodes to groups.
-    async fn reconnect(self: Arc<Self>) -> JobResult {
-        let unreachable = self.network.nodes().into_iter().filter(|node| !self.reaches(*node));
-        join_all(unreachable.map(|node| self.raft.has_all_blobs(node))).await;
-        Ok(Done)
     }
 }

@@ -1,8 +1,9 @@
 //! The `[cluster]` section of the settings.
 
-use estafette_raft::Timeouts;
+use estafette_raft::{NodeId, Timeouts};
 use estafette_types::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// Communication between the nodes of a cluster.
@@ -15,6 +16,9 @@ pub struct Settings {
     /// The "host:port" to which other nodes connect. If empty, `listen` is used, which must then
     /// not be a wildcard address.
     pub advertise: String,
+    /// The new addresses of other nodes, each as "ID=host:port". They are needed only when half of the
+    /// nodes or more change their addresses at once, and can be removed afterwards.
+    pub peers: Vec<String>,
     /// The failure domain of this node, such as a rack or a room. The replicas of a shard are
     /// spread over different zones.
     pub zone: String,
@@ -42,6 +46,7 @@ impl Default for Settings {
         Settings {
             listen: Endpoint { address: Some(IpAddr::V4(Ipv4Addr::LOCALHOST)), port: 7400 },
             advertise: String::new(),
+            peers: Vec::new(),
             zone: String::new(),
             repair_rate: Size::mib(50),
             read_index_timeout: TimeSpan::seconds(2),
@@ -59,6 +64,11 @@ impl Settings {
     /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
         check_range("cluster.listen", self.listen.port > 0, "an address with a port other than 0")?;
+        check_range(
+            "cluster.peers",
+            self.peer_addresses().is_some(),
+            "a list of \"ID=host:port\", with each node ID once",
+        )?;
         check_range("cluster.repair_rate", self.repair_rate >= Size::kib(64), "at least 64KiB")?;
         check_range(
             "cluster.read_only_without_quorum",
@@ -72,6 +82,17 @@ impl Settings {
             "between 1ms and 50s",
         )?;
         check_range("cluster.write_timeout", timeouts.contains(&self.write_timeout), "between 1ms and 50s")
+    }
+
+    /// Returns the addresses in `peers` by node; `None` if an entry is malformed or a node is repeated.
+    pub(crate) fn peer_addresses(&self) -> Option<BTreeMap<NodeId, String>> {
+        let parse = |entry: &String| {
+            let (node, address) = entry.split_once('=')?;
+            estafette_directory::check_node_address(address).ok()?;
+            Some((NodeId(node.parse().ok()?), address.to_owned()))
+        };
+        let addresses: BTreeMap<_, _> = self.peers.iter().map(parse).collect::<Option<_>>()?;
+        (addresses.len() == self.peers.len()).then_some(addresses)
     }
 
     /// Returns the timeouts for the clients of Raft groups.

@@ -6,6 +6,7 @@
 use crate::identity::{self, NodeIdentity};
 use crate::{Error, Handlers, Network, RAFT_PREFIX, StreamHead};
 use bytes::{Buf, Bytes};
+use estafette_directory::DataKey;
 use estafette_mesh::{AcceptedStream, Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream};
 use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Transport, TransportError};
 use estafette_types::Endpoint;
@@ -21,6 +22,7 @@ use tokio::task::JoinSet;
 /// This node's identity and its end of the mesh.
 pub struct MeshNetwork {
     data: PathBuf,
+    data_key: DataKey,
     listen: Endpoint,
     streams_max: usize,
     identity: RwLock<Option<Arc<NodeIdentity>>>,
@@ -34,9 +36,15 @@ impl MeshNetwork {
     ///
     /// # Errors
     /// As [`NodeIdentity::read`].
-    pub fn new(data: &Path, listen: Endpoint, streams_max: usize) -> Result<MeshNetwork, Error> {
+    pub fn new(
+        data: &Path,
+        data_key: DataKey,
+        listen: Endpoint,
+        streams_max: usize,
+    ) -> Result<MeshNetwork, Error> {
         Ok(MeshNetwork {
             data: data.to_owned(),
+            data_key,
             listen,
             streams_max,
             identity: RwLock::new(NodeIdentity::read(data)?.map(Arc::new)),
@@ -45,12 +53,22 @@ impl MeshNetwork {
         })
     }
 
+    /// The cluster's data key, which seals the key of the identity.
+    pub fn data_key(&self) -> &DataKey {
+        &self.data_key
+    }
+
+    /// The identity of this node; `None` while it is standalone.
+    pub fn identity(&self) -> Option<Arc<NodeIdentity>> {
+        self.identity.read().clone()
+    }
+
     /// Stores a new identity, and presents its certificate on new connections.
     ///
     /// # Errors
     /// [`Error::File`]; [`Error::Mesh`] if the certificate is not valid.
     pub fn set_identity(&self, identity: NodeIdentity) -> Result<(), Error> {
-        let credentials = identity.credentials()?;
+        let credentials = identity.credentials(&self.data_key)?;
         identity.write(&self.data)?;
         if let Some(mesh) = self.mesh.get() {
             mesh.renew(credentials)?;
@@ -61,7 +79,7 @@ impl MeshNetwork {
 
     /// Whether the certificate has expired or will soon.
     pub fn needs_renewal(&self) -> bool {
-        self.identity.read().as_ref().is_some_and(|identity| identity.is_to_be_renewed())
+        self.identity.read().as_ref().is_some_and(|identity| identity.is_to_be_renewed(&self.data_key))
     }
 
     /// Replaces the certificate with a new one from the cluster's CA.
@@ -70,7 +88,7 @@ impl MeshNetwork {
     /// [`Error::Standalone`]; as [`MeshNetwork::set_identity`].
     pub fn renew(&self, authority: &Authority) -> Result<(), Error> {
         let identity = self.identity.read().clone().ok_or(Error::Standalone)?;
-        self.set_identity(identity.renewed(authority)?)
+        self.set_identity(identity.renewed(&self.data_key, authority)?)
     }
 
     /// Starts the mesh with the nodes that were known at joining. Does nothing on a standalone node,
@@ -87,7 +105,9 @@ impl MeshNetwork {
         let dispatcher = Dispatcher { raft: Arc::downgrade(raft), handlers: Arc::clone(&self.handlers) };
         let mut settings = estafette_mesh::Settings::default();
         settings.streams_max = settings.streams_max.min(self.streams_max);
-        let mesh = Mesh::start(identity.credentials()?, listener, settings, Arc::new(dispatcher)).await?;
+        let mesh =
+            Mesh::start(identity.credentials(&self.data_key)?, listener, settings, Arc::new(dispatcher))
+                .await?;
         let _ = self.mesh.set(mesh);
         self.set_nodes(identity.peers.clone());
         Ok(())

@@ -5,7 +5,7 @@ use crate::schedule::Problem;
 use crate::{CertificateService, ChallengeKind, now_ms, pem};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use bytes::Bytes;
-use estafette_directory::{CertificateChange, Change, SecretText, StoredCertificate};
+use estafette_directory::{CertificateChange, Change, StoredCertificate};
 use estafette_egress::{Http, HttpLimits};
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full};
@@ -79,9 +79,11 @@ impl<'a> Authority<'a> {
     pub(crate) async fn account(&self) -> Result<Account, Problem> {
         let CertificateService { settings, peers, .. } = self.service;
         let stored = peers.directory().read().acme_account(&settings.directory).cloned();
-        let stored = stored.filter(|_| !self.is_account_lost());
+        let data_key = peers.directory().data_key();
+        let stored =
+            stored.filter(|_| !self.is_account_lost()).and_then(|sealed| data_key.open(&sealed).ok());
         let builder = Account::builder_with_http(Box::new(self.transport.clone()));
-        if let Some(credentials) = stored.and_then(|text| serde_json::from_str(text.expose()).ok()) {
+        if let Some(credentials) = stored.and_then(|text| serde_json::from_slice(&text).ok()) {
             return builder.from_credentials(credentials).await.map_err(|error| self.problem(error));
         }
         let contact = format!("mailto:{}", settings.contact);
@@ -97,7 +99,7 @@ impl<'a> Authority<'a> {
             other => other,
         })?;
         let credentials = serde_json::to_string(&credentials).map_err(|error| self.problem(error.into()))?;
-        let (authority, credentials) = (settings.directory.clone(), SecretText::new(credentials));
+        let (authority, credentials) = (settings.directory.clone(), data_key.seal(credentials.as_bytes()));
         self.commit(CertificateChange::SetAccount { authority, credentials }).await?;
         tracing::info!(account = account.id(), "ACME account registered");
         Ok(account)
@@ -120,7 +122,7 @@ impl<'a> Authority<'a> {
         let timed = tokio::time::timeout(ORDER_TIMEOUT, Box::pin(self.run_order(account, name))).await;
         let (chain, key) = timed.unwrap_or_else(|_| Err(self.problem(AcmeError::Timeout(None))))?;
         let unusable = |reason: &str| Problem::Order(format!("the CA's certificate is unusable: {reason}"));
-        match pem::inspect(chain, key, false, now_ms()) {
+        match pem::inspect(self.service.peers.directory().data_key(), chain, &key, false, now_ms()) {
             Ok((certificate, names)) if names.iter().any(|other| other == name) => Ok(certificate),
             Ok(_) => Err(unusable("it is for another name")),
             Err(error) => Err(unusable(&error.to_string())),

@@ -1,7 +1,7 @@
 //! Checks certificates in PEM, and prepares them for the directory and for TLS.
 
 use crate::{Error, to_ms};
-use estafette_directory::{SecretText, StoredCertificate};
+use estafette_directory::{DataKey, StoredCertificate};
 use estafette_reactor::tls::CertificateDetails;
 use rustls::crypto::ring::sign::any_supported_type;
 use rustls::sign::CertifiedKey;
@@ -9,12 +9,12 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
 /// Parses a chain and its key. The errors never quote the input, which may contain the key.
-pub(crate) fn load(chain: &str, key: &str) -> Result<CertifiedKey, Error> {
+pub(crate) fn load(chain: &str, key: &[u8]) -> Result<CertifiedKey, Error> {
     let invalid = |text: &str| Error::Invalid(text.to_owned());
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(chain.as_bytes()).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
     let chain = chain.ok_or_else(|| invalid("the chain contains no valid PEM certificate"))?;
-    let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
+    let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|_| invalid("the key is not an unencrypted private key in PEM"))?;
     let signer = any_supported_type(&key).map_err(|_| {
         invalid("the key must be RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519")
@@ -31,13 +31,14 @@ pub(crate) fn load(chain: &str, key: &str) -> Result<CertifiedKey, Error> {
 
 /// Checks that a certificate can be served at `now_ms`, and returns it with its DNS names.
 pub(crate) fn inspect(
+    data_key: &DataKey,
     chain: String,
-    key: String,
+    key: &str,
     imported: bool,
     now_ms: u64,
 ) -> Result<(StoredCertificate, Vec<String>), Error> {
     let invalid = |text: &str| Error::Invalid(text.to_owned());
-    let details = load(&chain, &key)?.cert.first().and_then(|leaf| CertificateDetails::parse(leaf));
+    let details = load(&chain, key.as_bytes())?.cert.first().and_then(|leaf| CertificateDetails::parse(leaf));
     let CertificateDetails { mut names, issuer, not_before, not_after } =
         details.ok_or_else(|| invalid("the certificate is malformed"))?;
     if names.is_empty() {
@@ -49,6 +50,6 @@ pub(crate) fn inspect(
     }
     names.sort();
     names.dedup();
-    let key = SecretText::new(key);
+    let key = data_key.seal(key.as_bytes());
     Ok((StoredCertificate { chain, key, issuer, not_before_ms, not_after_ms, imported }, names))
 }

@@ -60,7 +60,8 @@ impl CertificateSource for Source {
             return Some(Arc::clone(key));
         }
         let stored = record.certificate.as_ref()?;
-        let key = Arc::new(pem::load(&stored.chain, stored.key.expose()).ok()?);
+        let key = self.directory.data_key().open(&stored.key).ok()?;
+        let key = Arc::new(pem::load(&stored.chain, &key).ok()?);
         self.cache.lock().insert(record.name.clone(), (record, Arc::clone(&key)));
         Some(key)
     }

@@ -78,7 +78,8 @@ impl CertificateService {
         key: String,
     ) -> Result<Vec<Certificate>, Error> {
         let now_ms = now_ms();
-        let (certificate, names) = pem::inspect(chain, key, true, now_ms)?;
+        let (certificate, names) =
+            pem::inspect(self.peers.directory().data_key(), chain, &key, true, now_ms)?;
         let change = CertificateChange::Store { names: names.clone(), certificate: Box::new(certificate) };
         self.peers.change(actor, origin, Change::Certificate(change)).await?;
         Ok(self.describe_current(names.into_iter().map(|name| (name, Host::default())), now_ms))

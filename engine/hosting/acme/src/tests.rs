@@ -1,6 +1,6 @@
 use crate::schedule::{Budget, MINUTE_MS, Problem, due_ms, may_request};
 use crate::{Settings, pem};
-use estafette_directory::CertifiedHost;
+use estafette_directory::{CertifiedHost, DataKey};
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -21,7 +21,7 @@ fn certificate(names: &[&str], days: u8) -> (String, String) {
 fn renewal_is_due_after_two_thirds_of_any_lifetime() {
     for (days, renewal) in [(6, 4), (30, 20)] {
         let (chain, key) = certificate(&["Mail.example.org"], days);
-        let (stored, names) = pem::inspect(chain, key, false, START_MS).unwrap();
+        let (stored, names) = pem::inspect(&DataKey::default(), chain, &key, false, START_MS).unwrap();
         assert_eq!(names, ["mail.example.org"]);
         let record = CertifiedHost { certificate: Some(stored), ..CertifiedHost::default() };
         assert_eq!(due_ms(Some(&record)), START_MS + renewal * DAY_MS);
@@ -30,7 +30,9 @@ fn renewal_is_due_after_two_thirds_of_any_lifetime() {
 
 #[test]
 fn unusable_certificates_are_explained() {
-    let error = |(chain, key), now_ms| pem::inspect(chain, key, true, now_ms).unwrap_err().to_string();
+    let error = |(chain, key): (String, String), now_ms| {
+        pem::inspect(&DataKey::default(), chain, &key, true, now_ms).unwrap_err().to_string()
+    };
     let (chain, key) = certificate(&["a.example"], 6);
     assert!(error((chain.clone(), key.clone()), START_MS + 6 * DAY_MS).contains("expired"));
     assert!(error((chain.clone(), certificate(&[], 6).1), START_MS).contains("does not belong"));

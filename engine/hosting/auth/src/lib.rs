@@ -416,6 +416,11 @@ impl Authenticator {
         check: impl FnOnce() -> Check,
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
+        if let Err(error) = self.peers.require_current_directory(self.peers.allows_stale_reads()).await {
+            tracing::warn!(%error, "login deferred: cannot confirm that the directory is current");
+            attempt.conclude(&Outcome::Unavailable);
+            return (Outcome::Unavailable, Proof::Password);
+        }
         let pair = attempt.pair;
         let before = self.counts(pair);
         let (mut outcome, proof) = match self.is_blocked(pair, before) {
@@ -517,7 +522,7 @@ impl Authenticator {
         }
         drop((undecided, permit));
         let outcome = self.recheck(listener, name, password, login, outcome).await;
-        // Without a quorum the right password still succeeds, so a wrong one must still count.
+        // Without a quorum the right password may still succeed, so a wrong one must still count.
         if wrong && !matches!(outcome, Outcome::InvalidCredentials | Outcome::Unavailable) {
             self.retract_failure(pair);
         }

@@ -111,7 +111,7 @@ impl Authenticator {
 
     async fn first_challenge(&self, first: ClientFirst) -> Option<Challenge> {
         // A lagging replica would give a new account the wrong salt, which cannot be corrected later.
-        // Without a quorum, the accounts that this node knows can still log in.
+        // Without a quorum, the accounts that this node knows may still be allowed to log in.
         if let Err(error) = self.peers.directory_barrier().await {
             tracing::debug!(%error, "SCRAM uses a directory that may not be current");
         }

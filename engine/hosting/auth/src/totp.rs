@@ -7,7 +7,7 @@ use crate::failures::FailureCommand;
 use crate::{Authenticator, secrets};
 use bytes::Bytes;
 use estafette_directory::password::HashError;
-use estafette_directory::{Actor, CredentialEdit, Origin, TotpSecret};
+use estafette_directory::{Actor, CredentialEdit, Origin, SealError};
 use estafette_node::Error;
 use estafette_raft::Proposal;
 use estafette_storage::{Direction, Family, Key, Read, Transaction, now_ms};
@@ -28,6 +28,16 @@ const REMEMBERED_STEPS: u64 = 120;
 const USED_STEPS: u8 = b't';
 /// The response to [`FailureCommand::UseCode`] for a code that was not used before.
 const FIRST_USE: &[u8] = &[1];
+
+/// The shared secret of TOTP, of 160 bits (RFC 4226 §4). `Debug` does not reveal it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct TotpSecret(pub [u8; 20]);
+
+impl std::fmt::Debug for TotpSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("TotpSecret(…)")
+    }
+}
 
 fn builder(secret: &TotpSecret) -> Builder {
     Builder::new().with_secret(secret.0).with_step_duration(STEP_SECONDS).with_skew(SKEW_STEPS)
@@ -105,7 +115,9 @@ impl Authenticator {
         let Some(factor) = factor else { return Ok(false) };
         let digest = secrets::digest(code);
         if !factor.recovery_codes.contains(&digest) {
-            return self.use_totp_code(account, &factor.secret, code).await;
+            let secret = self.peers.directory().data_key().open(&factor.secret)?;
+            let secret = TotpSecret(secret.as_slice().try_into().map_err(|_| SealError::Damaged)?);
+            return self.use_totp_code(account, &secret, code).await;
         }
         let change = CredentialEdit::UseRecoveryCode(digest).of(account);
         match self.peers.change(Actor::Account(account), Origin::Client(client), change).await {

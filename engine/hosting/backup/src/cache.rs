@@ -1,6 +1,6 @@
 //! A node's index of a repository, and the scratch space of its jobs, in a RocksDB of their own.
 //!
-//! The cache can be deleted whenever no job runs. Every job first brings it in line with the listing
+//! The cache can be deleted while it is closed. Every job first brings it in line with the listing
 //! of the repository, and an item counts as stored only if its pack is in that listing.
 //!
 //! A *complete* chunk is one whose blobs were all stored when a certain backup was taken. A later
@@ -9,7 +9,8 @@
 use crate::Error;
 use crate::format::{self, Entries, Id, PackId, VERSION};
 use crate::repository::{DAMAGED, INDEX, PACKS, Repository};
-use crate::run::{parallel, random};
+use crate::run::parallel;
+use crate::tree::Branch;
 use estafette_record::AsBytes;
 use estafette_storage::{Batch, Direction, Family, Key, Read, Settings, Store};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,8 +36,15 @@ const KNOWN: u8 = 3;
 const COMPLETE: u8 = 4;
 /// Pack → the time at which it was read without error.
 const READ: u8 = 5;
-/// The name of this cache in locks.
-const OWNER: u8 = 6;
+
+/// The kinds of the rows that map a node to branches.
+#[derive(Clone, Copy)]
+pub(crate) enum Outline {
+    /// The children of a list.
+    List = 7,
+    /// The largest branches of a tree that later rows would not continue.
+    Root = 8,
+}
 
 fn key(kind: u8, rest: &[u8]) -> Vec<u8> {
     Key::new().u8(kind).bytes(rest).build()
@@ -67,7 +75,6 @@ impl Buffer {
 
 pub(crate) struct Cache {
     pub(crate) store: Store,
-    pub(crate) owner: String,
     /// The packs in the repository, with their sizes.
     pub(crate) listed: BTreeMap<PackId, u64>,
     /// The packs that are marked as corrupt.
@@ -91,12 +98,8 @@ impl Cache {
             }
             opened => opened?,
         };
-        let owner = store.read(CACHE, &[OWNER])?.map_or_else(
-            || random::<8>().map(hex::encode),
-            |owner| Ok(String::from_utf8_lossy(&owner).into_owned()),
-        )?;
         let (listed, damaged, known) = Default::default();
-        let cache = Cache { store, owner, listed, damaged, known };
+        let cache = Cache { store, listed, damaged, known };
         cache.clear_scratch()?;
         Ok(cache)
     }
@@ -104,14 +107,15 @@ impl Cache {
     fn clear_scratch(&self) -> Result<(), Error> {
         let mut batch = Batch::new();
         TEMPORARY.into_iter().for_each(|family| batch.delete_range(family, Vec::new()..Vec::new()));
-        batch.put(CACHE, [OWNER], &self.owner);
         Ok(self.store.apply_batch(batch)?)
     }
 
     /// Empties the scratch space, and spares the next job the replay of the write-ahead log.
     pub(crate) fn close(&self) -> Result<(), Error> {
         self.clear_scratch()?;
-        Ok(self.store.flush()?)
+        self.store.flush()?;
+        // The rows of a backup may be those of an erased account, so they must leave the files too.
+        Ok(TEMPORARY.into_iter().try_for_each(|family| self.store.compact(family).map(drop))?)
     }
 
     pub(crate) fn sync(&mut self, repository: &Repository) -> Result<(), Error> {
@@ -195,7 +199,9 @@ impl Cache {
         for (id, _) in self.entries(pack)? {
             let others: Vec<PackId> = self.packs_of(&id)?.into_iter().filter(|other| other != pack).collect();
             match others.is_empty() {
-                true => [ITEM, COMPLETE].into_iter().for_each(|kind| batch.delete(CACHE, key(kind, &id))),
+                true => [ITEM, COMPLETE, Outline::List as u8, Outline::Root as u8]
+                    .into_iter()
+                    .for_each(|kind| batch.delete(CACHE, key(kind, &id))),
                 false => batch.put(CACHE, key(ITEM, &id), others.as_flattened()),
             }
         }
@@ -221,6 +227,21 @@ impl Cache {
 
     pub(crate) fn set_complete(batch: &mut Batch, chunk: &Id, backup: &str) {
         batch.put(CACHE, key(COMPLETE, chunk), backup);
+    }
+
+    /// Returns no branches for an unknown node.
+    pub(crate) fn outline(&self, kind: Outline, id: &Id) -> Result<Vec<Branch>, Error> {
+        Ok(self
+            .store
+            .read(CACHE, &key(kind as u8, id))?
+            .and_then(|row| format::decode(&row))
+            .unwrap_or_default())
+    }
+
+    pub(crate) fn set_outline(batch: &mut Batch, kind: Outline, id: &Id, branches: &[Branch]) {
+        if !branches.is_empty() {
+            batch.put(CACHE, key(kind as u8, id), format::encode(VERSION, &branches));
+        }
     }
 
     /// The time at which a pack was last read without error, in ms since 1970; 0 for never.

@@ -1,264 +1,351 @@
-//! Takes a backup.
+//! Takes a backup, by reading all rows or only those that have changed since another backup.
 //!
-//! The snapshots of all shards are taken first, while no account changes its shard, so the backup has
-//! each account exactly once. Rows are cut into chunks after keys with a certain hash, and lists
-//! after such IDs, so a change of one row yields one new chunk and one new list per level.
+//! Invariants:
+//! - The snapshots of all shards are taken first, while no account changes its shard, so the backup
+//!   has each account exactly once.
+//! - An account that awaits its data keeps its part of an earlier backup, so no prune deletes that data.
 
 use crate::Error;
-use crate::cache::{Buffer, Cache};
-use crate::format::{self, Id, LIST, Manifest, PARTS, Part, ROWS, Record, VERSION};
-use crate::repository::{BACKUPS, Repository};
-use crate::run::{Progress, Run, random};
-use crate::source::{Live, Snapshot};
-use crate::writer::Writer;
-use estafette_directory::{Account, Directory, StoreRows};
-use estafette_mailbox::{AccountRef, backup};
-use estafette_raft::{GroupId, Machine};
-use estafette_storage::{BlobHash, Family, now_ms};
-use estafette_types::ShardId;
-use std::collections::BTreeSet;
-use std::ops::Range;
+use crate::format::{Id, Manifest, Part};
+use crate::repository::CONTINUOUS;
+use crate::run::{Run, random};
+use crate::source::{Cursor, Followed, Keys, Live, Snapshot};
+use crate::tree::{Lost, Saver, Tree};
+use estafette_directory::{Directory, ShardMove, StoreRows};
+use estafette_mailbox::{AccountRef, AccountRow, backup};
+use estafette_raft::{GroupId, is_installing};
+use estafette_storage::{Family, now_ms};
+use estafette_types::{AccountId, ShardId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-/// The average number of rows in a chunk, and its size limit.
-const CHUNK_ROWS: u32 = 32;
-const CHUNK_MAX_BYTES: usize = 64 * 1024;
-/// The average number of IDs in a list, and its limit.
-const LIST_IDS: u8 = 32;
-const LIST_IDS_MAX: usize = 1024;
 /// The number of attempts to find a moment at which no shard move starts or ends.
 const ATTEMPTS_MAX: usize = 50;
-/// The number of unreadable blobs that are remembered for the result.
-const LOST_MAX: usize = 100;
+
+/// The origin of a backup.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Occasion {
+    Request,
+    Night,
+    /// Nothing is written unless a row has changed.
+    Continuous,
+}
+
+/// A shard, or `None` for the groups that every node has.
+type Group = Option<ShardId>;
+type Placement = (Vec<ShardId>, Option<u64>, Vec<ShardMove>);
+
+/// The place of a part in the table of contents.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Slot {
+    Range(Group, usize),
+    Account(AccountRef),
+}
+
+#[derive(PartialEq)]
+struct Owner {
+    name: String,
+    created_ms: u64,
+    awaits_data: bool,
+}
+
+/// The facts that a backup needs from the directory.
+#[derive(Default)]
+struct Catalogue {
+    placement: Placement,
+    owners: BTreeMap<AccountRef, Owner>,
+}
+
+#[derive(Clone)]
+struct Saved {
+    part: Part,
+    messages: u64,
+    bytes: u64,
+}
+
+/// A backup from which the next one can start. The default stands for none.
+#[derive(Clone, Default)]
+pub(crate) struct Base {
+    pub(crate) manifest: Manifest,
+    /// The blobs that the next backup tries again.
+    pub(crate) lost: Lost,
+    cursors: BTreeMap<Group, Cursor>,
+    catalogue: Arc<Catalogue>,
+    parts: Arc<BTreeMap<Slot, Saved>>,
+}
+
+fn placement(directory: &Directory) -> Placement {
+    (directory.shards().to_vec(), directory.last_shard_move(), directory.shard_moves().copied().collect())
+}
+
+impl Catalogue {
+    fn of(directory: &Directory) -> Catalogue {
+        let owners = directory.kept_accounts().filter_map(|account| {
+            let (name, awaits_data) =
+                (directory.address_or_username(&account), directory.awaits_data(account.id));
+            let at = AccountRef { shard: account.shard?, account: account.id };
+            Some((at, Owner { name, created_ms: account.created_ms, awaits_data }))
+        });
+        Catalogue { placement: placement(directory), owners: owners.collect() }
+    }
+
+    /// The accounts of a shard that can have rows in a key range.
+    fn within(&self, shard: ShardId, keys: &Keys) -> impl Iterator<Item = AccountRef> {
+        let first = backup::account_of(&keys.start).unwrap_or(AccountRef { shard, account: AccountId(0) });
+        let accounts = self.owners.range(first..).map(|(at, _)| *at);
+        accounts.take_while(move |at| backup::account_range(*at).start < keys.end)
+    }
+}
+
+impl Owner {
+    fn tree(&self, at: AccountRef) -> Tree {
+        let account = Some((at.account.0, self.created_ms));
+        Tree::new(self.name.clone(), Family::Row, backup::account_range(at), account)
+    }
+}
 
 /// The whole cluster at one moment.
 struct Moment {
-    directory: Directory,
-    own: Snapshot,
-    shards: Vec<(ShardId, Snapshot)>,
+    catalogue: Arc<Catalogue>,
+    groups: Vec<(Group, Followed)>,
 }
 
-fn moment(live: &Live) -> Result<Moment, Error> {
-    let peers = live.mail.peers();
-    let placement = |directory: &Directory| {
-        (
-            directory.shards().to_vec(),
-            directory.last_shard_move(),
-            Vec::from_iter(directory.shard_moves().copied()),
-        )
-    };
+fn moment(live: &Live, base: &Base) -> Result<Moment, Error> {
+    let (peers, since) = (live.mail.peers(), |group: Group| base.cursors.get(&group).copied());
     for _ in 0..ATTEMPTS_MAX {
         live.wait(peers.directory_barrier())?;
-        let (view, before) = (live.mail.store().view(), placement(&peers.directory().read()));
-        let shards = before.0.iter().map(|shard| Ok((*shard, live.snapshot(*shard)?)));
-        let shards = shards.collect::<Result<Vec<_>, Error>>()?;
+        let (view, own) = live.follow_own(since(None))?;
+        let before = placement(&peers.directory().read());
+        let has_same_directory = own.ranges.first().is_some_and(|range| range.changes.is_empty());
+        let mut groups = vec![(None, own)];
+        for shard in before.0.iter().copied() {
+            groups.push((Some(shard), live.follow(shard, since(Some(shard)))?));
+        }
         live.wait(peers.directory_barrier())?;
-        if before != placement(&peers.directory().read())
-            || estafette_raft::is_installing(&view, GroupId::CONTROL)?
-        {
+        if before != placement(&peers.directory().read()) || is_installing(&view, GroupId::CONTROL)? {
             continue;
         }
-        let directory = Directory::load(&StoreRows(&view))?;
-        if before == placement(&directory) && !estafette_raft::is_installing(&view, GroupId::SHARED_STATE)? {
-            return Ok(Moment { directory, own: live.hold(view)?, shards });
+        let catalogue = match has_same_directory {
+            true => Arc::clone(&base.catalogue),
+            false => Arc::new(Catalogue::of(&Directory::load(&StoreRows(&view))?)),
+        };
+        if before == catalogue.placement && !is_installing(&view, GroupId::SHARED_STATE)? {
+            return Ok(Moment { catalogue, groups });
         }
     }
     Err(Error::Invalid("accounts are moving between shards without a pause; try again".to_owned()))
 }
 
-/// The tree of a part, as far as it is not written yet.
-struct Tree {
-    part: Part,
-    chunk: Vec<u8>,
-    blobs: Vec<Id>,
-    /// The IDs that wait for their list, from the lowest level up.
-    levels: Vec<Vec<Id>>,
-}
-
-impl Tree {
-    fn new(name: String, family: Family, range: Range<Vec<u8>>, account: Option<&Account>) -> Tree {
-        let account = account.map(|account| (account.id.0, account.created_ms));
-        let part = Part { name, family: family.name().to_owned(), range, account, root: Id::default() };
-        Tree { part, chunk: vec![ROWS], blobs: Vec::new(), levels: Vec::new() }
-    }
-}
-
-struct Saver<'a> {
-    repository: &'a Repository,
-    progress: &'a Progress,
-    writer: Writer<'a>,
-    marks: Buffer,
-    earlier: BTreeSet<Vec<u8>>,
-    manifest: Manifest,
-    parts: Vec<Part>,
-    lost: Vec<(String, BlobHash)>,
-}
-
-pub(crate) fn create(run: &mut Run, live: &Live, scheduled: bool) -> Result<(), Error> {
+/// Takes the backup of a job, and makes it the new `base`. The nightly backup reads all rows, so that it
+/// does not depend on an earlier one being right.
+pub(crate) fn create(run: &mut Run, live: &Live, occasion: Occasion, base: &mut Base) -> Result<(), Error> {
     let _lock = run.lock(false)?;
     let readable = run.repository.backups()?.into_iter().filter_map(|found| found.manifest.ok());
     let earlier = readable.map(|manifest| manifest.id.into_bytes()).collect();
-    let time_ms = now_ms();
-    let Moment { directory, own, shards } = moment(live)?;
-    let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(time_ms)).to_string();
-    let id = format!("{}-{}", time.replace(['-', ':'], ""), hex::encode(random::<3>()?));
-    let store_format = estafette_storage::FORMAT.into();
-    let manifest = Manifest { id, time_ms, scheduled, store_format, ..Manifest::default() };
-    let (repository, progress, marks) = (&run.repository, &run.progress, Buffer::new(&run.cache.store));
-    let (writer, parts, lost) = (Writer::new(repository, &mut run.cache), Vec::new(), Vec::new());
-    let mut saver = Saver { repository, progress, writer, marks, earlier, manifest, parts, lost };
-    saver.range(&own, "the directory", Family::Directory, estafette_directory::key_range())?;
-    saver.range(&own, "the shared state", Family::SharedState, Vec::new()..Vec::new())?;
-    drop(own);
-    for (shard, snapshot) in shards {
-        for (family, range) in live.mail.shard_machine(shard).ranges() {
-            match family {
-                Family::Row => saver.accounts(&snapshot, &directory, range)?,
-                // By the time of a restore, the queued mail has been delivered or returned.
-                Family::Queue => {}
-                _ => saver.range(&snapshot, &format!("the records of shard {shard}"), family, range)?,
-            }
-        }
+    if occasion == Occasion::Night || !run.cache.is_complete(&base.manifest.parts, &earlier)? {
+        *base = Base::default();
     }
-    for (part, blob) in saver.commit()? {
-        run.problem(part, format!("message {blob} is damaged or missing on every node"));
-    }
+    *base = save(run, live, occasion, base, earlier)?;
+    crate::heal::report_lost(run, live, std::mem::take(&mut base.lost));
     run.conclude("the backup was saved, but lacks messages that cannot be read")
 }
 
-impl Saver<'_> {
-    fn commit(mut self) -> Result<Vec<(String, BlobHash)>, Error> {
-        let parts = self.writer.node(&format::encode(PARTS, &self.parts))?;
-        self.writer.finish()?;
-        self.marks.flush()?;
-        let duration_ms = now_ms().saturating_sub(self.manifest.time_ms);
-        let manifest =
-            Manifest { parts, duration_ms, written_bytes: self.repository.written_bytes(), ..self.manifest };
-        self.repository.write(&format!("{BACKUPS}/{}", manifest.id), &format::encode(VERSION, &manifest))?;
-        self.progress.lock().backup = Some(manifest.id);
-        Ok(self.lost)
-    }
+/// Begins the manifest of a backup that starts now.
+pub(crate) fn new_manifest(live: &Live, occasion: Occasion) -> Result<Manifest, Error> {
+    let time_ms = now_ms();
+    let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(time_ms)).to_string();
+    let suffix = if occasion == Occasion::Continuous { CONTINUOUS } else { "" };
+    Ok(Manifest {
+        id: format!("{}-{}{suffix}", time.replace(['-', ':'], ""), hex::encode(random::<3>()?)),
+        time_ms,
+        scheduled: occasion == Occasion::Night,
+        store_format: estafette_storage::FORMAT.into(),
+        data_key: live.mail.directory().data_key().clone(),
+        ..Manifest::default()
+    })
+}
 
-    fn range(
+/// Takes a backup. The caller holds the lock, and knows that the repository has all of `base`.
+pub(crate) fn save(
+    run: &mut Run,
+    live: &Live,
+    occasion: Occasion,
+    base: &Base,
+    earlier: BTreeSet<Vec<u8>>,
+) -> Result<Base, Error> {
+    let mut manifest = new_manifest(live, occasion)?;
+    let Moment { catalogue, groups } = moment(live, base)?;
+    let id = |group: Group| group.map_or(GroupId::CONTROL, |shard| GroupId::shard(shard.0));
+    manifest.positions = groups.iter().map(|(group, followed)| (id(*group), followed.applied)).collect();
+    let cursors = groups.iter().map(|(group, followed)| (*group, followed.cursor)).collect();
+    let is_changed = groups.iter().flat_map(|(_, one)| &one.ranges).any(|range| !range.changes.is_empty());
+    if !is_changed && occasion == Occasion::Continuous {
+        return Ok(Base { cursors, ..base.clone() });
+    }
+    let (mut parts, mut altered) = (Arc::clone(&base.parts), BTreeSet::new());
+    if !Arc::ptr_eq(&catalogue, &base.catalogue) {
+        altered = follow_directory(run, &base.catalogue, &catalogue, Arc::make_mut(&mut parts))?;
+    }
+    let mut saver = Saver::new(run, manifest);
+    saver.earlier = earlier;
+    if is_changed {
+        let parts = Arc::make_mut(&mut parts);
+        for (group, followed) in groups {
+            let from = &followed.snapshot;
+            for (part, blob) in base.lost.iter().filter(|_| group.is_none()) {
+                saver.blobs(from, part, &[blob.0])?;
+            }
+            Update { saver: &mut saver, catalogue: &catalogue, parts, from }
+                .group(group, &followed, &altered)?;
+        }
+        saver.contents(&Vec::from_iter(parts.values().map(|saved| &saved.part)))?;
+        for saved in parts.values().filter(|saved| saved.part.account.is_some()) {
+            saver.manifest.accounts += 1;
+            saver.manifest.messages += saved.messages;
+            saver.manifest.bytes += saved.bytes;
+        }
+    } else {
+        let Manifest { accounts, messages, bytes, parts, .. } = base.manifest;
+        saver.manifest = Manifest { accounts, messages, bytes, parts, ..saver.manifest };
+    }
+    Ok(Base { manifest: saver.manifest.clone(), lost: saver.write_manifest()?, cursors, catalogue, parts })
+}
+
+/// Brings the parts in line with a changed directory. Returns the accounts that are new or differ.
+fn follow_directory(
+    run: &mut Run,
+    old: &Catalogue,
+    new: &Catalogue,
+    parts: &mut BTreeMap<Slot, Saved>,
+) -> Result<BTreeSet<AccountRef>, Error> {
+    let awaits =
+        |catalogue: &Catalogue, at: &AccountRef| catalogue.owners.get(at).map(|owner| owner.awaits_data);
+    parts.retain(|slot, _| !matches!(slot, Slot::Account(at) if awaits(old, at) != awaits(new, at)));
+    let altered = new.owners.iter().filter(|(at, owner)| old.owners.get(*at) != Some(*owner));
+    let awaiting = altered.clone().filter(|(_, owner)| owner.awaits_data);
+    let mut wanted: BTreeMap<_, _> =
+        awaiting.map(|(at, owner)| ((at.account.0, owner.created_ms), *at)).collect();
+    let backups = if wanted.is_empty() { Vec::new() } else { run.repository.backups()? };
+    if !backups.is_empty() {
+        run.cache.sync(&run.repository)?;
+    }
+    for manifest in backups.into_iter().filter_map(|found| found.manifest.ok()) {
+        if wanted.is_empty() || crate::run::require_format(&manifest).is_err() {
+            break;
+        }
+        let found = match run.parts(&manifest) {
+            Err(error) if error.is_damage() => continue,
+            found => found?,
+        };
+        for part in found {
+            let Some(at) = part.account.and_then(|account| wanted.remove(&account)) else { continue };
+            let part = Part { range: backup::account_range(at), ..part };
+            parts.insert(Slot::Account(at), Saved { part, messages: 0, bytes: 0 });
+        }
+    }
+    Ok(altered.map(|(at, _)| *at).collect())
+}
+
+/// Updates the parts of one group.
+struct Update<'a, 'run> {
+    saver: &'a mut Saver<'run>,
+    catalogue: &'a Catalogue,
+    parts: &'a mut BTreeMap<Slot, Saved>,
+    from: &'a Snapshot,
+}
+
+impl<'a> Update<'a, '_> {
+    fn group(
         &mut self,
-        from: &Snapshot,
-        name: &str,
-        family: Family,
-        range: Range<Vec<u8>>,
+        group: Group,
+        followed: &Followed,
+        altered: &BTreeSet<AccountRef>,
     ) -> Result<(), Error> {
-        let mut tree = Tree::new(name.to_owned(), family, range.clone(), None);
-        from.scan(family, range, &mut |key, value| {
-            self.row(from, &mut tree, Record { key, value, blob: None })
-        })?;
-        self.finish(from, tree)
-    }
-
-    /// Saves each account that the directory places in this shard as a part of its own.
-    fn accounts(
-        &mut self,
-        from: &Snapshot,
-        directory: &Directory,
-        range: Range<Vec<u8>>,
-    ) -> Result<(), Error> {
-        let (mut current, mut tree) = (None, None);
-        from.scan(Family::Row, range, &mut |key, value| {
-            let at = backup::account_of(key);
-            if at != current {
-                tree.take().map_or(Ok(()), |tree| self.finish(from, tree))?;
-                (current, tree) = (at, at.and_then(|at| self.begin_account(directory, at, key, value)));
-            }
-            let Some(tree) = &mut tree else { return Ok(()) };
-            let blob = backup::blob_of(key, value).map(|hash| hash.0);
-            let key = key.get(tree.part.prefix().len()..).unwrap_or_default();
-            self.row(from, tree, Record { key, value, blob })
-        })?;
-        tree.map_or(Ok(()), |tree| self.finish(from, tree))
-    }
-
-    fn begin_account(
-        &mut self,
-        directory: &Directory,
-        at: AccountRef,
-        key: &[u8],
-        value: &[u8],
-    ) -> Option<Tree> {
-        let account = directory.kept_account(at.account).filter(|account| account.shard == Some(at.shard))?;
-        let row = backup::complete_account(key, value)?;
-        self.manifest.accounts += 1;
-        self.manifest.messages += row.messages;
-        self.manifest.bytes += row.bytes;
-        let address = directory.primary_address(account);
-        let name = address.map_or_else(|| account.username.to_string(), |address| address.to_string());
-        Some(Tree::new(name, Family::Row, backup::account_range(at), Some(account)))
-    }
-
-    fn row(&mut self, from: &Snapshot, tree: &mut Tree, record: Record<'_>) -> Result<(), Error> {
-        record.write(&mut tree.chunk);
-        tree.blobs.extend(record.blob);
-        let is_last = crc32c::crc32c(record.key).is_multiple_of(CHUNK_ROWS);
-        if is_last || tree.chunk.len() >= CHUNK_MAX_BYTES { self.chunk(from, tree) } else { Ok(()) }
-    }
-
-    fn chunk(&mut self, from: &Snapshot, tree: &mut Tree) -> Result<(), Error> {
-        self.repository.tick()?;
-        let id = format::node_id(&tree.chunk);
-        let has_blobs = !tree.blobs.is_empty();
-        if !(has_blobs && self.writer.cache.is_complete(&id, &self.earlier)?) {
-            if has_blobs && self.blobs(from, tree)? {
-                Cache::set_complete(self.marks.batch()?, &id, &self.manifest.id);
-            }
-            if !self.writer.has(&id)? {
-                self.writer.add(id, true, &[&tree.chunk])?;
-            }
-        }
-        tree.chunk.truncate(1);
-        tree.blobs.clear();
-        self.list(&mut tree.levels, 0, id)
-    }
-
-    /// Stores the blobs of the chunk that the repository lacks. Returns whether it has all of them now.
-    fn blobs(&mut self, from: &Snapshot, tree: &Tree) -> Result<bool, Error> {
-        let mut wanted = Vec::new();
-        for id in &tree.blobs {
-            if !wanted.contains(id) && !self.writer.has(id)? {
-                wanted.push(*id);
-            }
-        }
-        let lost = from.blobs(wanted, |id, pieces| self.writer.add(id, false, pieces))?;
-        self.progress.lock().written_bytes = self.repository.written_bytes();
-        let room = LOST_MAX.saturating_sub(self.lost.len());
-        self.lost.extend(lost.iter().take(room).map(|hash| (tree.part.name.clone(), *hash)));
-        Ok(lost.is_empty())
-    }
-
-    fn list(&mut self, levels: &mut Vec<Vec<Id>>, level: usize, id: Id) -> Result<(), Error> {
-        levels.resize(levels.len().max(level + 1), Vec::new());
-        let Some(ids) = levels.get_mut(level) else { return Ok(()) };
-        ids.push(id);
-        // A list has at least two IDs, so that each level is shorter than the one below it.
-        if (ids.len() < 2 || !id[0].is_multiple_of(LIST_IDS)) && ids.len() < LIST_IDS_MAX {
-            return Ok(());
-        }
-        let id = self.writer.node(&[&[LIST], std::mem::take(ids).as_flattened()].concat())?;
-        self.list(levels, level + 1, id)
-    }
-
-    fn finish(&mut self, from: &Snapshot, mut tree: Tree) -> Result<(), Error> {
-        if tree.chunk.len() > 1 || tree.levels.is_empty() {
-            self.chunk(from, &mut tree)?;
-        }
-        let mut root = None;
-        for mut ids in tree.levels {
-            ids.extend(root);
-            root = match ids.as_slice() {
-                [] => None,
-                [only] => Some(*only),
-                ids => Some(self.writer.node(&[&[LIST], ids.as_flattened()].concat())?),
+        for (number, range) in followed.ranges.iter().enumerate() {
+            let (catalogue, changes) = (self.catalogue, range.changes.as_slice());
+            let name = match (group, range.family) {
+                (Some(shard), Family::Row) if changes.first() == Some(&range.keys) => {
+                    self.all_accounts(shard, &range.keys)?;
+                    continue;
+                }
+                (Some(shard), Family::Row) => {
+                    let changed = changes.iter().flat_map(|keys| catalogue.within(shard, keys));
+                    let altered = altered.iter().copied().filter(|at| at.shard == shard);
+                    BTreeSet::from_iter(changed.chain(altered))
+                        .into_iter()
+                        .try_for_each(|at| self.account(at, changes))?;
+                    continue;
+                }
+                _ if changes.is_empty() => continue,
+                (Some(shard), Family::Queue) => format!("the queue of shard {shard}"),
+                (Some(shard), _) => format!("the records of shard {shard}"),
+                (None, Family::Directory) => "the directory".to_owned(),
+                (None, _) => "the shared state".to_owned(),
             };
+            let (slot, tree) =
+                (Slot::Range(group, number), Tree::new(name, range.family, range.keys.clone(), None));
+            let old = self.take(slot);
+            let part = self.saver.update(self.from, tree, old, changes)?;
+            self.parts.insert(slot, Saved { part, messages: 0, bytes: 0 });
         }
-        self.parts.extend(root.map(|root| Part { root, ..tree.part }));
-        let mut result = self.progress.lock();
-        (result.accounts, result.messages) = (self.manifest.accounts, self.manifest.messages);
+        Ok(())
+    }
+
+    fn take(&mut self, slot: Slot) -> Option<Id> {
+        self.parts.remove(&slot).map(|saved| saved.part.root)
+    }
+
+    /// Returns `None` unless the account's rows in this shard are to be saved.
+    fn owner(&self, at: AccountRef) -> Option<&'a Owner> {
+        self.catalogue.owners.get(&at).filter(|owner| !owner.awaits_data)
+    }
+
+    fn insert(&mut self, at: AccountRef, row: &AccountRow, part: Part) {
+        self.parts.insert(Slot::Account(at), Saved { part, messages: row.messages, bytes: row.bytes });
+    }
+
+    fn account(&mut self, at: AccountRef, changes: &[Keys]) -> Result<(), Error> {
+        let Some(owner) = self.owner(at) else { return Ok(()) };
+        let (old, mut row) = (self.take(Slot::Account(at)), None);
+        self.from.scan(Family::Row, backup::head_range(at), &mut |key, value| {
+            row = backup::complete_account(key, value);
+            Ok(())
+        })?;
+        if let Some(row) = row {
+            let part = self.saver.update(self.from, owner.tree(at), old, changes)?;
+            self.insert(at, &row, part);
+        }
+        Ok(())
+    }
+
+    /// Reads a shard in one scan, which needs few requests if another node has the shard.
+    fn all_accounts(&mut self, shard: ShardId, keys: &Keys) -> Result<(), Error> {
+        let (catalogue, from) = (self.catalogue, self.from);
+        for at in catalogue.within(shard, keys) {
+            if self.owner(at).is_some() {
+                self.take(Slot::Account(at));
+            }
+        }
+        let (mut current, mut open) = (None, None);
+        from.scan(Family::Row, keys.clone(), &mut |key, value| {
+            let at = backup::account_of(key);
+            if std::mem::replace(&mut current, at) != at {
+                self.close(open.take())?;
+                open = at.and_then(|at| {
+                    Some((at, backup::complete_account(key, value)?, self.owner(at)?.tree(at)))
+                });
+            }
+            open.as_mut().map_or(Ok(()), |(_, _, tree)| self.saver.row(from, tree, key, value))
+        })?;
+        self.close(open)
+    }
+
+    fn close(&mut self, open: Option<(AccountRef, AccountRow, Tree)>) -> Result<(), Error> {
+        if let Some((at, row, tree)) = open {
+            let part = self.saver.finish(self.from, tree)?;
+            self.insert(at, &row, part);
+        }
         Ok(())
     }
 }

@@ -104,6 +104,9 @@ pub enum Error {
     /// Mailbox rows cannot be read.
     #[error(transparent)]
     Mailbox(#[from] estafette_mailbox::Error),
+    /// Rows of the queue cannot be read.
+    #[error(transparent)]
+    Queue(#[from] estafette_queue::Error),
     /// A shard failed or refused a command.
     #[error(transparent)]
     Mail(#[from] estafette_mailstore::Error),
@@ -113,6 +116,9 @@ pub enum Error {
     /// The directory refused a change, or could not commit it.
     #[error(transparent)]
     Peers(#[from] estafette_node::Error),
+    /// A secret cannot be sealed with another key.
+    #[error(transparent)]
+    Seal(#[from] estafette_directory::SealError),
     /// A Raft group is unavailable.
     #[error(transparent)]
     Raft(#[from] estafette_raft::Error),

@@ -6,15 +6,17 @@
 //! | `index/ID` | the pack's ID, and the ID and length of each of its items |
 //! | `backups/NAME` | a [`Manifest`] |
 //! | `checks/NAME` | a [`Check`] |
+//! | `erasures/NAME` | an [`Erased`](crate::erasure::Erased) |
 //!
 //! A *field* is a length (u32 LE) and that many bytes. A node is a tag and then IDs, rows or parts. A
 //! row is three fields: its key, its value, and the ID of its blob or nothing.
 
 use crate::Error;
 use bytes::Bytes;
+use estafette_raft::GroupId;
 use estafette_record::{AsBytes, Decode, Encode, as_bytes};
 use estafette_storage::Family;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 /// The first byte of every object. An object with another version is refused.
@@ -34,6 +36,9 @@ pub(crate) type PackId = [u8; 16];
 /// The IDs and lengths of the items of a pack.
 pub(crate) type Entries = Vec<(Id, u32)>;
 
+/// A Raft term, and the index of the last entry that a replica had applied in that term.
+pub(crate) type LogPosition = (u64, u64);
+
 /// The root of one backup.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
@@ -48,8 +53,14 @@ pub(crate) struct Manifest {
     #[n(7)] pub(crate) written_bytes: u64,
     /// The format of the store from which the rows come.
     #[n(8)] pub(crate) store_format: u64,
-    /// The node that lists the parts. The first part is the directory.
+    /// The root of the tree that lists the parts. The first part is the directory.
     #[cbor(n(9), with = "as_bytes")] pub(crate) parts: Id,
+    /// The key of the secrets in the directory. Only the encryption of the repository protects it.
+    #[cbor(n(10), default)] pub(crate) data_key: estafette_directory::DataKey,
+    /// The owner whose image this is; `None` in a backup of the whole cluster.
+    #[n(11)] pub(crate) subject: Option<estafette_directory::Owner>,
+    /// The positions of the directory and the shards, which a recovery compares with the survivors' logs.
+    #[cbor(n(12), default)] pub(crate) positions: BTreeMap<GroupId, LogPosition>,
 }
 
 /// The outcome of the latest verification of a backup.
@@ -199,9 +210,11 @@ pub fn parse_any(bytes: &[u8]) -> usize {
     let nodes = pack.iter().flatten().filter(|(_, (_, item))| Node::parse(item).is_some()).count();
     let fits = [
         pack.is_some(),
+        crate::image::file::contents(std::io::Cursor::new(bytes), bytes.len() as u64).is_some(),
         nodes > 0 || Node::parse(bytes).is_some(),
         decode::<Manifest>(bytes).is_some(),
         decode::<Check>(bytes).is_some(),
+        decode::<crate::erasure::Erased>(bytes).is_some(),
         decode::<AsBytes<(PackId, Entries)>>(bytes).is_some(),
     ];
     fits.into_iter().filter(|fits| *fits).count()

@@ -16,13 +16,18 @@
 #![forbid(unsafe_code)]
 
 mod cache;
+mod continuous;
 mod create;
+mod erasure;
 mod error;
 mod format;
+mod heal;
+mod image;
 mod key;
 mod offline;
 mod prune;
 mod rebuild;
+mod refill;
 mod repository;
 mod restore;
 mod run;
@@ -32,6 +37,7 @@ mod service;
 mod settings;
 mod source;
 mod target;
+mod tree;
 mod verify;
 mod walk;
 mod writer;
@@ -43,5 +49,6 @@ pub use format::parse_any;
 pub use key::generate_key;
 pub use offline::Offline;
 pub use rebuild::Rebuild;
+pub use refill::Refill;
 pub use service::{Backups, Requester, Task};
 pub use settings::Settings;

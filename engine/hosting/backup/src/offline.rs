@@ -1,11 +1,16 @@
 //! The commands that work without a server. None of them writes to the repository.
 
-use crate::repository::Environment;
-use crate::run::{Progress, Run};
+use crate::format::LogPosition;
+use crate::repository::{Environment, LATEST};
+use crate::run::{Progress, Run, require_format};
 use crate::verify::{Depth, verify};
-use crate::{Error, Rebuild, Settings};
+use crate::{Error, Rebuild, Refill, Settings};
 use estafette_api_types as wire;
+use estafette_directory::DataKey;
 use estafette_egress::Net;
+use estafette_raft::GroupId;
+use estafette_types::AccountId;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use tokio::runtime::Runtime;
@@ -52,10 +57,46 @@ impl Offline {
     pub fn rebuild(&self, location: &wire::BackupLocation, options: &Rebuild) -> wire::BackupJob {
         job(wire::BackupJobKind::Restore, |progress| {
             options.require_empty()?;
+            options.sealing.check_file()?;
             let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&options.data);
             created.map_err(Error::file(&options.data))?;
-            self.run(location, &options.data, progress, |run| options.run(run, &self.environment.runtime))
+            self.run(location, &options.data, progress, |run| options.run(run))
         })
+    }
+
+    /// Finds a backup for the recovery of the cluster that has this key, by default the newest. Returns
+    /// its ID, its time in ms since 1970, and the term and applied index of each Raft group.
+    ///
+    /// # Errors
+    /// If the backup cannot be read, or belongs to another cluster.
+    pub fn find(
+        &self,
+        location: &wire::BackupLocation,
+        backup: Option<&str>,
+        key: &DataKey,
+    ) -> Result<(String, u64, BTreeMap<GroupId, LogPosition>), Error> {
+        let manifest = self.environment.open(location)?.manifest(backup.or(Some(LATEST)))?;
+        require_format(&manifest)?;
+        match manifest.data_key == *key {
+            true => Ok((manifest.id, manifest.time_ms, manifest.positions)),
+            false => Err(Error::Invalid(format!("the backup {} belongs to another cluster", manifest.id))),
+        }
+    }
+
+    /// Writes lost shards from a backup. Returns the accounts that it has supplied, and any damage.
+    ///
+    /// # Errors
+    /// If the repository, the backup's directory or the store fails.
+    pub fn refill(
+        &self,
+        location: &wire::BackupLocation,
+        backup: &str,
+        data: &Path,
+        wanted: &Refill<'_>,
+    ) -> Result<(BTreeSet<AccountId>, wire::BackupResult), Error> {
+        let (progress, mut filled) = (Progress::default(), BTreeSet::new());
+        self.run(location, data, &progress, |run| wanted.run(run, backup).map(|accounts| filled = accounts))?;
+        Ok((filled, progress.lock().clone()))
     }
 
     fn run(

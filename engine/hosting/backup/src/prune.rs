@@ -2,23 +2,36 @@
 //!
 //! Each step leaves all kept backups complete: manifests go first, then unused packs, and a mostly
 //! unused pack goes only after its needed items are durable in a new one.
+//!
+//! The continuous backup must go on meanwhile. A prune therefore marks under the shared lock, and sweeps
+//! in short turns under the exclusive one. Each turn first marks what newer backups have added.
 
 use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
+use crate::continuous::Passes;
 use crate::format::{Id, Node, PackId};
 use crate::repository::{BACKUPS, CHECKS, DAMAGED, Found, INDEX, PACKS, object};
 use crate::run::Run;
-use crate::walk::Walk;
+use crate::walk::{Walk, mark_key};
 use crate::writer::Writer;
 use estafette_api_types as wire;
-use estafette_storage::{Key, Read};
+use estafette_storage::{Read, now_ms};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 pub(crate) const DAY_MS: u64 = 24 * 3600 * 1000;
 /// A pack is rewritten if less than this percentage of it is needed.
 const USED_PERCENT_MIN: u64 = 60;
-/// The number of packs that are rewritten before they are deleted, which bounds the extra space.
-const REPACK_PACKS: usize = 16;
+/// The size and the number of the packs that are rewritten before they are deleted, which bound the
+/// extra space and the time.
+const REPACK_BYTES: u64 = 128 << 20;
+const REPACK_PACKS: usize = 128;
+/// Packs below this size, as continuous backups write them, are joined if there are this many.
+const SMALL_BYTES: u64 = 1 << 20;
+const SMALL_PACKS_MIN: usize = 16;
+/// The time after which a sweep lets a continuous backup pass.
+const TURN: Duration = Duration::from_secs(30);
 
 /// The backups to keep.
 pub(crate) enum Retention<'a> {
@@ -28,7 +41,7 @@ pub(crate) enum Retention<'a> {
 
 /// Selects the last backup of each of the latest days and weeks that have one, in UTC, and the newest
 /// verified backup. `backups` is sorted newest first.
-fn kept(backups: &[&wire::Backup], daily: u32, weekly: u32) -> BTreeSet<String> {
+pub(crate) fn kept(backups: &[&wire::Backup], daily: u32, weekly: u32) -> BTreeSet<String> {
     let verified = backups.iter().find(|backup| backup.state == wire::BackupState::Verified);
     let mut kept: BTreeSet<String> = verified.map(|backup| backup.id.clone()).into_iter().collect();
     // The epoch was on a Thursday, and weeks begin on Monday.
@@ -40,28 +53,100 @@ fn kept(backups: &[&wire::Backup], daily: u32, weekly: u32) -> BTreeSet<String> 
     kept
 }
 
-pub(crate) fn prune(run: &mut Run, retention: &Retention<'_>) -> Result<(), Error> {
-    let _lock = run.lock(true)?;
-    let backups = expire(run, retention)?;
-    run.repository.delete_unfinished()?;
-    let marks = mark(run, backups)?;
-    let mut sparse = Vec::new();
-    for pack in Vec::from_iter(run.cache.known.keys().copied()) {
-        let (needed, percent) = needed(run, marks, &pack)?;
-        if needed.is_empty() {
-            delete(run, &pack)?;
-        } else if percent < USED_PERCENT_MIN && run.cache.is_usable(&pack) {
-            sparse.push(pack);
-        }
-    }
-    for packs in sparse.chunks(REPACK_PACKS) {
-        repack(run, marks, packs)?;
-    }
-    run.conclude("some packs are damaged and were left as they are")
+pub(crate) fn prune(run: &mut Run, retention: &Retention<'_>, turn: &Mutex<Passes>) -> Result<(), Error> {
+    let unexamined = exclusively(run, turn, |run| {
+        expire(run, retention)?;
+        run.repository.delete_unfinished()?;
+        Ok(run.cache.known.keys().copied().collect())
+    })?;
+    let mut sweep = Sweep { marks: run.next_number(), unexamined, ..Sweep::default() };
+    let shared = run.repository.lock(&run.owner, false)?;
+    // The packs of a backup are written before its manifest, so they are listed after it.
+    let backups = run.repository.backups()?;
+    run.cache.sync(&run.repository)?;
+    sweep.erasures = crate::erasure::unswept(run, &backups)?;
+    mark(run, sweep.marks, backups)?;
+    drop(shared);
+    while exclusively(run, turn, |run| sweep.turn(run))? {}
+    run.conclude("some packs are damaged and were left as they are")?;
+    crate::erasure::mark_swept(run, &sweep.erasures)
 }
 
-/// Deletes manifests, and returns the remaining backups.
-fn expire(run: &Run, retention: &Retention<'_>) -> Result<Vec<Found>, Error> {
+fn exclusively<T>(
+    run: &mut Run,
+    turn: &Mutex<Passes>,
+    work: impl FnOnce(&mut Run) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let turn = turn.lock();
+    let result = run.lock(true).and_then(|_lock| work(run));
+    MutexGuard::unlock_fair(turn);
+    result
+}
+
+/// The remaining work on the packs. Those to rewrite come with their sizes.
+#[derive(Default)]
+struct Sweep {
+    marks: u32,
+    unexamined: Vec<PackId>,
+    sparse: Vec<(PackId, u64)>,
+    small: Vec<(PackId, u64)>,
+    /// The erasures whose data no backup needs any more. If there are any, no unneeded item may stay.
+    erasures: Vec<String>,
+}
+
+impl Sweep {
+    /// Returns whether work is left.
+    fn turn(&mut self, run: &mut Run) -> Result<bool, Error> {
+        mark(run, self.marks, run.repository.backups()?)?;
+        run.repository.announce_prune()?;
+        // Another node may have pruned since the last turn.
+        self.unexamined.retain(|pack| run.cache.known.contains_key(pack));
+        self.sparse.retain(|(pack, _)| run.cache.is_usable(pack));
+        self.small.retain(|(pack, _)| run.cache.is_usable(pack));
+        let began = Instant::now();
+        while self.step(run)? {
+            if began.elapsed() >= TURN {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Examines one pack, or rewrites some. Returns whether there was anything to do.
+    fn step(&mut self, run: &mut Run) -> Result<bool, Error> {
+        if let Some(pack) = self.unexamined.pop() {
+            let (needed, percent) = needed(run, self.marks, &pack)?;
+            let entries = run.cache.entries(&pack)?;
+            let bytes = entries.iter().map(|(_, len)| u64::from(*len)).sum();
+            let may_hold_erased = !self.erasures.is_empty() && needed.len() < entries.len();
+            if needed.is_empty() {
+                delete(run, &pack)?;
+            } else if (percent < USED_PERCENT_MIN || may_hold_erased) && run.cache.is_usable(&pack) {
+                self.sparse.push((pack, bytes));
+            } else if may_hold_erased {
+                run.problem(object(PACKS, &pack), "is damaged, and may hold erased data");
+            } else if bytes < SMALL_BYTES && run.cache.is_usable(&pack) {
+                self.small.push((pack, bytes));
+            }
+            return Ok(true);
+        }
+        if self.small.len() >= SMALL_PACKS_MIN {
+            self.sparse.append(&mut self.small);
+        }
+        let (mut packs, mut total) = (Vec::new(), 0);
+        while let Some((pack, bytes)) =
+            self.sparse.pop_if(|_| total < REPACK_BYTES && packs.len() < REPACK_PACKS)
+        {
+            packs.push(pack);
+            total += bytes;
+        }
+        repack(run, self.marks, &packs)?;
+        Ok(!packs.is_empty())
+    }
+}
+
+/// Deletes manifests. A continuous backup is kept for a day, and while it is the newest of all.
+fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
     let backups = run.repository.backups()?;
     let ids = || backups.iter().map(|found| &found.summary.id);
     let expired: Vec<String> = match *retention {
@@ -76,7 +161,11 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<Vec<Found>, Error> {
             // The time of an unreadable manifest is unknown, so it neither expires nor displaces another.
             let readable = backups.iter().filter(|found| found.manifest.is_ok());
             let readable: Vec<_> = readable.map(|found| &found.summary).collect();
-            let kept = kept(&readable, daily, weekly);
+            let (continuous, others): (Vec<_>, Vec<_>) =
+                readable.iter().copied().partition(|one| one.continuous);
+            let mut kept = kept(&others, daily, weekly);
+            let recent = continuous.iter().filter(|one| now_ms().saturating_sub(one.time_ms) < DAY_MS);
+            kept.extend(recent.chain(readable.first()).map(|one| one.id.clone()));
             readable.into_iter().map(|backup| backup.id.clone()).filter(|id| !kept.contains(id)).collect()
         }
     };
@@ -85,27 +174,26 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<Vec<Found>, Error> {
         run.repository.delete(&format!("{BACKUPS}/{id}"))?;
         run.progress.lock().removed.push(id.clone());
     }
-    Ok(backups.into_iter().filter(|found| !expired.contains(&found.summary.id)).collect())
+    Ok(())
 }
 
-fn mark_key(marks: u32, id: &Id) -> Vec<u8> {
-    Key::new().u32(marks).bytes(id).build()
-}
-
-/// Marks the items of the backups in the scratch space, and returns the number of the marks.
-fn mark(run: &Run, backups: Vec<Found>) -> Result<u32, Error> {
-    let (marks, mut buffer, mut walk) = (run.next_number(), Buffer::new(&run.cache.store), Walk::new(run));
+/// Marks the items of the backups in the scratch space. Trees that are marked already are not read.
+fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
+    let (mut buffer, mut contents, mut walk) =
+        (Buffer::new(&run.cache.store), Walk::new(run), Walk::new(run));
+    (contents.skipped, walk.skipped) = (Some(marks), Some(marks));
     let mut unreadable = Vec::new();
     for Found { summary, manifest } in backups {
-        match manifest.and_then(|manifest| Ok((run.parts(&manifest)?, manifest.parts))) {
-            Ok((parts, id)) => {
-                buffer.batch()?.put(SCRATCH, mark_key(marks, &id), []);
-                parts.iter().try_for_each(|part| walk.want_tree(0, &part.root))?;
-            }
-            Err(error) if error.is_damage() => unreadable.push((summary.id, error)),
-            Err(error) => return Err(error),
+        match manifest {
+            Ok(manifest) => contents.want_tree(0, &manifest.parts)?,
+            Err(error) => unreadable.push((summary.id, error)),
         }
     }
+    contents.nodes(|_, _, id, node| {
+        buffer.batch()?.put(SCRATCH, mark_key(marks, id), []);
+        let parts = if let Node::Parts(parts) = node { parts.as_slice() } else { &[] };
+        parts.iter().try_for_each(|part| walk.want_tree(0, &part.root))
+    })?;
     walk.nodes(|_, _, id, node| {
         let rows = if let Node::Rows(rows) = node { rows.as_slice() } else { &[] };
         let batch = buffer.batch()?;
@@ -116,10 +204,11 @@ fn mark(run: &Run, backups: Vec<Found>) -> Result<u32, Error> {
         Ok(())
     })?;
     buffer.flush()?;
-    if unreadable.is_empty() && walk.broken.is_empty() {
-        return Ok(marks);
+    if unreadable.is_empty() && contents.broken.is_empty() && walk.broken.is_empty() {
+        return Ok(());
     }
     unreadable.into_iter().for_each(|(id, error)| run.problem(id, error));
+    contents.report(&[]);
     walk.report(&[]);
     Err(Error::Problems(
         "no data was deleted, because it is unknown what a damaged backup needs; find it with \
@@ -191,6 +280,7 @@ mod tests {
             time_ms: half * DAY_MS / 2,
             duration_ms: 0,
             scheduled: true,
+            continuous: false,
             accounts: 0,
             messages: 0,
             bytes: 0,

@@ -7,32 +7,30 @@
 use crate::Error;
 use crate::cache::Buffer;
 use crate::format::{Manifest, Node, Part};
+use crate::repository::LATEST;
 use crate::run::{Run, require_format};
 use crate::target::{sync_parent, unless};
+use crate::tree::blob_of;
 use crate::walk::Walk;
 use bytes::Bytes;
-use estafette_directory::{Directory, StoreRows, is_membership_key};
+use estafette_directory::{Directory, StoreRows, TransactionRows, awaits_data_row, is_membership_key};
+use estafette_mailbox::AccountRef;
 use estafette_mailbox::backup::{self, Reopening};
 use estafette_node::FIRST_NODE;
-use estafette_raft::{Context, GroupId, Machine, MachineError};
-use estafette_storage::{Batch, BlobHash, Direction, Family, NewBlob, Read, Store, Transaction, now_ms};
+use estafette_raft::GroupId;
+use estafette_storage::{Batch, BlobHash, Direction, Family, NewBlob, Read, Store, now_ms};
 use std::io::ErrorKind;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
-use tokio::runtime::Handle;
 
 /// The size of the blobs in one commit.
 const COMMIT_BYTES: usize = 8 << 20;
-const PURGE_POLL_INTERVAL: Duration = Duration::from_millis(5);
-const PURGE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The options of a restore of everything.
 #[derive(Clone, Debug)]
 pub struct Rebuild {
     /// The data directory, which must hold no node.
     pub data: PathBuf,
-    /// The ID of the backup. The default is the newest.
+    /// The ID of the backup. The default is the newest, even a continuous one.
     pub backup: Option<String>,
     /// Whether all mailboxes get a new UIDVALIDITY instead of a margin in their UIDs.
     pub new_uid_validity: bool,
@@ -40,6 +38,8 @@ pub struct Rebuild {
     pub allow_missing: bool,
     /// The settings of the new store.
     pub storage: estafette_storage::Settings,
+    /// The sealing key of the new node, which need not be that of an old one.
+    pub sealing: estafette_node::Sealing,
 }
 
 impl Rebuild {
@@ -53,22 +53,27 @@ impl Rebuild {
         }
     }
 
-    pub(crate) fn run(&self, run: &mut Run, runtime: &Handle) -> Result<(), Error> {
-        let manifest = run.select(self.backup.as_deref())?;
+    pub(crate) fn run(&self, run: &mut Run) -> Result<(), Error> {
+        let manifest = run.select(self.backup.as_deref().or(Some(LATEST)))?;
         require_format(&manifest)?;
         let (unfinished, finished) = (self.data.join("store.unfinished"), self.data.join("store"));
         let discard = || unless(ErrorKind::NotFound, std::fs::remove_dir_all(&unfinished));
         discard().map_err(Error::file(&unfinished))?;
-        if let Err(error) = self.build(run, &manifest, &unfinished, runtime) {
-            let _ = discard();
-            return Err(error);
-        }
+        let honours_erasures = self.build(run, &manifest, &unfinished).inspect_err(|_| drop(discard()))?;
+        self.sealing.install(&self.data, &manifest.data_key)?;
+        estafette_node::bind_store(&unfinished, &manifest.data_key)?;
         std::fs::rename(&unfinished, &finished)
             .and_then(|()| sync_parent(&finished))
-            .map_err(Error::file(&finished))
+            .map_err(Error::file(&finished))?;
+        if honours_erasures {
+            Ok(())
+        } else {
+            run.conclude("the node was restored, but erased data may be back")
+        }
     }
 
-    fn build(&self, run: &Run, manifest: &Manifest, folder: &Path, runtime: &Handle) -> Result<(), Error> {
+    /// Returns whether all erasures could be repeated.
+    fn build(&self, run: &Run, manifest: &Manifest, folder: &Path) -> Result<bool, Error> {
         let (parts, store) = (run.parts(manifest)?, Store::open(folder, self.storage.clone())?);
         store.set_waiting(false);
         let mut walk = Walk::new(run);
@@ -96,37 +101,66 @@ impl Rebuild {
             now_ms: now_ms(),
             new_uid_validity: self.new_uid_validity,
         };
-        for at in parts.iter().filter_map(|part| backup::account_of(part.prefix())) {
-            let mut tx = store.transaction();
-            backup::reopen(&mut tx, at, how)?;
-            store.apply(tx)?;
-            let account = estafette_mailbox::read::account(&store, at)?;
-            let mut result = run.progress.lock();
-            result.accounts += u64::from(account.is_some());
-            result.messages += account.map_or(0, |row| row.messages);
-        }
+        reopen(run, &store, how)?;
+        let honours_erasures = crate::erasure::repeat(run, &store)?;
         let shards = Directory::load(&StoreRows(&store))?.shards().to_vec();
-        let groups = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
-        let groups = groups.chain(shards.iter().map(|shard| GroupId::shard(shard.0))).collect();
-        runtime.block_on(start_logs(&store, self.data.join("snapshots"), groups))?;
-        Ok(store.flush()?)
+        for shard in &shards {
+            run.progress.lock().held_queued +=
+                estafette_queue::backup::hold_all(&store, *shard, manifest.time_ms)?;
+        }
+        let groups = shards.iter().map(|shard| GroupId::shard(shard.0));
+        for group in groups.chain([GroupId::CONTROL, GroupId::SHARED_STATE]) {
+            estafette_raft::recovery::start_log(&store, group, FIRST_NODE, 0)?;
+        }
+        store.flush()?;
+        Ok(honours_erasures)
     }
+}
+
+/// Moves all IDs past those that may have been assigned after the backup.
+fn reopen(run: &Run, store: &Store, how: Reopening) -> Result<(), Error> {
+    let directory = Directory::load(&StoreRows(store))?;
+    for account in directory.kept_accounts() {
+        let Some(at) = account.shard.map(|shard| AccountRef { shard, account: account.id }) else { continue };
+        let (row, mut tx) = (estafette_mailbox::read::account(store, at)?, store.transaction());
+        if directory.awaits_data(at.account) {
+            if row.is_none() {
+                run.problem(directory.address_or_username(&account), "still awaits its data");
+                continue;
+            }
+            tx.delete(Family::Directory, awaits_data_row(at.account).0);
+        }
+        backup::reopen(&mut tx, at, how)?;
+        store.apply(tx)?;
+        let mut result = run.progress.lock();
+        result.accounts += u64::from(row.is_some());
+        result.messages += row.map_or(0, |row| row.messages);
+    }
+    let mut tx = store.transaction();
+    directory.advance_ids(how.now_ms.saturating_sub(how.backup_ms), &mut TransactionRows(&mut tx))?;
+    Ok(store.apply(tx)?)
+}
+
+/// The shard in which the blobs of a part are counted. The keys of mailboxes and queues begin with it.
+fn scope(part: &Part) -> Option<u32> {
+    part.range.start.first_chunk().copied().map(u32::from_be_bytes)
 }
 
 fn family(part: &Part) -> Result<Family, Error> {
     part.family().ok_or_else(|| Error::Newer(part.name.clone()))
 }
 
-fn write_rows(walk: &mut Walk<'_>, parts: &[Part], store: &Store) -> Result<(), Error> {
+pub(crate) fn write_rows(walk: &mut Walk<'_>, parts: &[Part], store: &Store) -> Result<(), Error> {
     (0..).zip(parts).try_for_each(|(number, part)| walk.want_tree(number, &part.root))?;
     let mut buffer = Buffer::new(store);
     walk.nodes(|walk, number, _, node| {
         let (Node::Rows(rows), Some(part)) = (node, parts.get(number as usize)) else { return Ok(()) };
-        let (family, account, batch) = (family(part)?, backup::account_of(part.prefix()), buffer.batch()?);
-        for row in rows.iter().filter(|row| number != 0 || !is_membership_key(row.key)) {
+        let (family, batch) = (family(part)?, buffer.batch()?);
+        let is_directory = family == Family::Directory && part.range == estafette_directory::key_range();
+        for row in rows.iter().filter(|row| !is_directory || !is_membership_key(row.key)) {
             batch.put(family, [part.prefix(), row.key].concat(), row.value);
-            if let Some((blob, at)) = row.blob.zip(account) {
-                batch.add_blob_ref(BlobHash(blob), at.shard.0, 1);
+            if let Some((blob, shard)) = row.blob.zip(scope(part)) {
+                batch.add_blob_ref(BlobHash(blob), shard, 1);
                 walk.want_blob(number, &blob)?;
             }
         }
@@ -136,12 +170,7 @@ fn write_rows(walk: &mut Walk<'_>, parts: &[Part], store: &Store) -> Result<(), 
 }
 
 /// A blob that cannot be read is recorded as missing, so that reading its message fails.
-fn write_blobs(walk: &mut Walk<'_>, store: &Store) -> Result<(), Error> {
-    let commit = |batch: Batch| {
-        let (done, wait) = std::sync::mpsc::channel();
-        store.commit(batch, Vec::new(), move |result| drop(done.send(result)));
-        wait.recv().unwrap_or(Err(estafette_storage::Error::Closed))
-    };
+pub(crate) fn write_blobs(walk: &mut Walk<'_>, store: &Store) -> Result<(), Error> {
     let (mut batch, mut bytes) = (Batch::new(), 0);
     walk.blobs(|id, item| {
         let hash = BlobHash(*id);
@@ -151,72 +180,24 @@ fn write_blobs(walk: &mut Walk<'_>, store: &Store) -> Result<(), Error> {
         bytes += size_of::<NewBlob>() + item.map_or(0, Bytes::len);
         if bytes >= COMMIT_BYTES {
             bytes = 0;
-            commit(std::mem::take(&mut batch))?;
+            store.commit_and_wait(std::mem::take(&mut batch))?;
         }
         Ok(())
     })?;
-    Ok(commit(batch)?)
+    Ok(store.commit_and_wait(batch)?)
 }
 
 /// Removes the rows of a part that lacks some of them.
-fn remove(store: &Store, part: &Part) -> Result<(), Error> {
+pub(crate) fn remove(store: &Store, part: &Part) -> Result<(), Error> {
     let mut buffer = Buffer::new(store);
-    if let Some(at) = backup::account_of(part.prefix()) {
-        for row in store.scan(Family::Row, part.range.clone(), Direction::Forward)? {
+    if let Some(shard) = scope(part) {
+        for row in store.scan(family(part)?, part.range.clone(), Direction::Forward)? {
             let row = row?;
-            if let Some(blob) = backup::blob_of(&row.key, &row.value) {
-                buffer.batch()?.add_blob_ref(blob, at.shard.0, -1);
+            if let Some(blob) = blob_of(family(part)?, &row.key, &row.value) {
+                buffer.batch()?.add_blob_ref(blob, shard, -1);
             }
         }
     }
     buffer.batch()?.delete_range(family(part)?, part.range.clone());
     buffer.flush()
-}
-
-/// Stands in for the state machines while their logs hold no command.
-struct Inert;
-
-impl Machine for Inert {
-    fn apply(
-        &mut self,
-        _: &Context,
-        _: &[u8],
-        _: &[BlobHash],
-        _: &mut Transaction,
-    ) -> Result<Bytes, MachineError> {
-        Err(MachineError::Inconsistent("a new log holds a command"))
-    }
-
-    fn ranges(&self) -> Vec<(Family, Range<Vec<u8>>)> {
-        Vec::new()
-    }
-
-    fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
-        Ok(())
-    }
-}
-
-async fn start_logs(store: &Store, snapshots: PathBuf, groups: Vec<GroupId>) -> Result<(), Error> {
-    let mut settings = estafette_raft::Settings::new(snapshots);
-    settings.keep_entries = 0;
-    let node = estafette_raft::Node::start(store.clone(), FIRST_NODE, settings)?;
-    let mut result = Ok(());
-    for id in groups {
-        let purge = async {
-            let group = node.open(id, Box::new(Inert)).await?;
-            group.ready().await?;
-            group.compact().await?;
-            while group.status().purged.is_none() {
-                tokio::time::sleep(PURGE_POLL_INTERVAL).await;
-            }
-            Ok(())
-        };
-        let late = Err(estafette_raft::Error::Interrupted { group: id });
-        result = tokio::time::timeout(PURGE_TIMEOUT, purge).await.unwrap_or(late);
-        if result.is_err() {
-            break;
-        }
-    }
-    node.shutdown().await;
-    Ok(result?)
 }

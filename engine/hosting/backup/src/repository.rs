@@ -7,6 +7,7 @@
 
 use crate::format::{self, Check, Entries, Items, Manifest, PackId, VERSION};
 use crate::key::Key;
+use crate::run::random;
 use crate::s3::Bucket;
 use crate::target::{Listed, Target, UNFINISHED};
 use crate::{Error, Settings};
@@ -15,7 +16,7 @@ use estafette_egress::Net;
 use estafette_record::{AsBytes, Record};
 use estafette_storage::now_ms;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,6 +29,13 @@ pub(crate) const BACKUPS: &str = "backups";
 pub(crate) const CHECKS: &str = "checks";
 /// Empty objects that name corrupt packs, whose items the next backup stores again.
 pub(crate) const DAMAGED: &str = "damaged";
+/// The end of the name of an empty object that is replaced before packs are deleted. It is among the
+/// locks, because a full disk has no room for another folder.
+const PRUNED: &str = ".pruned";
+/// The end of the ID of a continuous backup.
+pub(crate) const CONTINUOUS: &str = "-continuous";
+/// Stands for the ID of the newest backup, even a continuous one.
+pub(crate) const LATEST: &str = "latest";
 const LOCKS: &str = "locks";
 const EXCLUSIVE: &str = ".exclusive";
 
@@ -36,6 +44,16 @@ const LOCK_GIVEN_UP_MS: u64 = 15 * 60_000;
 const LOCK_STALE_MS: u64 = 30 * 60_000;
 /// The number of objects on which the key is tried. One corrupt object can look like a wrong key.
 const KEY_TRIALS: usize = 3;
+
+/// The lock objects that this process holds.
+static HELD: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// The names and times of the objects that change when packs are added, deleted or found damaged.
+pub(crate) type Stamp = BTreeMap<String, u64>;
+
+pub(crate) fn is_continuous(id: &str) -> bool {
+    id.ends_with(CONTINUOUS)
+}
 
 /// All that is needed to open a repository.
 #[derive(Clone)]
@@ -70,8 +88,9 @@ pub(crate) struct Lock(Arc<Repository>);
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        let held = self.0.lock.lock().take();
-        if let Some(Err(error)) = held.map(|(object, _)| self.0.target.delete(&object)) {
+        let Some((object, _)) = self.0.lock.lock().take() else { return };
+        HELD.lock().remove(&object);
+        if let Err(error) = self.0.target.delete(&object) {
             tracing::warn!(%error, "cannot release the lock on the backup repository");
         }
     }
@@ -95,6 +114,16 @@ impl Environment {
                 return Err(Error::Invalid(format!("'{name}' is neither an absolute path nor an s3:// URL")));
             }
         };
+        self.open_target(name, target, location)
+    }
+
+    /// Opens the repository in `target` with the key of `location`.
+    pub(crate) fn open_target(
+        &self,
+        name: &str,
+        target: Target,
+        location: &wire::BackupLocation,
+    ) -> Result<Repository, Error> {
         let key = match &location.key_file {
             Some(file) => Key::read(Path::new(file))?,
             None if location.no_encryption || !self.settings.encrypt => Key(None),
@@ -111,7 +140,7 @@ impl Environment {
 }
 
 impl Repository {
-    fn check_key(&self) -> Result<(), Error> {
+    pub(crate) fn check_key(&self) -> Result<(), Error> {
         let mut mismatch = None;
         for kind in [BACKUPS, INDEX] {
             for listed in self.list(kind)?.iter().take(KEY_TRIALS) {
@@ -164,17 +193,24 @@ impl Repository {
         Ok(())
     }
 
-    /// Takes the lock. An owner runs one job at a time, so its other locks are left from a crash.
+    /// Takes the lock. The locks of `owner` that this process does not hold are left from a failure.
     pub(crate) fn lock(self: &Arc<Self>, owner: &str, is_exclusive: bool) -> Result<Lock, Error> {
-        let name = format!("{owner}{}", if is_exclusive { EXCLUSIVE } else { ".shared" });
+        let name = format!(
+            "{owner}-{}{}",
+            hex::encode(random::<4>()?),
+            if is_exclusive { EXCLUSIVE } else { ".shared" }
+        );
         let (own, began_ms) = (format!("{LOCKS}/{name}"), now_ms());
-        self.put(&own, Vec::new())?;
+        HELD.lock().insert(own.clone());
         *self.lock.lock() = Some((own.clone(), began_ms));
-        let (lock, all) = (Lock(Arc::clone(self)), self.list(LOCKS)?);
+        let lock = Lock(Arc::clone(self));
+        self.put(&own, Vec::new())?;
+        let all = self.list(LOCKS)?;
         let now_ms = all.iter().find(|one| one.name == name).ok_or(Error::Missing(own))?.modified_ms;
-        for other in all.iter().filter(|other| other.name != name) {
+        for other in all.iter().filter(|other| other.name != name && !other.name.ends_with(PRUNED)) {
             let object = format!("{LOCKS}/{}", other.name);
-            if other.name.starts_with(owner) || now_ms.saturating_sub(other.modified_ms) > LOCK_STALE_MS {
+            let is_left = other.name.starts_with(owner) && !HELD.lock().contains(&object);
+            if is_left || now_ms.saturating_sub(other.modified_ms) > LOCK_STALE_MS {
                 self.delete(&object)?;
             } else if is_exclusive || other.name.ends_with(EXCLUSIVE) {
                 return Err(Error::Locked(object));
@@ -210,7 +246,7 @@ impl Repository {
         self.target.list(kind).map_err(|error| self.failure(kind, &error))
     }
 
-    fn list(&self, kind: &str) -> Result<Vec<Listed>, Error> {
+    pub(crate) fn list(&self, kind: &str) -> Result<Vec<Listed>, Error> {
         Ok(self.list_all(kind)?.into_iter().filter(|one| !one.name.ends_with(UNFINISHED)).collect())
     }
 
@@ -218,6 +254,23 @@ impl Repository {
     pub(crate) fn list_packs(&self, kind: &str) -> Result<BTreeMap<PackId, u64>, Error> {
         let parse = |one: Listed| Some((hex::decode(one.name).ok()?.try_into().ok()?, one.bytes));
         Ok(self.list(kind)?.into_iter().filter_map(parse).collect())
+    }
+
+    pub(crate) fn stamp(&self) -> Result<Stamp, Error> {
+        let mut stamp = Stamp::new();
+        for kind in [BACKUPS, CHECKS, DAMAGED, LOCKS] {
+            let listed =
+                self.list(kind)?.into_iter().filter(|one| kind != LOCKS || one.name.ends_with(PRUNED));
+            stamp.extend(listed.map(|one| (format!("{kind}/{}", one.name), one.modified_ms)));
+        }
+        Ok(stamp)
+    }
+
+    /// Changes the [`Stamp`] before packs are deleted. This needs the exclusive lock.
+    pub(crate) fn announce_prune(&self) -> Result<(), Error> {
+        let mut earlier = self.list(LOCKS)?.into_iter().filter(|one| one.name.ends_with(PRUNED));
+        self.put(&(object(LOCKS, &random()?) + PRUNED), Vec::new())?;
+        earlier.try_for_each(|one| self.delete(&format!("{LOCKS}/{}", one.name)))
     }
 
     /// Deletes the remains of interrupted writes. This needs the exclusive lock.
@@ -242,7 +295,7 @@ impl Repository {
     }
 
     /// Reads an object that states its own name, so that objects cannot be swapped.
-    fn decode<T: Record>(&self, object: &str, is_it: impl Fn(&T) -> bool) -> Result<T, Error> {
+    pub(crate) fn decode<T: Record>(&self, object: &str, is_it: impl Fn(&T) -> bool) -> Result<T, Error> {
         let value = format::decode(&self.read(object)?).filter(is_it);
         value.ok_or_else(|| Error::corrupt(object, "unexpected content"))
     }
@@ -268,6 +321,8 @@ impl Repository {
         let names: BTreeMap<String, u64> = listed.map(|one| (one.name, one.modified_ms)).collect();
         let found = names.into_iter().map(|(id, modified_ms)| self.backup(id, modified_ms));
         let mut found = found.collect::<Result<Vec<_>, _>>()?;
+        // A pass may have replaced its backup since the listing.
+        found.retain(|one| !(one.summary.continuous && matches!(one.manifest, Err(Error::Missing(_)))));
         found.sort_by_key(|one| std::cmp::Reverse(one.summary.time_ms));
         Ok(found)
     }
@@ -291,6 +346,7 @@ impl Repository {
             *manifest.as_ref().unwrap_or(&unknown);
         let checked_ms = check.map(|check| check.time_ms);
         let summary = wire::Backup {
+            continuous: is_continuous(&id),
             id,
             time_ms,
             duration_ms,
@@ -305,9 +361,13 @@ impl Repository {
         Ok(Found { summary, manifest })
     }
 
-    /// Reads the manifest of a backup, or of the newest one.
+    /// Reads the manifest of a backup. The default is the newest that is not continuous, if there is one,
+    /// because a continuous backup soon repeats the mistake that a restore should undo.
     pub(crate) fn manifest(&self, id: Option<&str>) -> Result<Manifest, Error> {
-        let found = self.backups()?.into_iter().find(|one| id.is_none_or(|id| id == one.summary.id));
+        let mut all = self.backups()?;
+        all.sort_by_key(|one| id.is_none() && one.summary.continuous);
+        let id = id.filter(|id| *id != LATEST);
+        let found = all.into_iter().find(|one| id.is_none_or(|id| id == one.summary.id));
         let unknown = || match id {
             Some(id) => Error::NotFound(format!("the repository has no backup '{id}'")),
             None => Error::NotFound("the repository has no backup".to_owned()),
@@ -316,10 +376,13 @@ impl Repository {
     }
 
     pub(crate) fn describe(&self) -> Result<wire::BackupList, Error> {
+        let (continuous, items) =
+            self.backups()?.into_iter().map(|found| found.summary).partition(|one| one.continuous);
         Ok(wire::BackupList {
             repository: Some(self.name.clone()),
             encrypted: self.is_encrypted(),
-            items: self.backups()?.into_iter().map(|found| found.summary).collect(),
+            items,
+            continuous,
             ..wire::BackupList::default()
         })
     }

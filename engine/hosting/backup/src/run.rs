@@ -2,18 +2,26 @@
 
 use crate::Error;
 use crate::cache::Cache;
-use crate::format::{Manifest, Node, Part};
+use crate::format::{Id, Manifest, Node, PackId, Part};
 use crate::repository::{Lock, PACKS, Repository, object};
 use estafette_api_types as wire;
 use parking_lot::Mutex;
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 /// The number of problems that a result lists.
 const PROBLEMS_MAX: usize = 100;
+/// The number of created objects, and of intended differences, that a result lists.
+const REPORTED_MAX: usize = 1_000;
 /// The bounds of the number of packs that are encoded or decoded at once.
 const THREADS: (usize, usize) = (2, 4);
+
+/// The file beside the caches that holds their name in locks.
+const OWNER_FILE: &str = "owner";
+/// The most levels of a table of contents.
+const LEVELS_MAX: usize = 32;
 
 /// The results of a job, which others read while it runs.
 pub(crate) type Progress = Arc<Mutex<wire::BackupResult>>;
@@ -21,6 +29,8 @@ pub(crate) type Progress = Arc<Mutex<wire::BackupResult>>;
 pub(crate) struct Run {
     pub(crate) repository: Arc<Repository>,
     pub(crate) cache: Cache,
+    /// The name of this node in locks.
+    pub(crate) owner: String,
     pub(crate) progress: Progress,
     last_number: Cell<u32>,
 }
@@ -33,17 +43,28 @@ impl Run {
         progress: &Progress,
         work: impl FnOnce(&mut Run) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let name = hex::encode(blake3::hash(repository.name.as_bytes()).as_bytes().split_at(8).0);
-        let (cache, repository) = (Cache::open(&caches.join(name))?, Arc::new(repository));
-        let mut run = Run { repository, cache, progress: Arc::clone(progress), last_number: Cell::new(0) };
+        let mut run = Run::open(repository, caches, "", progress)?;
         let result = work(&mut run);
         progress.lock().written_bytes = run.repository.written_bytes();
         result.and(run.cache.close())
     }
 
+    /// Opens one of the repository's caches in `caches`, which differ by `suffix`.
+    pub(crate) fn open(
+        repository: Repository,
+        caches: &Path,
+        suffix: &str,
+        progress: &Progress,
+    ) -> Result<Run, Error> {
+        let name = hex::encode(blake3::hash(repository.name.as_bytes()).as_bytes().split_at(8).0) + suffix;
+        let (cache, repository) = (Cache::open(&caches.join(name))?, Arc::new(repository));
+        let owner = owner(&caches.join(OWNER_FILE))?;
+        Ok(Run { repository, cache, owner, progress: Arc::clone(progress), last_number: Cell::new(0) })
+    }
+
     /// Takes the lock, and then brings the cache up to date.
     pub(crate) fn lock(&mut self, is_exclusive: bool) -> Result<Lock, Error> {
-        let lock = self.repository.lock(&self.cache.owner, is_exclusive)?;
+        let lock = self.repository.lock(&self.owner, is_exclusive)?;
         self.cache.sync(&self.repository)?;
         Ok(lock)
     }
@@ -71,6 +92,25 @@ impl Run {
         }
     }
 
+    /// Reports an intended difference from the backup, which does not fail the job.
+    pub(crate) fn left_out(&self, object: impl ToString, reason: impl ToString) {
+        let mut result = self.progress.lock();
+        result.left_out_count += 1;
+        if result.left_out.len() < REPORTED_MAX {
+            result
+                .left_out
+                .push(wire::BackupProblem { object: object.to_string(), reason: reason.to_string() });
+        }
+    }
+
+    pub(crate) fn created(&self, name: impl ToString) {
+        let mut result = self.progress.lock();
+        result.created_count += 1;
+        if result.created.len() < REPORTED_MAX {
+            result.created.push(name.to_string());
+        }
+    }
+
     /// Fails with `consequence` if the job has had any problem.
     pub(crate) fn conclude(&self, consequence: &str) -> Result<(), Error> {
         match self.progress.lock().problem_count {
@@ -79,14 +119,48 @@ impl Run {
         }
     }
 
+    /// Reads the table of contents. The first part is the directory.
     pub(crate) fn parts(&self, manifest: &Manifest) -> Result<Vec<Part>, Error> {
         let unknown = || Error::Missing(format!("the pack with the table of contents of {}", manifest.id));
-        let pack = self.cache.locate(&manifest.parts)?.ok_or_else(unknown)?;
-        match self.repository.pack(&pack)?.get(&manifest.parts).and_then(|(_, item)| Node::parse(item)) {
-            Some(Node::Parts(parts)) => Ok(parts),
-            _ => Err(Error::corrupt(&object(PACKS, &pack), "unexpected content")),
+        // Each node has its path from the root, by which the parts are put in order.
+        let (mut level, mut found) = (BTreeMap::from([(manifest.parts, Vec::new())]), BTreeMap::new());
+        for _ in 0..LEVELS_MAX {
+            let mut packs = BTreeMap::<PackId, Vec<(Id, Vec<u32>)>>::new();
+            for (id, path) in std::mem::take(&mut level) {
+                packs.entry(self.cache.locate(&id)?.ok_or_else(unknown)?).or_default().push((id, path));
+            }
+            for (pack, nodes) in packs {
+                let items = self.repository.pack(&pack)?;
+                for (id, path) in nodes {
+                    match items.get(&id).and_then(|(_, item)| Node::parse(item)) {
+                        Some(Node::Parts(parts)) => drop(found.insert(path, parts)),
+                        Some(Node::List(ids)) => level.extend(
+                            ids.iter()
+                                .zip(0..)
+                                .map(|(id, place)| (*id, [path.as_slice(), &[place]].concat())),
+                        ),
+                        _ => return Err(Error::corrupt(&object(PACKS, &pack), "unexpected content")),
+                    }
+                }
+            }
+        }
+        match level.is_empty() {
+            true => Ok(found.into_values().flatten().collect()),
+            false => Err(Error::corrupt(&manifest.id, "the table of contents has too many levels")),
         }
     }
+}
+
+/// Reads the name of this node in locks, or makes one up.
+fn owner(file: &Path) -> Result<String, Error> {
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _alone = CREATING.lock();
+    if let Some(name) = std::fs::read(file).ok().and_then(|bytes| <[u8; 8]>::try_from(bytes).ok()) {
+        return Ok(hex::encode(name));
+    }
+    let name = random::<8>()?;
+    std::fs::write(file, name).map_err(Error::file(file))?;
+    Ok(hex::encode(name))
 }
 
 /// Fails unless this version understands the rows of a backup.

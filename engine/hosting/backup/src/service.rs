@@ -4,12 +4,15 @@
 //! read the repository, and customers take turns. Requests that name no repository go to the
 //! *home node*: the reachable node with the lowest ID that has a repository in its settings.
 
+use crate::continuous::{self, Passes};
+use crate::create::{Base, Occasion, create};
+use crate::image::{self, ImageJob};
 use crate::prune::{Retention, prune};
-use crate::repository::Environment;
+use crate::repository::{Environment, LATEST};
 use crate::run::{Progress, Run, random};
 use crate::source::{CALL_TIMEOUT, Live, Response, SNAPSHOT, Snapshots, from_response, to_response};
 use crate::verify::{Depth, verify};
-use crate::{Error, Settings, create::create, restore, schedule};
+use crate::{Error, Settings, restore, schedule};
 use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
 use estafette_directory::{Actor, Origin};
 use estafette_egress::Net;
@@ -19,14 +22,14 @@ use estafette_node::job::{self, Done, JobResult, Jobs, NotDue};
 use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
-use estafette_storage::now_ms;
-use estafette_types::AccountId;
+use estafette_storage::{BlobHash, now_ms};
+use estafette_types::{AccountId, Domain};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
@@ -69,6 +72,10 @@ pub enum Task {
     Restore(Box<wire::BackupRestore>),
     /// Lists folders and messages.
     Browse(wire::BackupBrowse),
+    /// Writes an image.
+    Export(wire::ImageExport),
+    /// Imports an image.
+    Import(wire::ImageImport),
     /// Takes a backup, verifies it and prunes.
     Scheduled,
 }
@@ -81,6 +88,8 @@ impl Task {
             Task::Prune(request) => (Kind::Prune, request.location.clone()),
             Task::Restore(request) => (Kind::Restore, request.location.clone()),
             Task::Browse(request) => (Kind::Browse, request.location.clone()),
+            Task::Export(request) => (Kind::Export, request.image.location()),
+            Task::Import(request) => (Kind::Import, request.image.location()),
             Task::Scheduled => (Kind::Scheduled, wire::BackupLocation::default()),
         }
     }
@@ -93,9 +102,9 @@ impl Task {
     /// Whether the task names nothing but a backup and the mail of an unnamed account.
     pub fn is_confined(&self) -> bool {
         let names_others = match self {
-            Task::Restore(request) => {
-                request.account.is_some() || request.domain.is_some() || request.into.is_some()
-            }
+            Task::Restore(request) => [&request.account, &request.domain, &request.customer, &request.into]
+                .into_iter()
+                .any(Option::is_some),
             Task::Browse(request) => request.account.is_some(),
             _ => true,
         };
@@ -176,7 +185,7 @@ pub(crate) fn end_job(job: &mut wire::BackupJob, result: &Result<(), Error>) {
 pub struct Backups {
     pub(crate) environment: Environment,
     pub(crate) live: Live,
-    caches: PathBuf,
+    pub(crate) caches: PathBuf,
     /// Oldest first.
     jobs: Mutex<VecDeque<Arc<Job>>>,
     submitted: Arc<Notify>,
@@ -185,6 +194,12 @@ pub struct Backups {
     running: Pool,
     /// Held by the job that uses the first cache.
     first_cache: Mutex<()>,
+    /// The last backup that a job took.
+    pub(crate) base: Mutex<Base>,
+    /// Held during a pass of the continuous backup, and by a job that excludes one.
+    pub(crate) turn: Mutex<Passes>,
+    /// The start of the last successful pass, in ms since 1970; 0 for none.
+    pub(crate) current_ms: AtomicU64,
 }
 
 /// Stops the running job when the node stops.
@@ -214,8 +229,13 @@ impl Backups {
             queue: Pool::new("restore-queue", QUEUE),
             running: Pool::new("backup-jobs", RUNNING),
             first_cache: Mutex::default(),
+            base: Mutex::default(),
+            turn: Mutex::default(),
+            current_ms: AtomicU64::new(0),
         });
         backups.serve_peers();
+        crate::erasure::serve(&backups);
+        crate::heal::serve(&backups);
         backups
     }
 
@@ -227,6 +247,7 @@ impl Backups {
         jobs.add(worker, self, Backups::run_next);
         if self.is_configured() {
             schedule::start(self, jobs);
+            continuous::start(self, jobs);
         }
     }
 
@@ -278,6 +299,23 @@ impl Backups {
         }
         let job = peers.call(JOB, NodeId(node), &JobRequest { id: id.to_owned(), only }).await;
         Ok(from_response(NodeId(node), job.map(Ok))?.ok_or(Error::UnknownJob)?.0)
+    }
+
+    /// Deletes the caches of all repositories as soon as no job runs. Their files can hold rows of any
+    /// account.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    #[crate::boxed]
+    pub async fn delete_caches(self: Arc<Self>) -> Result<(), Error> {
+        let alone = self.running.acquire_many(Claimant::UNRESTRICTED, usize::MAX).await;
+        let backups = Arc::clone(&self);
+        let delete = move || {
+            let _paused = backups.pause();
+            let removed = std::fs::remove_dir_all(&backups.caches);
+            crate::target::unless(std::io::ErrorKind::NotFound, removed).map_err(Error::file(&backups.caches))
+        };
+        alone.run(delete).await.map_err(|_| Error::Cancelled)?.map(drop)
     }
 
     fn is_configured(&self) -> bool {
@@ -355,7 +393,8 @@ impl Backups {
         list.jobs = jobs.filter(|job| job.kind != Kind::Browse).collect();
         if only.is_none() {
             let next_ms = schedule::next_ms(settings, now_ms()).filter(|_| is_own);
-            return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, ..list };
+            let current_ms = Some(self.current_ms.load(Ordering::Relaxed)).filter(|ms| is_own && *ms > 0);
+            return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, current_ms, ..list };
         }
         for backup in &mut list.items {
             (backup.duration_ms, backup.accounts, backup.messages, backup.bytes, backup.written_bytes) =
@@ -447,7 +486,71 @@ impl Backups {
         Ok(Done)
     }
 
+    /// Copies blobs from the configured repository to the store. Returns `None` if it has none of them, or
+    /// if jobs occupy the caches; the repair then asks again.
+    pub(crate) async fn supply(self: Arc<Self>, wanted: Vec<BlobHash>) -> Option<Vec<BlobHash>> {
+        let permit = self.is_configured().then(|| self.running.try_acquire(Claimant::SERVER, 1))?.ok()?;
+        let read = move || {
+            let (repository, mut found) =
+                (self.environment.open(&wire::BackupLocation::default())?, Vec::new());
+            let first = self.first_cache.try_lock();
+            let caches = if first.is_some() { self.caches.clone() } else { self.caches.join(SECOND_CACHE) };
+            Run::with(repository, &caches, &Progress::default(), |run| {
+                run.cache.sync(&run.repository)?;
+                found = crate::heal::copy(run, &self.live, &wanted)?;
+                Ok(())
+            })?;
+            Ok::<_, Error>(found)
+        };
+        let found = permit.run(read).await.ok()?;
+        let found = found.inspect_err(|error| tracing::warn!(%error, "cannot repair blobs from the backup"));
+        found.ok().filter(|found| !found.is_empty())
+    }
+
+    fn create(&self, run: &mut Run, occasion: Occasion) -> Result<(), Error> {
+        let (mut base, configured) =
+            (self.base.lock(), self.environment.settings.repository.trim_end_matches('/'));
+        // Beside the first pass, the first backup would upload all mail a second time.
+        let is_first = run.repository.name == configured && run.repository.backups()?.is_empty();
+        let _turn = is_first.then(|| self.turn.lock());
+        create(run, &self.live, occasion, &mut base)
+    }
+
+    /// Chooses the backup of a restore. Accounts that await their data get the very newest by default.
+    fn backup_for(&self, run: &mut Run, request: &wire::BackupRestore) -> Result<Option<String>, Error> {
+        let awaiting: BTreeSet<(u64, u64)> = {
+            let directory = self.live.mail.directory().read();
+            let account = request.account.as_ref().and_then(|name| Some(directory.login(name)?.account.id));
+            let domain = request.domain.as_ref().and_then(|name| Domain::parse(name).ok());
+            let domain = domain.and_then(|name| Some(directory.domain_named(&name)?.id));
+            let customer =
+                request.customer.as_ref().and_then(|name| Some(directory.customer_named(name)?.id));
+            let all = directory.accounts_awaiting_data().filter_map(|id| directory.peek_account(id));
+            all.filter(|one| {
+                account == Some(one.id)
+                    || (domain.is_some() && one.domain == domain)
+                    || (customer.is_some() && directory.customer_of_account(one.id) == customer)
+            })
+            .map(|one| (one.id.0, one.created_ms))
+            .collect()
+        };
+        if request.backup.is_some() || awaiting.is_empty() {
+            return Ok(request.backup.clone());
+        }
+        let latest = run.select(Some(LATEST))?;
+        let holds_any =
+            run.parts(&latest)?.iter().filter_map(|part| part.account).any(|one| awaiting.contains(&one));
+        Ok(holds_any.then(|| LATEST.to_owned()))
+    }
+
     fn execute(&self, job: &Job) -> Result<(), Error> {
+        let on_image =
+            ImageJob { environment: &self.environment, caches: &self.caches, progress: &job.progress };
+        match &job.task {
+            Task::Export(request) => return image::export(&on_image, &self.live, request),
+            Task::Import(request) => return image::import(&on_image, &self.live, &job.by, request),
+            _ => {}
+        }
         let (settings, live) = (&self.environment.settings, &self.live);
         let periods = |daily: Option<u32>, weekly: Option<u32>| Retention::Periods {
             daily: daily.unwrap_or(settings.keep_daily),
@@ -457,26 +560,36 @@ impl Backups {
         if !job.claimant.shares_with(Claimant::UNRESTRICTED) {
             repository.readers = repository.readers.min(processor_share());
         }
+        if matches!(job.task, Task::Create(_) | Task::Scheduled)
+            && let Err(error) = crate::erasure::record(&repository, live.mail.directory())
+        {
+            // A full repository must still reach its prune.
+            tracing::warn!(%error, "cannot record the erasures in the backup repository");
+        }
         let first = self.first_cache.try_lock();
         let caches = if first.is_some() { self.caches.clone() } else { self.caches.join(SECOND_CACHE) };
         Run::with(repository, &caches, &job.progress, |run| match &job.task {
-            Task::Create(_) => create(run, live, false),
+            Task::Create(_) => self.create(run, Occasion::Request),
             Task::Verify(request) => verify(run, request.backup.as_deref(), Depth::FULL),
             Task::Prune(request) if !request.forget.is_empty() => {
-                prune(run, &Retention::AllBut(&request.forget))
+                prune(run, &Retention::AllBut(&request.forget), &self.turn)
             }
-            Task::Prune(request) => prune(run, &periods(request.keep_daily, request.keep_weekly)),
-            Task::Restore(request) => restore::restore(run, live, &job.by, request),
+            Task::Prune(request) => prune(run, &periods(request.keep_daily, request.keep_weekly), &self.turn),
+            Task::Restore(request) => {
+                let backup = self.backup_for(run, request)?;
+                restore::restore(run, live, &job.by, &wire::BackupRestore { backup, ..*request.clone() })
+            }
+            Task::Export(_) | Task::Import(_) => Ok(()),
             Task::Browse(request) => restore::browse(run, live, &job.by, request),
             Task::Scheduled => {
                 schedule::require_own(run, live)?;
-                let created = create(run, live, true);
+                let created = self.create(run, Occasion::Night);
                 let backup = run.progress.lock().backup.clone();
                 let trusted_after_ms = now_ms().saturating_sub(settings.reread_after.millis());
                 let depth = Depth { trusted_after_ms, ..Depth::FULL };
                 let verified = backup.map_or(Ok(()), |backup| verify(run, Some(&backup), depth));
                 // A full repository needs the prune most.
-                created.and(verified).and(prune(run, &periods(None, None)))
+                created.and(verified).and(prune(run, &periods(None, None), &self.turn))
             }
         })
     }

@@ -16,6 +16,8 @@ pub struct Settings {
     pub encrypt: bool,
     /// The time of the nightly backup as `HH:MM` in UTC; empty for no schedule.
     pub time: String,
+    /// The pause between two passes of the continuous backup; 0 for none.
+    pub interval: TimeSpan,
     /// The number of days whose last backup is kept.
     pub keep_daily: u32,
     /// The number of weeks whose last backup is kept.
@@ -39,6 +41,7 @@ impl Default for Settings {
             key_file: PathBuf::new(),
             encrypt: true,
             time: "02:00".to_owned(),
+            interval: TimeSpan::minutes(1),
             keep_daily: 7,
             keep_weekly: 4,
             reread_after: TimeSpan::days(7),

@@ -4,14 +4,14 @@
 //! deleted during a backup stay readable. The snapshot of another node expires unless it is renewed.
 
 use crate::Error;
-use crate::format::{ITEM_MAX_BYTES, Id, Record};
+use crate::format::{ITEM_MAX_BYTES, Id, LogPosition, Record};
 use crate::run::random;
 use bytes::Bytes;
 use estafette_mailstore::MailStore;
 use estafette_node::{CallError, PeerCall};
-use estafette_raft::{Channel, NodeId};
-use estafette_record::{Decode, Encode, as_bytes};
-use estafette_storage::{BlobHash, Direction, Family, NewBlob, Read, View};
+use estafette_raft::{Channel, GroupId, Machine, NodeId};
+use estafette_record::{AsBytes, Decode, Encode, as_bytes};
+use estafette_storage::{BlobHash, Direction, Family, JournalPosition, NewBlob, Read, View};
 use estafette_types::ShardId;
 use minicbor::bytes::ByteVec;
 use parking_lot::Mutex;
@@ -29,7 +29,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(20);
 const SNAPSHOT_LIFE: Duration = Duration::from_secs(180);
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Uses a snapshot of another node. The response holds encoded rows, or is empty.
+/// Uses a snapshot of another node. The response holds encoded rows or a [`Delta`], or is empty.
 pub(crate) const SNAPSHOT: PeerCall<Request, Response<ByteVec>> =
     PeerCall::new("backup-snapshot", Channel::Bulk, CALL_TIMEOUT);
 
@@ -48,6 +48,31 @@ pub(crate) enum Request {
     ),
     #[n(2)] Renew(#[n(0)] u64),
     #[n(3)] Close(#[n(0)] u64),
+    /// Like `Open`, and reports the changes since a position.
+    #[n(4)] Follow(#[n(0)] u64, #[n(1)] ShardId, #[n(2)] Option<JournalPosition>),
+}
+
+/// A range of keys.
+pub(crate) type Keys = Range<Vec<u8>>;
+/// The node that took a snapshot, and the position of its journal before that.
+pub(crate) type Cursor = (NodeId, JournalPosition);
+/// The journal position of a snapshot, the changes in each range of its group, and its log position.
+type Delta = (JournalPosition, Vec<Vec<AsBytes<Keys>>>, LogPosition);
+
+/// A snapshot, and its differences from an earlier one.
+pub(crate) struct Followed {
+    pub(crate) snapshot: Snapshot,
+    pub(crate) cursor: Cursor,
+    pub(crate) applied: LogPosition,
+    pub(crate) ranges: Vec<ChangedRange>,
+}
+
+/// One key range of a group.
+pub(crate) struct ChangedRange {
+    pub(crate) family: Family,
+    pub(crate) keys: Keys,
+    /// The keys that may have changed, in order. If they are unknown, this is the whole range.
+    pub(crate) changes: Vec<Keys>,
 }
 
 /// A result, or the code and the description of a failure.
@@ -91,8 +116,21 @@ impl Snapshots {
     pub(crate) async fn serve(&self, mail: &MailStore, request: Request) -> Result<Vec<u8>, Error> {
         match request {
             Request::Open(name, shard) => {
-                let view = view_of(mail, shard).await?;
+                let (view, _) = view_of(mail, shard).await?;
                 self.0.lock().insert(name, (view, Some(Instant::now())));
+            }
+            Request::Follow(name, shard, since) => {
+                let (store, ranges) = (mail.store().clone(), mail.shard_machine(shard).ranges());
+                let position = store.journal_position()?;
+                let (view, applied) = view_of(mail, shard).await?;
+                self.0.lock().insert(name, (view, Some(Instant::now())));
+                let delta = tokio::task::spawn_blocking(move || {
+                    let changes = ranges.iter().map(|(family, keys)| store.changes(since, *family, keys));
+                    let changes = changes.map(|all| all.into_iter().map(AsBytes).collect()).collect();
+                    let delta: Delta = (position, changes, applied);
+                    estafette_record::encode(&delta)
+                });
+                return delta.await.map_err(|_| Error::Cancelled);
             }
             Request::Rows(name, family, start, end) => {
                 let view = self.renew(name)?;
@@ -108,13 +146,21 @@ impl Snapshots {
     }
 }
 
-async fn view_of(mail: &MailStore, shard: ShardId) -> Result<View, Error> {
+/// Takes a view, and returns a position of the group that it has reached. Call it after a read barrier.
+fn view_at(mail: &MailStore, group: GroupId) -> (View, LogPosition) {
+    // The term of a candidate says nothing about the committed entries.
+    let status = mail.peers().raft().group(group).map(|group| group.status());
+    let applied = status.filter(|one| one.leader.is_some()).and_then(|one| Some((one.term, one.applied?)));
+    (mail.store().view(), applied.unwrap_or_default())
+}
+
+async fn view_of(mail: &MailStore, shard: ShardId) -> Result<(View, LogPosition), Error> {
     mail.shards().read_barrier(shard).await?;
-    let view = mail.store().view();
+    let (view, applied) = view_at(mail, GroupId::shard(shard.0));
     // A replica that is being replaced or removed has only some of its rows.
-    let is_installing = estafette_raft::is_installing(&view, estafette_raft::GroupId::shard(shard.0))?;
+    let is_installing = estafette_raft::is_installing(&view, GroupId::shard(shard.0))?;
     match mail.shards().is_local(shard) && !is_installing {
-        true => Ok(view),
+        true => Ok((view, applied)),
         false => Err(estafette_mailstore::Error::NoShard(shard).into()),
     }
 }
@@ -168,16 +214,83 @@ impl Live {
 
     /// Takes a snapshot that has every write to the shard that was acknowledged before the call.
     pub(crate) fn snapshot(&self, shard: ShardId) -> Result<Snapshot, Error> {
-        let mut failure = match self.wait(view_of(&self.mail, shard)) {
-            Ok(view) => return self.hold(view),
+        match self.wait(view_of(&self.mail, shard)) {
+            Ok((view, _)) => self.hold(view),
+            Err(error) => Ok(self.remote(shard, None, error, |name| Request::Open(name, shard))?.0),
+        }
+    }
+
+    /// Takes a snapshot of the directory and the shared state.
+    pub(crate) fn follow_own(&self, since: Option<Cursor>) -> Result<(View, Followed), Error> {
+        let position = self.mail.store().journal_position()?;
+        let (view, applied) = view_at(&self.mail, GroupId::CONTROL);
+        let ranges = vec![
+            (Family::Directory, estafette_directory::key_range()),
+            (Family::SharedState, Keys::default()),
+        ];
+        Ok((view.clone(), self.compare((view, applied), position, since, ranges)?))
+    }
+
+    /// Like [`Live::snapshot`], with the changes since an earlier snapshot.
+    pub(crate) fn follow(&self, shard: ShardId, since: Option<Cursor>) -> Result<Followed, Error> {
+        let (position, ranges) =
+            (self.mail.store().journal_position()?, self.mail.shard_machine(shard).ranges());
+        let failure = match self.wait(view_of(&self.mail, shard)) {
+            Ok(view) => return self.compare(view, position, since, ranges),
             Err(error) => error,
         };
-        let name = u64::from_be_bytes(random()?);
-        for node in self.mail.peers().replicas_of(shard) {
-            if let Err(error) = self.wait(call(&self.mail, node, &Request::Open(name, shard))) {
-                failure = error;
-                continue;
-            }
+        let (preferred, since) = since.unzip();
+        let (snapshot, node, delta) =
+            self.remote(shard, preferred, failure, |name| Request::Follow(name, shard, since))?;
+        let delta: Option<Delta> = estafette_record::decode(&delta).ok();
+        let invalid = || Error::remote(format!("node {node} sent invalid changes"));
+        let (position, changes, applied) =
+            delta.filter(|delta| delta.1.len() == ranges.len()).ok_or_else(invalid)?;
+        let ranges = ranges.into_iter().zip(changes).map(|((family, keys), changes)| ChangedRange {
+            family,
+            keys,
+            changes: changes.into_iter().map(|AsBytes(keys)| keys).collect(),
+        });
+        Ok(Followed { snapshot, cursor: (node, position), applied, ranges: ranges.collect() })
+    }
+
+    fn compare(
+        &self,
+        (view, applied): (View, LogPosition),
+        position: JournalPosition,
+        since: Option<Cursor>,
+        ranges: Vec<(Family, Keys)>,
+    ) -> Result<Followed, Error> {
+        let ranges = ranges.into_iter().map(|(family, keys)| {
+            let changes = self.mail.store().changes(since.map(|(_, position)| position), family, &keys);
+            ChangedRange { family, keys, changes }
+        });
+        Ok(Followed {
+            snapshot: self.hold(view)?,
+            cursor: (self.mail.peers().id(), position),
+            applied,
+            ranges: ranges.collect(),
+        })
+    }
+
+    /// Takes a snapshot on another node, and returns it with that node and its response.
+    fn remote(
+        &self,
+        shard: ShardId,
+        preferred: Option<NodeId>,
+        mut failure: Error,
+        open: impl Fn(u64) -> Request,
+    ) -> Result<(Snapshot, NodeId, ByteVec), Error> {
+        let (name, mut nodes) = (u64::from_be_bytes(random()?), self.mail.peers().replicas_of(shard));
+        nodes.sort_by_key(|node| Some(*node) != preferred);
+        for node in nodes {
+            let response = match self.wait(call(&self.mail, node, &open(name))) {
+                Ok(response) => response,
+                Err(error) => {
+                    failure = error;
+                    continue;
+                }
+            };
             let mail = Arc::clone(&self.mail);
             let renewal = self.runtime.spawn(async move {
                 loop {
@@ -186,7 +299,11 @@ impl Live {
                     let _ = call(&mail, node, &Request::Renew(name)).await;
                 }
             });
-            return Ok(Snapshot { live: self.clone(), name, place: Place::Remote(node, renewal) });
+            return Ok((
+                Snapshot { live: self.clone(), name, place: Place::Remote(node, renewal) },
+                node,
+                response,
+            ));
         }
         Err(failure)
     }

@@ -1,14 +1,16 @@
-//! The place that stores the objects of a repository: a folder or an S3 bucket.
+//! The place that stores the objects of a repository: a folder, an S3 bucket or an image file.
 //!
 //! An object has a name of the form `KIND/NAME`. It appears whole or not at all, and is durable when
 //! [`Target::put`] returns. All calls block.
 
+use crate::image::file::ImageFile;
 use crate::s3::Bucket;
 use bytes::Bytes;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 /// The end of the name of a file that is still being written.
@@ -17,6 +19,7 @@ pub(crate) const UNFINISHED: &str = ".unfinished";
 pub(crate) enum Target {
     Folder(PathBuf),
     Bucket(Box<Bucket>),
+    Image(Arc<ImageFile>),
 }
 
 /// An object in a listing.
@@ -34,6 +37,7 @@ impl Target {
         match self {
             Target::Folder(root) => fs::read(root.join(object)).map(Bytes::from),
             Target::Bucket(bucket) => bucket.get(object),
+            Target::Image(file) => file.get(object),
         }
     }
 
@@ -41,6 +45,7 @@ impl Target {
         match self {
             Target::Folder(root) => put_file(root, object, &bytes),
             Target::Bucket(bucket) => bucket.put(object, bytes),
+            Target::Image(file) => file.put(object, &bytes),
         }
     }
 
@@ -52,6 +57,7 @@ impl Target {
                 fs::remove_file(&path).and_then(|()| sync_parent(&path))
             }
             Target::Bucket(bucket) => bucket.delete(object),
+            Target::Image(_) => Err(ErrorKind::Unsupported.into()),
         };
         unless(ErrorKind::NotFound, deleted).map(drop)
     }
@@ -61,6 +67,7 @@ impl Target {
         let root = match self {
             Target::Folder(root) => root,
             Target::Bucket(bucket) => return bucket.list(kind),
+            Target::Image(file) => return Ok(file.list(kind)),
         };
         let mut listed = Vec::new();
         for entry in unless(ErrorKind::NotFound, fs::read_dir(root.join(kind)))?.into_iter().flatten() {

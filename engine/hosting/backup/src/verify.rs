@@ -6,7 +6,7 @@
 use crate::Error;
 use crate::cache::{Buffer, Cache};
 use crate::format::{self, Check, Manifest, Node, VERSION};
-use crate::repository::{CHECKS, DAMAGED, INDEX, PACKS, object};
+use crate::repository::{CHECKS, DAMAGED, INDEX, PACKS, is_continuous, object};
 use crate::run::{Run, parallel};
 use crate::walk::Walk;
 use estafette_storage::now_ms;
@@ -25,10 +25,11 @@ impl Depth {
 }
 
 pub(crate) fn verify(run: &mut Run, backup: Option<&str>, depth: Depth) -> Result<(), Error> {
-    let _lock = depth.records.then(|| run.repository.lock(&run.cache.owner, false)).transpose()?;
+    let _lock = depth.records.then(|| run.repository.lock(&run.owner, false)).transpose()?;
     let manifest = run.select(backup)?;
     let is_intact = read(run, &manifest, depth)?;
-    if depth.records {
+    // The check of a continuous backup would outlive it, and then show a lost backup.
+    if depth.records && !is_continuous(&manifest.id) {
         let check = Check { id: manifest.id.clone(), time_ms: now_ms(), is_intact };
         run.repository.write(&format!("{CHECKS}/{}", check.id), &format::encode(VERSION, &check))?;
     }
@@ -45,12 +46,10 @@ pub(crate) fn verify(run: &mut Run, backup: Option<&str>, depth: Depth) -> Resul
 /// Returns whether the backup can be restored completely.
 fn read(run: &Run, manifest: &Manifest, depth: Depth) -> Result<bool, Error> {
     let mut walk = Walk::new(run);
+    walk.want_tree(u32::MAX, &manifest.parts)?;
     let parts = match run.parts(manifest) {
-        Err(error) if error.is_damage() => {
-            // The walk meets the same fault, and records it like any other.
-            walk.want_tree(u32::MAX, &manifest.parts)?;
-            Vec::new()
-        }
+        // The walk meets the same fault, and records it like any other.
+        Err(error) if error.is_damage() => Vec::new(),
         parts => parts?,
     };
     (0..).zip(&parts).try_for_each(|(number, part)| walk.want_tree(number, &part.root))?;

@@ -32,12 +32,18 @@ pub(crate) struct Walk<'a> {
     run: &'a Run,
     number: u32,
     buffer: Buffer,
+    /// The number of the marks in the scratch space whose items are not visited.
+    pub(crate) skipped: Option<u32>,
     rounds: BTreeMap<u8, BTreeSet<PackId>>,
     pub(crate) faults: BTreeMap<PackId, Fault>,
     /// The parts that lack rows.
     pub(crate) broken: BTreeSet<u32>,
     /// The packs that were read without error.
     pub(crate) read: BTreeSet<PackId>,
+}
+
+pub(crate) fn mark_key(marks: u32, id: &Id) -> Vec<u8> {
+    Key::new().u32(marks).bytes(id).build()
 }
 
 /// An item of a part; the content is absent if it cannot be read.
@@ -50,6 +56,7 @@ impl<'a> Walk<'a> {
             run,
             number: run.next_number(),
             buffer: Buffer::new(&run.cache.store),
+            skipped: None,
             rounds,
             faults,
             broken,
@@ -62,6 +69,11 @@ impl<'a> Walk<'a> {
     }
 
     fn want(&mut self, round: u8, part: u32, id: &Id) -> Result<(), Error> {
+        if let Some(marks) = self.skipped
+            && self.run.cache.store.read(SCRATCH, &mark_key(marks, id))?.is_some()
+        {
+            return Ok(());
+        }
         let pack = self.run.cache.locate(id)?.unwrap_or(NO_PACK);
         let key = self.prefix(round, &pack).bytes(id).u32(part);
         self.buffer.batch()?.put(SCRATCH, key, []);

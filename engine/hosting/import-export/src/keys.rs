@@ -2,10 +2,11 @@
 //!
 //! Each password has a key of its own, which is a file beside the store. It never enters the Raft
 //! log, a snapshot or a backup. Every node fetches the keys of unfinished jobs from the others, and
-//! deletes a key when its job ends. All remaining copies of the ciphertext are then unreadable.
+//! deletes a key when its job ends. All remaining copies of the ciphertext are then unreadable,
+//! which sealing the password with the lasting data key would not achieve. That key seals the files.
 
 use crate::Error;
-use estafette_directory::SealedPassword;
+use estafette_directory::{Sealed, SealedPassword};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs};
 use estafette_node::{Channel, PeerCall, Peers};
 use minicbor::bytes::ByteArray;
@@ -62,16 +63,18 @@ impl Keys {
     }
 
     async fn read(&self, id: &KeyId) -> Option<Key> {
-        verified(id, &Zeroizing::new(tokio::fs::read(self.path(id)).await.ok()?))
+        let sealed = Sealed::from_bytes(tokio::fs::read(self.path(id)).await.ok()?);
+        verified(id, &self.peers.directory().data_key().open(&sealed).ok()?)
     }
 
     async fn write(&self, id: &KeyId, key: Key) -> io::Result<()> {
         let (folder, path) = (self.folder.clone(), self.path(id));
+        let sealed = self.peers.directory().data_key().seal(key.as_slice()).into_bytes();
         let write = move || {
             std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
             let mut options = std::fs::OpenOptions::new();
             let mut file = options.write(true).create(true).truncate(false).mode(0o600).open(path)?;
-            file.write_all(key.as_slice())?;
+            file.write_all(&sealed)?;
             file.sync_all()?;
             std::fs::File::open(folder)?.sync_all()
         };

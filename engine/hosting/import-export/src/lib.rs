@@ -17,7 +17,7 @@ mod steps;
 
 use async_recursion::async_recursion as boxed;
 
-pub use export::{ExportFormat, export};
+pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
 pub use steps::{SourceMessage, add, apply};

@@ -42,7 +42,7 @@ pub const ACME_PROTOCOL: &[u8] = b"acme-tls/1";
 const SESSIONS_MAX: usize = 1024;
 
 /// The PEM files of a certificate chain and its key, and the server names that select them.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CertificateFiles {
     /// The file of the chain, which begins with the server's certificate.
     pub chain: PathBuf,
@@ -53,6 +53,8 @@ pub struct CertificateFiles {
     pub names: Vec<String>,
     /// Whether [`self_signed`] generated the files. Any other certificate is preferred to them.
     pub generated: bool,
+    /// The private key, if its file is sealed.
+    pub opened_key: Option<Arc<PrivateKeyDer<'static>>>,
 }
 
 /// Certificates that do not come from files. The methods are called during handshakes, with names in
@@ -366,7 +368,10 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
     if chain.is_empty() {
         return Err(bad(&files.chain, "the file contains no PEM certificate".to_owned()));
     }
-    let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|e| bad(&files.key, e.to_string()))?;
+    let key = match &files.opened_key {
+        Some(key) => key.clone_key(),
+        None => PrivateKeyDer::from_pem_file(&files.key).map_err(|e| bad(&files.key, e.to_string()))?,
+    };
     let signer =
         rustls::crypto::ring::sign::any_supported_type(&key).map_err(|e| bad(&files.key, e.to_string()))?;
     let certified = CertifiedKey::new(chain, signer);
@@ -378,28 +383,39 @@ fn read(files: &CertificateFiles) -> Result<CertifiedKey, Error> {
 
 /// Generates a private CA and a server certificate for `names` in `folder`, unless the files exist.
 /// Returns the server's files and the path of the CA certificate, which clients can trust.
+/// `seal` encrypts the key for its file, and `open` reverses that. A key that does not open is replaced.
 ///
 /// # Errors
 /// [`Error::Certificate`] if the certificates cannot be generated or written.
-pub fn self_signed(folder: &Path, names: &[String]) -> Result<(CertificateFiles, PathBuf), Error> {
-    let files = CertificateFiles {
+pub fn self_signed(
+    folder: &Path,
+    names: &[String],
+    seal: impl Fn(Vec<u8>) -> Vec<u8>,
+    open: impl Fn(Vec<u8>) -> Option<Vec<u8>>,
+) -> Result<(CertificateFiles, PathBuf), Error> {
+    let key = folder.join("key.sealed");
+    let load = |path: &Path| PrivateKeyDer::from_pem_slice(&open(fs::read(path).ok()?)?).ok().map(Arc::new);
+    let mut files = CertificateFiles {
         chain: folder.join("cert.pem"),
-        key: folder.join("key.pem"),
+        opened_key: load(&key),
+        key,
         names: Vec::new(),
         generated: true,
     };
     let authority = folder.join("ca.pem");
-    if files.chain.exists() && files.key.exists() && authority.exists() {
+    if files.chain.exists() && files.opened_key.is_some() && authority.exists() {
         return Ok((files, authority));
     }
     let bad = |path: &Path, reason: String| Error::Certificate { path: path.to_owned(), reason };
     fs::create_dir_all(folder).map_err(|e| bad(folder, e.to_string()))?;
     let (ca, chain, key) = make(names).map_err(|e| bad(&files.chain, e.to_string()))?;
+    let (ca, chain, key) = (ca.into_bytes(), chain.into_bytes(), seal(key.into_bytes()));
     for (path, text, secret) in
         [(&authority, &ca, false), (&files.key, &key, true), (&files.chain, &chain, false)]
     {
         write_file(path, text, secret).map_err(|e| bad(path, e.to_string()))?;
     }
+    files.opened_key = load(&files.key);
     Ok((files, authority))
 }
 
@@ -424,11 +440,11 @@ fn make(names: &[String]) -> Result<(String, String, String), rcgen::Error> {
     Ok((ca_cert.pem(), cert.pem(), key.serialize_pem()))
 }
 
-fn write_file(path: &Path, text: &str, secret: bool) -> std::io::Result<()> {
+fn write_file(path: &Path, text: &[u8], secret: bool) -> std::io::Result<()> {
     use std::os::unix::fs::OpenOptionsExt;
     let mode = if secret { 0o600 } else { 0o644 };
     let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(path)?;
-    file.write_all(text.as_bytes())?;
+    file.write_all(text)?;
     file.sync_all()
 }
 

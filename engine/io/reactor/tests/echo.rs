@@ -207,7 +207,8 @@ async fn server_with(io: Io, setup: Setup) -> Server {
     let Setup { sessions, slots, threads, proxy_from, implicit_tls, limits } = setup;
     let folder = tempfile::tempdir().unwrap();
     let (files, _) =
-        tls::self_signed(folder.path(), &["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
+        tls::self_signed(folder.path(), &["localhost".to_owned(), "127.0.0.1".to_owned()], |key| key, Some)
+            .unwrap();
     let certificates = tls::Certificates::load(vec![files]).unwrap();
     let threads = Arc::new(Threads::start(threads, io, slots, &tokio::runtime::Handle::current()).unwrap());
     let sockets = bind("127.0.0.1:0".parse().unwrap(), threads.count(), limits.write_timeout).unwrap();

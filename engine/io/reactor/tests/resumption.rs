@@ -20,7 +20,9 @@ const TLS13: &SupportedProtocolVersion = &rustls::version::TLS13;
 /// Generates and loads a certificate for two names.
 fn certificates(folder: &Path) -> (Arc<Certificates>, CertificateFiles) {
     let (files, _) =
-        self_signed(folder, &["mail.example.org".to_owned(), "mx.example.org".to_owned()]).unwrap();
+        self_signed(folder, &["mail.example.org".to_owned(), "mx.example.org".to_owned()], |key| key, Some)
+            .unwrap();
+    let files = CertificateFiles { opened_key: None, ..files };
     (Certificates::load(vec![files.clone()]).unwrap(), files)
 }
 
@@ -127,7 +129,7 @@ fn tickets_outlive_the_certificate() {
         let config = Arc::new(client(old.path(), version));
         let acceptor = certificates.acceptor();
         assert_eq!(connect(&config, &acceptor, name), Ok(HandshakeKind::Full), "{version:?}");
-        let (next, _) = self_signed(new.path(), &[name.to_owned()]).unwrap();
+        let (next, _) = self_signed(new.path(), &[name.to_owned()], |key| key, Some).unwrap();
         for (from, to) in [(&next.chain, &files.chain), (&next.key, &files.key)] {
             fs::copy(from, to).unwrap();
             let later = SystemTime::now() + Duration::from_secs(10);

@@ -403,7 +403,7 @@ impl Acceptor {
             None => directory.resolve_postmaster(),
             Some(address) => match crate::report_address::resolve(&directory, address) {
                 Some(resolution) => resolution,
-                None => crate::srs::resolve(&directory, address)?,
+                None => crate::srs::resolve(&directory, self.directory().data_key(), address)?,
             },
         };
         match resolution {
@@ -632,6 +632,9 @@ impl Acceptor {
         of_shard: (ShardId, Vec<Mailbox>),
     ) -> Vec<Delivered> {
         let (shard, mailboxes) = of_shard;
+        if mailboxes.iter().any(|mailbox| self.locator.awaits_data(mailbox.account)) {
+            return join_all(mailboxes.into_iter().map(|one| self.deliver_after(job, shard, one))).await;
+        }
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
         let (bodies, record) =
@@ -706,9 +709,9 @@ impl Acceptor {
                         queued.extend(asking.map(|recipient| (recipient, Owners::new())));
                     }
                 }
-                Err(error) if error.is_shard_unavailable() => {
+                Err(error) if error.is_shard_unavailable() || matches!(error, Error::AwaitingData(_)) => {
                     tracing::warn!(queue_id = %job.options.message, %shard, %error, "shard unavailable; delivery deferred to another shard's queue");
-                    failing.push(shard);
+                    failing.extend(error.is_shard_unavailable().then_some(shard));
                     for mailbox in mailboxes {
                         let first = mailbox.owners.first().copied().unwrap_or(0);
                         let recipient =

@@ -6,15 +6,15 @@
 //! time, the address and the `Message-ID`, and only that header is believed.
 //!
 //! If the copy returns to that recipient, it is stored and not forwarded again. It is not bounced,
-//! which would cause backscatter. A token that has expired, or whose key is gone, costs one more
-//! round of the loop, in which the copy gets a new token.
+//! which would cause backscatter. A token that has expired costs one more round of the loop,
+//! in which the copy gets a new token.
 
 use crate::compose::{self, Text};
 use bytes::Bytes;
 use estafette_directory::{Directory, Resolution, View};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ForwardPath};
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
 /// The number of bytes that are searched. Each hop prepends its headers, so ours is near the top.
 const SEARCHED_BYTES: u64 = 64 * 1024;
@@ -32,7 +32,7 @@ const HASH_DIGITS: usize = 32;
 pub fn forwarding_headers(directory: &View, recipient: &Address, message: Vec<Bytes>) -> Bytes {
     let mut headers = compose::delivered_to(recipient).to_vec();
     let text = Text::split(message);
-    if let (Some(key), Some(header)) = (key(directory), text.pieces().next()) {
+    if let (key, Some(header)) = (key(directory), text.pieces().next()) {
         let address = compose::header_address(recipient);
         let token = token(&key, estafette_storage::now_ms() / 1000, &address, &message_id(header));
         headers.extend_from_slice(format!("{TOKEN_HEADER}: {token}\r\n").as_bytes());
@@ -40,17 +40,9 @@ pub fn forwarding_headers(directory: &View, recipient: &Address, message: Vec<By
     headers.into()
 }
 
-/// The key of the tokens. The nodes of a cluster derive it from the secret that they share. A
-/// standalone node uses a random key until it restarts, and has none if the system cannot supply it.
-fn key(directory: &View) -> Option<[u8; 32]> {
-    static STANDALONE: LazyLock<Option<[u8; 32]>> = LazyLock::new(|| {
-        let mut key = [0; 32];
-        getrandom::fill(&mut key).ok().map(|()| key)
-    });
-    match directory.read().cluster() {
-        Some(cluster) => Some(blake3::derive_key("Estafette loop token 1", cluster.authority_key.as_bytes())),
-        None => *STANDALONE,
-    }
+/// The key of the tokens, which is the same on all nodes.
+fn key(directory: &View) -> [u8; 32] {
+    directory.data_key().derive("loop token")
 }
 
 fn message_id(header: &[u8]) -> Vec<u8> {
@@ -111,7 +103,7 @@ impl Forwarded {
     fn read(&self, directory: &View) -> Vec<(Address, Option<AccountId>)> {
         // An unreadable message cannot be forwarded either, and delivery reports the error.
         let text = Text::split(self.message.read(0..SEARCHED_BYTES).unwrap_or_default());
-        let (Some(key), Some(header)) = (key(directory), text.pieces().next()) else { return Vec::new() };
+        let (key, Some(header)) = (key(directory), text.pieces().next()) else { return Vec::new() };
         let (now_seconds, message_id) = (estafette_storage::now_ms() / 1000, message_id(header));
         let parse = |value: &[u8]| {
             let address = verify(&key, now_seconds, value, &message_id)?;

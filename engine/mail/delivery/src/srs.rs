@@ -4,7 +4,7 @@
 //! address that the hash covers. An invalid SRS address never reaches a catch-all.
 
 use crate::accept::Problem;
-use estafette_directory::{Directory, OutsideTarget, Resolution, SigningSecret, Targets, Via};
+use estafette_directory::{DataKey, Directory, OutsideTarget, Resolution, Targets, Via};
 use estafette_srs::{Error, Srs};
 use estafette_types::{Address, Domain, LocalPart, ReversePath};
 
@@ -31,11 +31,15 @@ pub(crate) fn is_bounce_sender(sender: &ReversePath) -> bool {
 }
 
 /// Like [`Directory::resolve`], but first reverses an SRS address.
-pub(crate) fn resolve(directory: &Directory, address: &Address) -> Result<Resolution, Problem> {
+pub(crate) fn resolve(
+    directory: &Directory,
+    key: &DataKey,
+    address: &Address,
+) -> Result<Resolution, Problem> {
     if !is_srs(directory, address) {
         return Ok(directory.resolve(address));
     }
-    let srs = Srs::new(directory.srs().secrets.iter().map(SigningSecret::as_bytes));
+    let srs = Srs::new(directory.srs().secrets.iter().filter_map(|secret| key.open(secret).ok()));
     let mut address = address.clone();
     for _ in 0..REVERSALS_MAX {
         if is_srs(directory, &address) {

@@ -117,6 +117,16 @@ impl Reports {
         Ok(Done)
     }
 
+    /// Deletes all reports that a domain has received.
+    ///
+    /// # Errors
+    /// A transient error without a quorum.
+    #[crate::boxed]
+    pub async fn forget_domain(&self, domain: DomainId) -> Result<(), Error> {
+        self.propose(Command::Expire { domain: domain.0, before_ms: u64::MAX }.encode()).await?;
+        Ok(())
+    }
+
     pub(crate) fn retained_since_ms(&self) -> u64 {
         now_ms().saturating_sub(self.settings.load().retention.millis())
     }

@@ -6,7 +6,7 @@
 //! request missed, and releases the entries of accounts whose suspension has ended.
 //!
 //! Invariant: an entry that an operator holds by itself, or whose account was deleted, is never
-//! released here.
+//! released here. The held mail of a purged account is deleted, because nobody can release it any more.
 
 use crate::machine::Command as UsageCommand;
 use crate::{Limiter, Subject};
@@ -69,6 +69,10 @@ fn hold(id: EntryId, entry: &EntryInfo) -> Option<Command> {
     is_remote.then(|| Command::Hold { id, reason: ACCOUNT_HOLD.to_owned() })
 }
 
+fn delete(id: EntryId) -> Command {
+    Command::Cancel { id, domain: None, bounce: false, reason: "purged".to_owned() }
+}
+
 fn of_account(account: AccountId, held: Option<bool>) -> Filter {
     Filter { account: Some(account), held, ..Filter::default() }
 }
@@ -107,12 +111,14 @@ impl Limiter {
     /// forward returns to its senders, because no other copy may exist.
     #[crate::boxed]
     pub async fn purge(&self, account: AccountId) -> QueueUpdate {
-        let delete = |id, _: &EntryInfo| {
-            Some(Command::Cancel { id, domain: None, bounce: false, reason: "purged".to_owned() })
-        };
-        let own = self.sweep_all(&of_account(account, None), delete).await;
+        let own = self.sweep_all(&of_account(account, None), |id, _| Some(delete(id))).await;
         let bounce = |id, _: &EntryInfo| Some(Command::CancelForwards { id, account });
         own.and(self.sweep_all(&forwarded_by(account), bounce).await)
+    }
+
+    fn drop_if_purged(&self, id: EntryId, entry: &EntryInfo) -> Option<Command> {
+        let is_purged = !self.directory().read().is_kept(AccountId(entry.submitter?));
+        (is_purged && entry.hold.as_ref()?.reason == ACCOUNT_HOLD).then(|| delete(id))
     }
 
     fn release(&self, id: EntryId, entry: &EntryInfo) -> Option<Command> {
@@ -141,7 +147,9 @@ impl Limiter {
         }
         if held_entries > 0 {
             let held = Filter { held: Some(true), ..Filter::default() };
-            self.sweep(shard, &held, &|id, entry| self.release(id, entry), &mut 0).await?;
+            let command =
+                |id, entry: &EntryInfo| self.release(id, entry).or_else(|| self.drop_if_purged(id, entry));
+            self.sweep(shard, &held, &command, &mut 0).await?;
         }
         let next_scan = started + started.elapsed().saturating_mul(SCAN_BACKOFF_FACTOR);
         Ok(Some(Scanned { holds, held_entries, revision, next_scan }))

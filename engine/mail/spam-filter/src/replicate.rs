@@ -5,10 +5,13 @@ use super::journal::Segment;
 use super::stats::count_lost;
 use crate::SpamFilter;
 use crate::state::encode_command;
+use estafette_directory::Owner;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_raft::{Error, Proposal};
 use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
+use estafette_types::AccountId;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
@@ -32,8 +35,14 @@ pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
 async fn share(spam_filter: &SpamFilter, segment: &mut Segment) -> Result<(), Error> {
     if segment.begun.is_none_or(|begun| begun.elapsed() >= LATE) {
         spam_filter.shared_state.read_barrier().await?;
+        if segment.events.iter().any(|event| event.quoted_account().is_some()) {
+            // The account may have been erased while this node was away.
+            spam_filter.mail.peers().directory_barrier().await?;
+        }
         spam_filter.rematch_campaigns(&mut segment.events);
     }
+    let is_erased = |id| spam_filter.directory.read().is_erased(Owner::Account(AccountId(id)));
+    segment.events.retain(|event| !event.quoted_account().is_some_and(is_erased));
     let count = segment.events.len();
     let mut events = vec![Event::Segment { node: spam_filter.mail.peers().id().0, name: segment.name }];
     events.append(&mut segment.events);
@@ -81,6 +90,22 @@ impl SpamFilter {
         // A flush that panicked or was cancelled has left its time behind.
         *self.pending_since.lock() = None;
         Ok(())
+    }
+
+    /// Deletes the training data and the quarantine challenges of accounts.
+    ///
+    /// # Errors
+    /// If the shared-state group cannot commit the change. The call can be repeated.
+    #[crate::boxed]
+    pub async fn forget_accounts(&self, accounts: &BTreeSet<AccountId>) -> Result<(), Error> {
+        self.flush().await?;
+        let mut known = self.state.read().training().accounts();
+        known.extend(self.state.read().challenges().accounts());
+        known.retain(|id| accounts.contains(&AccountId(*id)));
+        // The journal may drop events, so these bypass it.
+        let batch = Batch { limits: self.limits(), events: known.into_iter().map(Event::Forget).collect() };
+        let proposal = Proposal { command: encode_command(&batch).into(), blobs: Vec::new() };
+        self.shared_state.propose(proposal).await.map(drop)
     }
 
     /// Returns whether the shared-state group has been unable to commit for [`STALL_TIMEOUT`].

@@ -5,20 +5,24 @@ use estafette_backup::{Offline, Rebuild};
 use estafette_cli::{BackupOutcome, CliError, OfflineRequest};
 use std::path::{Path, PathBuf};
 
+pub(super) fn failed(error: estafette_backup::Error) -> CliError {
+    CliError::Refused { code: error.code().to_owned(), message: error.to_string() }
+}
+
+pub(super) fn open(config: &Config) -> Result<Offline, CliError> {
+    let net = estafette_egress::Net::new(&config.dns, &config.egress);
+    Offline::new(config.backup.clone(), net.map_err(|error| CliError::argument("--config", error))?)
+        .map_err(failed)
+}
+
 pub(super) fn offline(
     data: &Path,
     config: Option<PathBuf>,
     request: OfflineRequest,
 ) -> Result<BackupOutcome, CliError> {
-    let failed = |error: estafette_backup::Error| CliError::Refused {
-        code: error.code().to_owned(),
-        message: error.to_string(),
-    };
     let config = config.as_deref().map_or_else(|| Ok(Config::default()), Config::read);
     let config = config.map_err(|error| CliError::argument("--config", error))?;
-    let net = estafette_egress::Net::new(&config.dns, &config.egress);
-    let net = net.map_err(|error| CliError::argument("--config", error))?;
-    let offline = Offline::new(config.backup, net).map_err(failed)?;
+    let offline = open(&config)?;
     Ok(BackupOutcome::Job(Box::new(match request {
         OfflineRequest::Key(file) => {
             return estafette_backup::generate_key(&file).map(|()| BackupOutcome::Key(file)).map_err(failed);
@@ -29,10 +33,9 @@ pub(super) fn offline(
         OfflineRequest::Verify(request) => offline.verify(&request),
         OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing } => {
             let storage = config.storage.database(estafette_reactor::Descriptors::of_system().store_files);
-            offline.rebuild(
-                &location,
-                &Rebuild { data: data.to_owned(), backup, new_uid_validity, allow_missing, storage },
-            )
+            let (data, sealing) = (data.to_owned(), config.secrets);
+            let options = Rebuild { data, backup, new_uid_validity, allow_missing, storage, sealing };
+            offline.rebuild(&location, &options)
         }
     })))
 }

@@ -50,7 +50,7 @@ fn print(context: &Context, report: &Report) -> Result<(), CommandError> {
     for ProblemReport { part, location, description } in report.problems.iter().take(SHOWN_MAX) {
         context.output.line(&format!("{part} {location}: {description}"))?;
     }
-    match report.problem_count.saturating_sub(SHOWN_MAX as u64) {
+    match report.problem_count.max(report.problems.len() as u64).saturating_sub(SHOWN_MAX as u64) {
         0 => Ok(()),
         more => Ok(context.output.line(&format!("… and {more} more"))?),
     }

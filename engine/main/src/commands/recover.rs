@@ -1,12 +1,13 @@
 //! `estafette cluster recover`: makes the stopped survivor of a cluster a standalone node.
 
-use super::{CommandError, block_on};
+use super::{CommandError, backup, block_on};
 use crate::config::Config;
 use crate::node::StartError;
 use clap::Args;
+use estafette_backup::Refill;
 use estafette_cli::output::{print_json, timestamp};
-use estafette_cli::{CliError, Context};
-use estafette_controller::recovery::{self, RecoveryPlan};
+use estafette_cli::{Context, RepositoryArguments};
+use estafette_controller::recovery::{self, Survivor};
 use estafette_node::MeshNetwork;
 use estafette_reactor::Descriptors;
 use std::path::PathBuf;
@@ -19,6 +20,17 @@ pub(super) struct RecoverArguments {
     /// The settings file of this node
     #[arg(long)]
     config: Option<PathBuf>,
+    /// The data directory of another stopped member, or a copy of it; may be repeated
+    #[arg(long, value_name = "DIR")]
+    survivor: Vec<PathBuf>,
+    /// The backup for the shards that the survivors lack or have in an older state [default: latest]
+    #[arg(long, value_name = "ID")]
+    backup: Option<String>,
+    /// Use no backup, and let the accounts of missing shards await their data
+    #[arg(long, conflicts_with_all = ["backup", "repository"])]
+    no_backup: bool,
+    #[command(flatten)]
+    location: RepositoryArguments,
     /// Only show what would be kept and lost
     #[arg(long)]
     dry_run: bool,
@@ -37,10 +49,27 @@ impl RecoverArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
         let config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         let data = &context.data;
-        let store = super::check::open(data, config.storage.database(Descriptors::of_system().store_files))?;
-        let plan = recovery::inspect(data, &store)?;
+        config.secrets.check(data).map_err(StartError::from)?;
+        let settings = config.storage.database(Descriptors::of_system().store_files);
+        let open = |data: &PathBuf| {
+            super::check::open(data, settings.clone()).map(|store| Survivor { data: data.clone(), store })
+        };
+        let (node, others) = (open(data)?, self.survivor.iter().map(open).collect::<Result<Vec<_>, _>>()?);
+        let (store, location) = (&node.store, self.location.location()?);
+        store.set_waiting(false);
+        let key = config.secrets.data_key(data).map_err(StartError::from)?;
+        let mut plan = recovery::inspect(&node, &others)?;
+        let is_named =
+            self.backup.is_some() || location.repository.is_some() || !config.backup.repository.is_empty();
+        if is_named && !self.no_backup {
+            let found = backup::open(&config)?.find(&location, self.backup.as_deref(), &key);
+            let advise =
+                |error| estafette_controller::Error::Recovery(format!("{error}; or use --no-backup"));
+            let (id, time_ms, positions) = found.map_err(advise)?;
+            plan.use_backup(id, time_ms, &positions)?;
+        }
         if !context.output.is_json() {
-            describe(&plan).iter().try_for_each(|line| context.output.line(line))?;
+            plan.describe(timestamp).iter().try_for_each(|line| context.output.line(line))?;
         }
         if self.dry_run {
             if context.output.is_json() {
@@ -54,44 +83,22 @@ impl RecoverArguments {
         if !self.yes {
             estafette_cli::ask(EFFECT)?;
         }
-        recovery::begin(data, &store)?;
+        recovery::begin(&node, &others, &plan)?;
         block_on(async {
             let network =
-                Arc::new(MeshNetwork::new(data, config.cluster.listen, 1).map_err(StartError::from)?);
+                Arc::new(MeshNetwork::new(data, key, config.cluster.listen, 1).map_err(StartError::from)?);
             let services = crate::services::open(&config, data, store.clone(), &network, drop).await?;
             Ok::<_, CommandError>(recovery::replay(&services.mail).await?)
         })?;
-        let lost = recovery::finish(data, &store, self.new_uidvalidity)?;
-        if lost > 0 {
-            context.output.line(&format!("{lost} accounts are empty; restore their mail from a backup"))?;
+        let ((shards, accounts), (mut filled, mut restored, mut backup_ms)) =
+            (recovery::gaps(store)?, Default::default());
+        if let Some((id, time_ms)) = &plan.backup {
+            let wanted = Refill { store, shards: &shards, accounts: &accounts };
+            (filled, restored) =
+                backup::open(&config)?.refill(&location, id, data, &wanted).map_err(backup::failed)?;
+            backup_ms = *time_ms;
         }
-        let sentence =
-            "this node is standalone now; start it, run `estafette cluster init`, and join new nodes";
-        let result = serde_json::json!({ "found": plan, "accounts_without_mail": lost });
-        context.output.done(&result, sentence).map_err(|error: CliError| error.into())
+        let awaiting = recovery::finish(data, store, &filled, backup_ms, self.new_uidvalidity)?;
+        Ok(estafette_cli::print_recovery(context, &plan, &restored, &awaiting)?)
     }
-}
-
-fn describe(plan: &RecoveryPlan) -> Vec<String> {
-    let mut lines = vec![
-        "Changes after these times (UTC) are lost if only other nodes have them:".to_owned(),
-        format!("  domains, accounts and passwords: {}", timestamp(plan.directory_ms)),
-    ];
-    lines.extend(plan.shards.iter().map(|one| {
-        let state = match one.changed_ms {
-            None => "NOT ON THIS NODE, their mail and the queued mail are lost".to_owned(),
-            Some(0) => "no change known".to_owned(),
-            Some(time_ms) => timestamp(time_ms),
-        };
-        format!("  shard {} (accounts: {}): {state}", one.shard, one.accounts)
-    }));
-    if plan.missing_messages > 0 {
-        lines.push(format!("The content of {} messages has not reached this node.", plan.missing_messages));
-    }
-    lines.push("These nodes are shut out. Never start them again with their present data:".to_owned());
-    lines.extend(plan.former_nodes.iter().map(|one| {
-        let warning = if one.is_listening { ", WHICH STILL ACCEPTS CONNECTIONS" } else { "" };
-        format!("  node {} at {}{warning}", one.node, one.address)
-    }));
-    lines
 }

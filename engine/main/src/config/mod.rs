@@ -47,6 +47,7 @@ pub(crate) struct Config {
     pub(crate) limits: estafette_sending_limits::Settings,
     pub(crate) message_log: estafette_message_log::Settings,
     pub(crate) storage: estafette_mailstore::Settings,
+    pub(crate) secrets: estafette_node::Sealing,
     pub(crate) backup: estafette_backup::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_node::Settings,
@@ -157,7 +158,7 @@ impl TlsConfig {
             chain,
             key,
             names,
-            generated: false,
+            ..CertificateFiles::default()
         };
         self.certificates.iter().cloned().map(files).collect()
     }
@@ -303,6 +304,7 @@ impl Config {
         ) -> impl Fn(E) -> ConfigError {
             move |error| ConfigError::Unusable { key, source: Box::new(error) }
         }
+        self.secrets.check_file().map_err(unusable("secrets.key_file"))?;
         self.egress.check().map_err(unusable("egress.ca"))?;
         self.tls
             .files()

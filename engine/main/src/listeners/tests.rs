@@ -79,7 +79,8 @@ impl TestServer {
         node.change(Change::SetPassword { account, password_hash }).await;
         let ((stop, stopping), mut jobs, data) =
             (watch::channel(false), services.mail.job_runner(), node.folder.path());
-        let (files, _) = tls::self_signed(&data.join("tls"), &["localhost".to_owned()]).unwrap();
+        let (files, _) =
+            tls::self_signed(&data.join("tls"), &["localhost".to_owned()], |key| key, Some).unwrap();
         let certificates = Certificates::load(vec![files]).unwrap();
         let io = config.node.io.wanted().choose(1000).unwrap().io;
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();

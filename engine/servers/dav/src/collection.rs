@@ -49,6 +49,8 @@ pub(crate) struct Collection {
     pub(crate) properties: Element,
     /// The ID of the account.
     owner: u64,
+    /// The epoch of the account. The tokens of other epochs are invalid.
+    epoch_ms: u64,
     /// The vCards of the directory, by name.
     cards: BTreeMap<String, String>,
 }
@@ -123,8 +125,18 @@ impl Context {
                 .children
                 .push(Element::dav("displayname").with_text(built_in.map_or(name, |one| one.2)));
         }
-        let owner = self.user.account.0;
-        Ok(Some(Collection { home, name: name.to_owned(), role, key, row, properties, owner, cards }))
+        let (owner, epoch_ms) = (self.user.account.0, self.view.row().epoch_ms);
+        Ok(Some(Collection {
+            home,
+            name: name.to_owned(),
+            role,
+            key,
+            row,
+            properties,
+            owner,
+            epoch_ms,
+            cards,
+        }))
     }
 
     pub(crate) fn collection(&self, home: Home, name: &str) -> Result<Collection, Error> {
@@ -183,17 +195,14 @@ impl Collection {
     }
 
     pub(crate) fn token(&self, change: u64) -> String {
-        format!("{TOKEN_PREFIX}{}-{change}", self.state().0)
+        format!("{TOKEN_PREFIX}{}.{}-{change}", self.state().0, self.epoch_ms)
     }
 
     /// The number of the change in a token, if all changes since then are known.
     pub(crate) fn parse_token(&self, token: &str) -> Option<u64> {
-        let (identity, change) = token.strip_prefix(TOKEN_PREFIX)?.split_once('-')?;
-        let (state, floor) = (self.state(), self.row.as_ref().map_or(0, |row| row.floor));
-        change
-            .parse()
-            .ok()
-            .filter(|change| identity.parse() == Ok(state.0) && (floor..=state.1).contains(change))
+        let change = token.rsplit_once('-')?.1.parse().ok()?;
+        let floor = self.row.as_ref().map_or(0, |row| row.floor);
+        (self.token(change) == token && (floor..=self.state().1).contains(&change)).then_some(change)
     }
 
     pub(crate) fn documents(&self, context: &Context) -> Result<Vec<(String, Document)>, Error> {

@@ -18,6 +18,8 @@ use std::time::{Duration, Instant};
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a change is tried when others come between its reading and its writing.
 const ATTEMPTS_MAX: usize = 64;
+/// The most former addresses with which an account can organize meetings.
+const FORMER_ADDRESSES_MAX: usize = 64;
 
 pub(crate) struct Context {
     pub(crate) dav: Arc<Dav>,
@@ -172,13 +174,19 @@ impl Context {
             .is_ok_and(|address| self.dav.mail.directory().read().owns(self.user.account, &address))
     }
 
-    /// The enabled addresses of the account, the primary one first.
+    /// The enabled addresses of the account, the primary one first. They are followed by those that a
+    /// rename or a move has left in service, because existing meetings name them.
     pub(crate) fn addresses(&self) -> Vec<String> {
         let directory = self.dav.mail.directory().read();
         let Some(domain) = self.account.domain.and_then(|id| directory.domain(id)) else { return Vec::new() };
         let enabled = self.account.addresses.iter().filter(|address| address.enabled);
-        enabled
-            .map(|one| Address { local: one.local.clone(), domain: domain.name.clone() }.to_string())
-            .collect()
+        let at = |name: estafette_types::Domain| {
+            enabled.clone().map(move |one| Address { local: one.local.clone(), domain: name.clone() })
+        };
+        let renamed = domain.former_names.iter().rev().flat_map(|(name, _)| at(name.clone()));
+        let renamed = renamed.filter(|address| directory.owns(self.user.account, address));
+        let moved = directory.own_aliases(self.user.account).filter(|address| address.domain != domain.name);
+        let former = renamed.chain(moved).take(FORMER_ADDRESSES_MAX);
+        at(domain.name.clone()).chain(former).map(|address| address.to_string()).collect()
     }
 }

@@ -12,6 +12,7 @@
 
 mod collection;
 mod context;
+pub mod history;
 mod http;
 mod imip;
 mod manage;

@@ -124,6 +124,21 @@ impl Context {
         })
     }
 
+    /// Runs `read`, and repeats it if another node supplies a blob that was missing or corrupt. Returns
+    /// `None` if no node has the blob, so that one damaged message does not fail a call about many.
+    pub(crate) fn unless_lost<T>(
+        &self,
+        hash: BlobHash,
+        mut read: impl FnMut() -> Result<T, Error>,
+    ) -> Result<Option<T>, Error> {
+        match read() {
+            Err(error) if error.kind == "serverFail" => {}
+            result => return result.map(Some),
+        }
+        self.mail().prefetch([hash]).or_fail()?;
+        if self.mail().is_lost(&hash) { Ok(None) } else { read().map(Some) }
+    }
+
     /// Reads content as a message. A part that is TNEF is converted into one.
     pub(crate) fn message(&self, mut content: Content) -> Result<(Content, Arc<Structure>), Error> {
         let is_whole = matches!(&content.origin, Origin::Stored(blob) if content.raw_size() == blob.len());

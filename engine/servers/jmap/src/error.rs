@@ -44,6 +44,10 @@ pub(crate) fn failure(error: StoreError) -> Error {
                 "the mailboxes are unavailable"
             })
         }
+        error if error.unreadable_blob().is_some() => {
+            tracing::warn!(%error, "JMAP request cannot read a message");
+            Error::new("serverFail", "the message is damaged, and waits for its repair")
+        }
         error => {
             tracing::error!(%error, "JMAP request failed");
             Error::new("serverFail", "internal error; the server's log has the details")

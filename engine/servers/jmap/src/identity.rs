@@ -2,7 +2,8 @@
 //!
 //! Each address and alias of the account, and each address that it was granted, is an identity without
 //! being stored. An edit stores its properties under the same ID. The state therefore has two parts: that
-//! of the change log, and a digest of what the directory contributes.
+//! of the change log, and a digest of what the directory contributes. Stored addresses follow the
+//! later renames of the customer's domains.
 //!
 //! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089).
 
@@ -56,6 +57,32 @@ pub(crate) struct Identity {
     html_signature: String,
 }
 
+/// An identity with the time of its last edit, in ms since 1970.
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    #[serde(flatten)]
+    identity: Identity,
+    #[serde(default)]
+    stored_ms: u64,
+}
+
+impl Stored {
+    fn after_renames(self, context: &Context) -> Identity {
+        let (mut identity, directory) = (self.identity, context.mail().directory().read());
+        let listed = identity.reply_to.iter_mut().chain(&mut identity.bcc).flatten();
+        for email in listed.map(|one| &mut one.email).chain([&mut identity.email]) {
+            if let Some(renamed) = directory.renamed(context.user.account, email, self.stored_ms) {
+                *email = renamed.to_string();
+            }
+        }
+        identity
+    }
+}
+
+fn derived_id(email: &str) -> u64 {
+    digest(&email.to_lowercase()) | DERIVED
+}
+
 impl Identity {
     fn parse(properties: Object) -> Result<Identity, Error> {
         let mut fields = Fields::properties(properties);
@@ -102,7 +129,7 @@ fn derived(mail: &MailStore, account: AccountId) -> Vec<(u64, Identity)> {
     let mut seen = BTreeSet::new();
     let identity = |address: Address| {
         let email = address.to_string();
-        let id = digest(&email.to_lowercase()) | DERIVED;
+        let id = derived_id(&email);
         seen.insert(id)
             .then(|| (id, Identity { name: owner.real_name.to_string(), email, ..Identity::default() }))
     };
@@ -122,9 +149,16 @@ pub(crate) fn state(mail: &MailStore, view: &AccountView) -> String {
 fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, String), Error> {
     let mut all = derived(context.mail(), context.user.account);
     let state = state_of(view.states().of(IDENTITIES), &all);
-    let mut stored = BTreeMap::new();
+    let mut records = Vec::new();
     for (id, record) in view.objects(ObjectKind::Identity).or_fail()? {
-        stored.insert(id, decode_record::<Identity>(&record.value)?);
+        records.push((id, decode_record::<Stored>(&record.value)?));
+    }
+    // An address can have edits from before and after a rename. The latest counts.
+    records.sort_by_key(|(_, record)| record.stored_ms);
+    let mut stored = BTreeMap::new();
+    for (id, record) in records {
+        let identity = record.after_renames(context);
+        stored.insert(if id & DERIVED == 0 { id } else { derived_id(&identity.email) }, identity);
     }
     for (id, identity) in &mut all {
         stored.remove(id).into_iter().for_each(|edited| *identity = edited);
@@ -193,7 +227,8 @@ fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> R
         let edit = CredentialEdit::AnnounceIdentity(added.take(ANNOUNCED_MAX).collect());
         change_directory(context, edit.of(context.user.account))?;
     }
-    let object = estafette_mailbox::Object { value: encode_record(identity), blob: None, expires_ms: None };
+    let value = encode_record(&Stored { identity: identity.clone(), stored_ms: estafette_storage::now_ms() });
+    let object = estafette_mailbox::Object { value, blob: None, expires_ms: None };
     context.edit_one(None, Edit::PutObject { kind: ObjectKind::Identity, id, object }).map(drop)
 }
 

@@ -41,7 +41,7 @@ mod vacation;
 
 pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 pub use identity::identity_destinations;
-pub use submission::{Scheduled, cancel_scheduled, list_scheduled};
+pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;

@@ -104,7 +104,7 @@ impl Service<Session> for SmtpService {
                     ScramOutcome::Done(outcome) => Self::login_response(outcome),
                 }
             }
-            Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().is_partitioned() => {
+            Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().defers_mail() => {
                 Response::Refused(replies::no_quorum())
             }
             Request::Mail { envelope, peer } => {

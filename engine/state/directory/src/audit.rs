@@ -11,6 +11,7 @@ use crate::command::Origin;
 use crate::error::Error;
 use crate::store::encoding::decode;
 use crate::store::rows::{RowSource, audit_index_key, audit_key, audit_range};
+use crate::store::table::{Key, Owner};
 pub use estafette_model::AuditField;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
@@ -22,6 +23,8 @@ pub const AUDIT_PAGE_MAX: usize = 1_000;
 const AUDIT_SCAN_MAX: usize = 20_000;
 /// The length of a period of the index: 32 days.
 const PERIOD_MS: u64 = 32 * 24 * 3600 * 1000;
+/// The byte after the period in the key of a [`crate::Identity`]. The scopes have 1 and 2.
+const IDENTITY: u8 = 3;
 /// The longest field value, in bytes. Longer values are truncated.
 const FIELD_MAX: usize = 1_000;
 /// The most fields in one entry.
@@ -197,6 +200,41 @@ pub(crate) fn index_key(scope: AuditScope, at: Position) -> Vec<u8> {
     period_key(at.0 / PERIOD_MS, scope, at)
 }
 
+pub(crate) fn period_of(time_ms: u64) -> u64 {
+    time_ms / PERIOD_MS
+}
+
+fn identity_prefix(period: u64) -> Vec<u8> {
+    audit_index_key(&[&period.to_be_bytes()[..], &[IDENTITY]].concat())
+}
+
+/// The key of the [`crate::Identity`] of an object that was deleted in a period.
+pub(crate) fn identity_key(period: u64, owner: Owner) -> Vec<u8> {
+    let mut key = identity_prefix(period);
+    owner.append(&mut key);
+    key
+}
+
+/// Visits the period and the value of each [`crate::Identity`], oldest first.
+pub(crate) fn scan_identities(
+    rows: &dyn RowSource,
+    visit: &mut impl FnMut(u64, &[u8]) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let index = audit_index_key(&[]);
+    let mut rest = estafette_storage::prefix_range(&index);
+    loop {
+        let mut next = None;
+        rows.scan(rest.clone(), false, &mut |key, _| {
+            next = key.get(index.len()..).and_then(<[u8]>::first_chunk).copied().map(u64::from_be_bytes);
+            Ok(false)
+        })?;
+        let Some(period) = next else { return Ok(()) };
+        let range = estafette_storage::prefix_range(&identity_prefix(period));
+        rows.scan(range, false, &mut |_, value| visit(period, value).map(|()| true))?;
+        rest.start = estafette_storage::successor(&audit_index_key(&period.to_be_bytes()));
+    }
+}
+
 /// The index rows of the periods that ended before `from_ms`.
 pub(crate) fn expired_index(from_ms: u64) -> Range<Vec<u8>> {
     audit_index_key(&[])..audit_index_key(&(from_ms / PERIOD_MS).to_be_bytes())
@@ -214,6 +252,8 @@ pub(crate) struct AuditDraft {
     /// The accounts that are set aside or restored, alone or with their domain. Their histories list
     /// the entry too.
     pub(crate) deleted_or_restored: Vec<AccountId>,
+    /// Other rows of the log or its index to write, or to delete if they have no value.
+    pub(crate) rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,
     pub(crate) fields: Vec<AuditField>,
 }
 

@@ -6,7 +6,7 @@
 use crate::account::owner::OwnerChange;
 use crate::account::send_as::SenderPattern;
 use crate::account::user_rules::AutoReplyRule;
-use crate::cluster::{AuthorityKey, NodeState, Rebalancing, ShardMove};
+use crate::cluster::{NodeState, Rebalancing, ShardMove};
 use crate::domain::certificates::CertificateChange;
 use crate::domain::dkim::DkimChange;
 use crate::domain::srs::SrsChange;
@@ -22,6 +22,7 @@ use crate::policy::filter::{FilterChange, FilterScope};
 use crate::policy::permissions::PermissionsChange;
 use crate::policy::sending::{DomainSendingChange, LimitChanges};
 use crate::refusal::Refusal;
+use crate::seal::Sealed;
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode, as_bytes, nested_option};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart, ShardId, Username};
@@ -472,6 +473,8 @@ pub enum Change {
         /// The limits to set or remove.
         #[n(1)] limits: LimitChanges,
     },
+    /// Begins or continues the erasure of an account or a customer. Only operators may.
+    #[n(64)] Erasure(#[n(0)] crate::Owner, #[n(1)] crate::ErasureStep),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -483,7 +486,7 @@ pub struct NewCluster {
     /// The certificate of the cluster CA, in DER.
     #[cbor(n(1), with = "as_bytes")] pub authority_certificate: Vec<u8>,
     /// The private key of the cluster CA.
-    #[n(2)] pub authority_key: AuthorityKey,
+    #[n(2)] pub authority_key: Sealed,
     /// The ID of the first node.
     #[n(3)] pub node: NodeId,
     /// The advertised mesh address, as `host:port`.
@@ -684,6 +687,8 @@ impl Change {
             Change::Credential(change) => change.code(),
             Change::Hosting(change) => change.code(),
             Change::Customer(change) => change.code(),
+            Change::Erasure(crate::Owner::Account(_), _) => "account.erase",
+            Change::Erasure(..) => "customer.erase",
             Change::Permissions(change) => change.code(),
             Change::CreatePlan(_) => "plan.create",
             Change::ChangePlan { .. } => "plan.change",

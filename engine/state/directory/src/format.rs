@@ -2,8 +2,8 @@
 
 use crate::{
     AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, CustomerChange,
-    DkimChange, HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange, ScramChange,
-    ScriptChange, SignInChange, SrsChange,
+    DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange,
+    ScramChange, ScriptChange, SignInChange, SrsChange,
 };
 use estafette_record::cluster_formats;
 
@@ -22,7 +22,7 @@ cluster_formats!(Change {
     FORMAT_REBALANCING: [SetRebalancing],
 } nested {
     ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
-    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0,
+    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Erasure: 1,
 });
 
 cluster_formats!(PermissionsChange {
@@ -71,6 +71,10 @@ cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete] });
 
 cluster_formats!(DkimChange { FORMAT_FIRST: [Initialize, Add, Confirm, Activate, Remove] });
 
+cluster_formats!(ErasureStep {
+    FORMAT_FIRST: [Begin, Purged, GroupCleared, ForgetNames, Redact, Cleared, NodeWiped],
+});
+
 cluster_formats!(HostingChange {
     FORMAT_FIRST: [
         DeleteAccount,
@@ -83,7 +87,8 @@ cluster_formats!(HostingChange {
         StorageFull,
         ManagerHost,
         AddressBook,
-        RestoreRecords,
+        Install,
+        AwaitData,
         HandOver,
         SetRestrictions,
     ],

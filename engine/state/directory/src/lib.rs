@@ -34,9 +34,11 @@ mod customer;
 mod decide;
 mod destinations;
 mod domain;
+mod erasure;
 mod error;
 mod format;
 mod hosting;
+mod image;
 mod info;
 mod login;
 mod lookup;
@@ -45,6 +47,7 @@ mod model;
 mod policy;
 mod refusal;
 mod resolve;
+mod seal;
 mod store;
 mod view;
 
@@ -64,9 +67,10 @@ pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptC
 pub use account::send_as::SenderPattern;
 pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
+pub use cluster::decide::nodes::check_node_address;
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
 pub use cluster::{
-    AuthorityKey, Cluster, ClusterNode, FormerNode, JoinToken, NodeState, Placement, Rebalancing, ShardMove,
+    Cluster, ClusterNode, FormerNode, JoinToken, NodeState, Placement, Rebalancing, ShardMove,
 };
 pub use command::{
     AccountChange, Actor, Administrator, Applied, At, Change, Command, DomainChange, NewAccount, NewAlias,
@@ -75,21 +79,23 @@ pub use command::{
 pub use customer::{Customer, CustomerChange, CustomerFields, CustomerRefusal};
 pub use destinations::Binding;
 pub use domain::certificates::{
-    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, SecretText,
-    StoredCertificate,
+    CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, StoredCertificate,
 };
-pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, SigningSecret};
+pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey};
 pub use domain::srs::{SrsChange, SrsSettings};
+pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
 pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
 pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
+pub use image::readable::DumpedRow;
+pub use image::{InstallStep, RestoreError, RestorePlan, RestoreRequest, StagedAccount, awaits_data_row};
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,
 };
 pub use login::announcements::{Announcements, SecurityEvent};
 pub use login::credentials::{
     APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
-    CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink, TotpSecret,
+    CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink,
 };
 pub use login::password;
 pub use login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
@@ -122,10 +128,10 @@ pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReaso
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
+pub use seal::{DataKey, SealError, Sealed};
 pub use store::image::Image;
 pub use store::is_membership_key;
 pub use store::journal::{JOURNAL_MIN, Touched};
-pub use store::references::IdMap;
 pub use store::rows::{RowSource, Rows, Visit, key_range};
 pub use store::table::Owner;
 pub use store::tables::Directory;

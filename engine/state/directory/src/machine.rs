@@ -34,6 +34,11 @@ impl DirectoryMachine {
         DirectoryMachine::default()
     }
 
+    /// Like [`DirectoryMachine::new`], but its view offers the cluster's data key instead of the default.
+    pub fn sealed_with(data_key: crate::DataKey) -> DirectoryMachine {
+        DirectoryMachine { view: View::sealed_with(data_key) }
+    }
+
     /// Adds an observer of changes, as [`View::observe`] does.
     pub fn observed_by(self, observer: Arc<dyn Observer>) -> DirectoryMachine {
         self.view.observe(observer);
@@ -133,6 +138,9 @@ fn notify(observer: &dyn Observer, directory: &Directory, change: &Change) {
         Change::Hosting(hosting) if hosting.is_restore() => observer.replaced(directory),
         Change::Hosting(hosting) => {
             observer.applied(directory, hosting.as_deletion().as_ref().unwrap_or(change))
+        }
+        Change::Erasure(crate::Owner::Account(account), crate::ErasureStep::Begin(_)) => {
+            observer.applied(directory, &Change::DeleteAccount { account: *account })
         }
         _ => observer.applied(directory, change),
     }

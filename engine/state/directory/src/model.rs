@@ -122,6 +122,8 @@ pub struct HostedDomain {
     #[n(16)] pub customer: CustomerId,
     /// The parent of a subdomain. It has the same customer, and is not itself a subdomain.
     #[n(17)] pub parent: Option<DomainId>,
+    /// The latest former names, oldest first, each with the time of its rename in ms since 1970.
+    #[cbor(n(18), default)] pub former_names: Vec<(Domain, u64)>,
 }
 
 /// The recipient of mail to a domain's unknown addresses.
@@ -310,6 +312,8 @@ pub(crate) struct Counters {
     /// The `started_ms` of the latest shard move.
     #[n(7)] pub(crate) last_shard_move: Option<u64>,
     #[n(8)] pub(crate) customer: u64,
+    /// The first username number of a new prefix, if a restore may have forgotten prefixes.
+    #[n(9)] pub(crate) first_number: Option<u32>,
 }
 
 impl Default for Counters {
@@ -324,6 +328,7 @@ impl Default for Counters {
             audit_from_ms: 0,
             last_shard: ShardId(0),
             last_shard_move: None,
+            first_number: None,
         }
     }
 }

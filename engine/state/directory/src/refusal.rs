@@ -339,6 +339,9 @@ pub enum Refusal {
     /// A refusal that concerns a customer.
     #[error(transparent)]
     #[n(60)] Customer(#[n(0)] crate::CustomerRefusal),
+    /// The account or the customer was erased, so no backup may bring it back.
+    #[error("the account or customer was erased, and cannot be restored")]
+    #[n(61)] Erased,
 }
 
 fn advice(suggestion: Option<&str>) -> String {
@@ -377,6 +380,7 @@ impl Refusal {
             Refusal::DefaultAddress { .. } => "default-address",
             Refusal::AdministratorNeeded { .. } => "administrator-needed",
             Refusal::LastOperator => "last-operator",
+            Refusal::Erased => "erased",
             Refusal::OtherDomain => "other-domain",
             Refusal::NoMailbox => "no-mailbox",
             Refusal::ShardInUse { .. } => "shard-in-use",

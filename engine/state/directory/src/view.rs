@@ -2,6 +2,7 @@
 
 use crate::machine::Observer;
 use crate::model::Account;
+use crate::seal::DataKey;
 use crate::store::tables::Directory;
 use estafette_types::AccountId;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -26,6 +27,7 @@ pub struct View(Arc<Shared>);
 #[derive(Debug, Default)]
 struct Shared {
     directory: RwLock<Directory>,
+    data_key: DataKey,
     revision: AtomicU64,
     /// The longest hold of the write lock, in microseconds.
     longest_write_us: AtomicU64,
@@ -60,10 +62,20 @@ impl View {
     pub fn new(directory: Directory) -> View {
         View(Arc::new(Shared {
             directory: RwLock::new(directory),
+            data_key: DataKey::default(),
             revision: AtomicU64::new(0),
             longest_write_us: AtomicU64::new(0),
             observers: RwLock::default(),
         }))
+    }
+
+    pub(crate) fn sealed_with(data_key: DataKey) -> View {
+        View(Arc::new(Shared { data_key, ..Shared::default() }))
+    }
+
+    /// The key that seals and opens the secrets of this directory.
+    pub fn data_key(&self) -> &DataKey {
+        &self.0.data_key
     }
 
     /// Locks the directory for reading. A thread may hold several guards at once.

@@ -1,16 +1,20 @@
 //! The rows of an account as a backup sees them, and their return to service after a restore.
 //!
 //! A restored account has forgotten the identifiers that it assigned after the backup, but clients
-//! remember them. [`reopen`] therefore moves every counter past the values that may have been used.
+//! remember them. [`reopen`] therefore moves every counter past the values that may have been used,
+//! and begins a new [epoch](AccountRow::epoch_ms) (decision 097).
 
-use crate::documents::{self, Keys};
+use crate::command::{Action, Command, Context};
+use crate::email::{Deleted, EmailContent};
 use crate::error::Error;
+use crate::history::Head;
 use crate::key::{ACCOUNT_HEAD, AccountRef, Kind, MailboxRef, Parsed, after};
 use crate::log::{Change, LogRow};
+use crate::pages;
 use crate::read;
 use crate::rows::{AccountRow, AccountState, DATA_TYPES, LogHead, MailboxRow};
 use crate::tables::referenced_blob;
-use estafette_storage::{BlobHash, Family, Transaction};
+use estafette_storage::{BlobHash, Direction, Family, Read, Transaction};
 use estafette_types::{AccountId, EmailId, MailboxId, ModSeq, ShardId, Uid, UidSet, UidValidity};
 use std::num::NonZeroU32;
 use std::ops::Range;
@@ -22,16 +26,19 @@ pub const UID_MARGIN: u64 = 1_000_000;
 const MS_PER_UID: u64 = 100;
 /// Some clients keep UIDs in signed integers. A mailbox that would pass this gets a new UIDVALIDITY.
 const UID_NEXT_MAX: u64 = i32::MAX as u64;
-/// The margin of the 64-bit counters, as a multiple of that of UIDs.
-const WIDE_FACTOR: u64 = 1000;
-/// The margin of mailbox IDs, as a fraction of that of UIDs.
-const UIDS_PER_MAILBOX: u64 = 100;
+/// The 64-bit counters resume at this multiple of the time in ms. No account counts as fast.
+const WIDE_PER_MS: u64 = 1000;
 /// How far the UIDVALIDITY of new mailboxes may have run ahead of the clock, in seconds.
 const VALIDITY_MARGIN: u32 = 10_000;
 
 /// The keys of all rows of an account. They all begin with the start of the range.
 pub fn account_range(at: AccountRef) -> Range<Vec<u8>> {
     at.full_key(&[])..after(at.full_key(&[]))
+}
+
+/// The key range of the first row of an account, which [`complete_account`] decodes.
+pub fn head_range(at: AccountRef) -> Range<Vec<u8>> {
+    at.kind_range(Kind::Account)
 }
 
 /// The account to which a key belongs.
@@ -52,6 +59,22 @@ pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
     referenced_blob(Parsed::of(key)?.kind, value).flatten().map(|(hash, _)| hash)
 }
 
+/// Iterates over the deleted emails that the history of an account keeps.
+///
+/// # Errors
+/// [`Error`] if the store fails or a row is corrupt.
+pub fn deleted_emails<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+) -> Result<impl Iterator<Item = Result<(EmailId, EmailContent), Error>>, Error> {
+    let all = pages::scan::<Deleted, _>(rows, at.history(), 0..=u64::MAX, Direction::Forward)?;
+    Ok(pages::flatten(all.map(move |page| -> Result<Vec<(EmailId, EmailContent)>, Error> {
+        let (number, page) = page?;
+        let kept = page.into_entries(number).filter(|(_, deleted)| matches!(deleted, Deleted::Kept(_)));
+        kept.map(|(id, _)| Ok((EmailId(id), read::content(rows, at, EmailId(id))?))).collect()
+    })))
+}
+
 /// The circumstances of a restore.
 #[derive(Clone, Copy, Debug)]
 pub struct Reopening {
@@ -64,21 +87,38 @@ pub struct Reopening {
 }
 
 impl Reopening {
+    /// Widens the margin by those of the restores between the `saved` state of an account and its `last`
+    /// one. Mailbox IDs have the margin of UIDs, so their counter holds the sum.
+    #[must_use]
+    pub fn beyond(self, saved: &AccountRow, last: &AccountRow) -> Reopening {
+        let skipped = u64::from(last.next_mailbox.0.saturating_sub(saved.next_mailbox.0));
+        Reopening { backup_ms: self.backup_ms.saturating_sub(skipped * MS_PER_UID), ..self }
+    }
+
     fn margin(self) -> u64 {
         UID_MARGIN + self.now_ms.saturating_sub(self.backup_ms) / MS_PER_UID
     }
 
+    /// A value above those of all earlier epochs, whichever backups they began with.
     fn past(self, counter: u64) -> u64 {
-        counter.saturating_add(self.margin().saturating_mul(WIDE_FACTOR))
+        match self.now_ms.saturating_mul(WIDE_PER_MS) {
+            clock if clock > counter => clock,
+            _ => counter.saturating_add(self.margin().saturating_mul(WIDE_PER_MS)),
+        }
     }
 }
 
-/// Makes a restored account live. The skipped UIDs count as expunged, and all JMAP states and DAV
-/// sync tokens become invalid. No Raft group may be open on the store.
+/// Makes a restored account live, and creates one that has no rows. The skipped UIDs count as expunged,
+/// all JMAP states and DAV sync tokens become invalid, and scheduled mail is held. No Raft group may be
+/// open on the rows.
 ///
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<(), Error> {
+    if read::account_row(&*tx, at)?.is_none() {
+        let context = Context { shard: at.shard, time_ms: how.now_ms };
+        crate::apply(&context, &Command::new(at.account, Action::Ensure), tx, &mut Vec::new())?;
+    }
     let Some(mut account) = read::account(&*tx, at)? else { return Ok(()) };
     // An imported UIDVALIDITY can be far ahead of the clock, and must still differ between two restores.
     let seconds = |ms: u64| u32::try_from(ms / 1000).unwrap_or(u32::MAX);
@@ -88,11 +128,9 @@ pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<()
         let row = reopen_mailbox(tx, mailbox, row, how, &mut account.last_uid_validity);
         tx.put(Family::Row, mailbox.key(Kind::Mailbox, &[]), row.encode());
     }
-    for (name, mut collection) in documents::collections(&*tx, at)? {
-        collection.change = how.past(collection.change);
-        collection.floor = collection.change;
-        tx.put(Family::Row, Keys(at, &name).own(), documents::encode(&collection));
-    }
+    let mut history = Head::read(&*tx, at)?;
+    history.next = how.past(history.next);
+    tx.put(Family::Row, at.history().key(Kind::History, &[]), crate::codec::encode(&history));
     // The log has no gaps and is never empty, so it starts anew with one change.
     let (floor, change) = (how.past(account.log.last), Change::Counts { id: MailboxId(1) });
     let (last, floors) = (floor.saturating_add(1), [floor; DATA_TYPES]);
@@ -100,9 +138,10 @@ pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<()
     change.mark(last, &mut account.log.states);
     tx.delete_range(Family::Row, at.index().kind_range(Kind::Log));
     tx.put(Family::Row, at.indexed(Kind::Log, last), LogRow::encode(how.now_ms, &[change]));
-    let mailboxes = u32::try_from(how.margin() / UIDS_PER_MAILBOX).unwrap_or(0);
-    account.next_mailbox = MailboxId(account.next_mailbox.0.saturating_add(mailboxes));
-    account.next_email = EmailId(account.next_email.0.saturating_add(how.margin()));
+    let room = (u32::MAX - account.next_mailbox.0) / 2;
+    account.next_mailbox.0 += u32::try_from(how.margin()).unwrap_or(room).min(room);
+    account.next_email = EmailId(how.past(account.next_email.0));
+    account.epoch_ms = how.now_ms.max(account.epoch_ms.saturating_add(1));
     let account = AccountRow { state: AccountState::Live, installed: 0, ..account };
     tx.put(Family::Row, at.key(Kind::Account, &[]), account.encode());
     Ok(())

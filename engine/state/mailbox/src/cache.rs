@@ -8,7 +8,7 @@ use crate::key::MailboxRef;
 use crate::read::{Vanished, vanished_since};
 use crate::rows::MailboxRow;
 use estafette_storage::Read;
-use estafette_types::{ModSeq, Uid, UidSet};
+use estafette_types::{ModSeq, Uid, UidSet, UidValidity};
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use std::fmt;
@@ -54,6 +54,7 @@ pub struct Delta {
 
 #[derive(Debug)]
 struct Entry<T> {
+    uid_validity: UidValidity,
     uid_next: Uid,
     expunged_modseq: ModSeq,
     value: Arc<T>,
@@ -62,6 +63,7 @@ struct Entry<T> {
 impl<T> Clone for Entry<T> {
     fn clone(&self) -> Self {
         Entry {
+            uid_validity: self.uid_validity,
             uid_next: self.uid_next,
             expunged_modseq: self.expunged_modseq,
             value: Arc::clone(&self.value),
@@ -129,7 +131,7 @@ impl<T: Derived> MailboxCache<T> {
         at: MailboxRef,
         row: &MailboxRow,
     ) -> Result<Arc<T>, Error> {
-        let known = self.cache.get(&at);
+        let known = self.cache.get(&at).filter(|known| known.uid_validity == row.uid_validity);
         let found = match &known {
             Some(known) if known.uid_next == row.uid_next && known.expunged_modseq == row.expunged_modseq => {
                 return Ok(Arc::clone(&known.value));
@@ -142,8 +144,8 @@ impl<T: Derived> MailboxCache<T> {
             None => T::load(rows, at)?,
         };
         let value = Arc::new(found);
-        let known =
-            Entry { uid_next: row.uid_next, expunged_modseq: row.expunged_modseq, value: Arc::clone(&value) };
+        let MailboxRow { uid_validity, uid_next, expunged_modseq, .. } = *row;
+        let known = Entry { uid_validity, uid_next, expunged_modseq, value: Arc::clone(&value) };
         self.cache.insert(at, known);
         Ok(value)
     }
@@ -163,6 +165,8 @@ fn advance<R: Read + ?Sized, T: Derived>(
 ) -> Result<T, Error> {
     match vanished_since(rows, at, row, known.expunged_modseq)? {
         Vanished::Unknown => T::load(rows, at),
+        // A restore leaves such a gap, and brings back messages that the entry has seen expunged.
+        Vanished::Uids(gone) if u64::from(gone.len()) >= crate::backup::UID_MARGIN => T::load(rows, at),
         Vanished::Uids(gone) => {
             let from = (row.uid_next > known.uid_next).then_some(known.uid_next);
             known.value.update(rows, at, &Delta { gone, from })

@@ -169,6 +169,10 @@ impl<'a> Reader<'a> {
         self.0
     }
 
+    pub(crate) fn is_at_end(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Returns `value` if all input was consumed.
     pub(crate) fn end<T>(self, value: T) -> Option<T> {
         self.0.is_empty().then_some(value)

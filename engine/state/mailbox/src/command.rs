@@ -363,6 +363,9 @@ pub enum Action {
     #[n(29)] History(#[n(0)] HistoryAction),
     /// One step of copying a folder from another server. → [`Response::Mirrored`].
     #[n(30)] Mirror(#[n(0)] Box<crate::Mirror>),
+    /// Lets [`Action::Install`] bring back a purged account. → [`Response::Done`], or
+    /// [`Refusal::Exists`] if the account is live.
+    #[n(31)] Revive,
 }
 
 estafette_record::cluster_formats!(unchecked Action {
@@ -370,7 +373,7 @@ estafette_record::cluster_formats!(unchecked Action {
         Ensure, Deliver, Append, Import, Copy, Move, Store, Expunge, Create, Delete, Rename, Subscribe,
         SetSpecialUse, DeleteAccount, Purge, Install, Seal, Unseal, Adopt, Clear, Withdraw, AutoReply,
         ClaimRecent, RecordSignIns, Replace, SetAnnotations, Edit, RecordDuplicates, Documents, History,
-        Mirror,
+        Mirror, Revive,
     ],
 });
 
@@ -418,7 +421,7 @@ impl TransferredRow {
 
 impl Action {
     /// Whether the action needs a [`Command::retention`]. Actions that never change or remove a
-    /// message or a mailbox do not, which keeps their log entries short.
+    /// message, a mailbox or a document do not, which keeps their log entries short.
     pub fn concerns_history(&self) -> bool {
         !matches!(
             self,
@@ -430,7 +433,6 @@ impl Action {
                 | Action::AutoReply { .. }
                 | Action::RecordSignIns { .. }
                 | Action::RecordDuplicates { .. }
-                | Action::Documents { .. }
         )
     }
 
@@ -442,7 +444,7 @@ impl Action {
             Action::Subscribe { .. } | Action::SetSpecialUse { .. } | Action::Withdraw { .. } => true,
             Action::AutoReply { .. } | Action::RecordSignIns { .. } => true,
             Action::RecordDuplicates { .. } | Action::Mirror(_) => true,
-            Action::DeleteAccount | Action::Purge => true,
+            Action::DeleteAccount | Action::Purge | Action::Revive => true,
             // The account state records their effect.
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,
             // A retry is rejected, whatever the first response was.

@@ -195,6 +195,33 @@ pub(crate) fn collections<R: Read + ?Sized>(
     named(rows, Kind::Collection, at.kind_range(Kind::Collection), HEAD)
 }
 
+pub(crate) fn documents<R: Read + ?Sized>(
+    rows: &R,
+    keys: Keys<'_>,
+) -> Result<Vec<(String, Document)>, Error> {
+    let range = keys.starting_at(Space::Head, &[]);
+    let start = range.start.len();
+    named(rows, Kind::Document, range, start)
+}
+
+pub(crate) fn content<R: Read + ?Sized>(
+    rows: &R,
+    keys: Keys<'_>,
+    document: &Document,
+) -> Result<Vec<u8>, Error> {
+    let mut content = Vec::new();
+    for index in 0..document.size.div_ceil(CHUNK_BYTES as u64) {
+        let key = keys.chunk(document.change, index);
+        let append = |row: &[u8]| {
+            content.extend(row);
+            Some(())
+        };
+        let found = read::row(rows, Kind::Document, &key, append)?;
+        found.ok_or(Error::Missing { what: Kind::Document.name(), key: HexKey(key) })?;
+    }
+    Ok(content)
+}
+
 /// Parses a tombstone into the number of the deletion and the name.
 pub(crate) fn tombstone(row: &estafette_storage::Row) -> Result<(u64, String), Error> {
     let number = row.key.last_chunk::<8>().map(|number| u64::from_be_bytes(*number));
@@ -215,9 +242,7 @@ impl AccountView {
 
     /// Lists the documents of a collection in byte order of their names.
     pub fn documents(&self, collection: &str) -> Result<Vec<(String, Document)>, Error> {
-        let range = Keys(self.at(), collection).starting_at(Space::Head, &[]);
-        let start = range.start.len();
-        named(self.rows(), Kind::Document, range, start)
+        documents(self.rows(), Keys(self.at(), collection))
     }
 
     /// Reads a document without its content.
@@ -233,17 +258,7 @@ impl AccountView {
 
     /// Reads the content of a document of this snapshot.
     pub fn document_content(&self, collection: &str, document: &Document) -> Result<Vec<u8>, Error> {
-        let mut content = Vec::new();
-        for index in 0..document.size.div_ceil(CHUNK_BYTES as u64) {
-            let key = Keys(self.at(), collection).chunk(document.change, index);
-            let append = |row: &[u8]| {
-                content.extend(row);
-                Some(())
-            };
-            let found = read::row(self.rows(), Kind::Document, &key, append)?;
-            found.ok_or(Error::Missing { what: Kind::Document.name(), key: HexKey(key) })?;
-        }
-        Ok(content)
+        content(self.rows(), Keys(self.at(), collection), document)
     }
 
     /// Lists the numbers and names of the deletions after change `since`. A name may be in use again.

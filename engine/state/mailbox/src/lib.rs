@@ -48,6 +48,7 @@ mod duplicates;
 mod edit;
 mod email;
 mod error;
+mod export;
 mod flags;
 mod history;
 mod key;
@@ -94,10 +95,11 @@ pub use estafette_types::{
     KEYWORD_MAX_BYTES, Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES,
     NameError, SEPARATOR,
 };
+pub use export::{Content, describe_row};
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use history::{
     CurrentLocation, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryOutcome, HistoryPage, HistoryUsage,
-    PastMailbox, PastMessage, Retention, Source,
+    PastDocument, PastMailbox, PastMessage, Retention, Source,
 };
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};

@@ -133,6 +133,8 @@ pub struct AccountRow {
     pub log: LogHead,
     /// No object expires before this time, in ms since 1970.
     pub next_expiry_ms: Option<u64>,
+    /// The time of its latest restore or recovery, in ms since 1970; 0 if there was none.
+    pub epoch_ms: u64,
 }
 
 impl AccountRow {
@@ -153,6 +155,7 @@ impl AccountRow {
             installed: 0,
             log: LogHead::default(),
             next_expiry_ms: None,
+            epoch_ms: 0,
         }
     }
 
@@ -173,10 +176,12 @@ impl AccountRow {
             .number(self.last_shard_move.0)
             .number(self.installed);
         let row = self.log.write(row).flag(self.next_expiry_ms.is_some());
-        self.next_expiry_ms.into_iter().fold(row, Writer::number).done()
+        let epoch_ms = Some(self.epoch_ms).filter(|time_ms| *time_ms > 0);
+        self.next_expiry_ms.into_iter().chain(epoch_ms).fold(row, Writer::number).done()
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<AccountRow> {
+    /// Decodes the on-disk format; `None` if the row is corrupt.
+    pub fn decode(bytes: &[u8]) -> Option<AccountRow> {
         let mut reader = Reader::new(bytes, 4)?;
         let state = *AccountState::ALL.get(usize::from(reader.byte()?))?;
         let row = AccountRow {
@@ -194,6 +199,7 @@ impl AccountRow {
             installed: reader.number()?,
             log: LogHead::read(&mut reader)?,
             next_expiry_ms: if reader.flag()? { Some(reader.number()?) } else { None },
+            epoch_ms: if reader.is_at_end() { 0 } else { reader.number().filter(|time_ms| *time_ms > 0)? },
         };
         reader.end(row)
     }
@@ -603,11 +609,14 @@ mod tests {
                 floors: [4; 9],
             },
             next_expiry_ms: Some(14),
+            epoch_ms: 0,
         };
         let start = [5, 0xAC, 2, 1, 2, 5, 6, 7, 8, 9, 10, 0xAC, 2, 2];
         let bytes = [&[4][..], &start, &[20, 11, 12, 15], &[13; 9], &[4; 9], &[1, 14]].concat();
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
+        let (restored, bytes) = (AccountRow { epoch_ms: 16, ..account }, [&bytes[..], &[16]].concat());
+        assert_eq!((AccountRow::decode(&bytes), restored.encode()), (Some(restored), bytes));
         // Earlier versions have no change log, and exist only in stores that are refused.
         assert_eq!(AccountRow::decode(&[&[3][..], &start].concat()), None);
     }

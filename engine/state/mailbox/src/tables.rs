@@ -57,7 +57,7 @@ macro_rules! tables {
         }
 
         impl Kind {
-            const ALL: &[Kind] = &[$($(Kind::$kind,)*)*];
+            pub(crate) const ALL: &[Kind] = &[$($(Kind::$kind,)*)*];
 
             pub(crate) fn of(byte: u8) -> Option<Kind> {
                 match byte {
@@ -154,6 +154,8 @@ tables! {
         50 Version: "message version", blob: None;
         /// A page of emails that have lost their last copy.
         51 DeletedEmail: "deleted email", blob: None;
+        /// Sequence number and chunk → the content of an overwritten or deleted document.
+        52 PastDocument: "document version", blob: None;
     }
 }
 

@@ -319,3 +319,29 @@ fn bulk_commands_read_and_write_pages() {
         assert_eq!(node.references(), COUNT as i64);
     }
 }
+
+#[test]
+fn past_documents_are_bounded_and_expire() {
+    use crate::documents::{create, delete, put};
+    let mut node = Node::new(1000, 1000);
+    let edit = |node: &mut Node, edits| node.run(Action::Documents { edits, quota: None });
+    let marks = |node: &Node| -> Vec<u8> {
+        assert_eq!(check(&node.store.view(), AT.shard, &mut |_, _| {}).unwrap().problem_count, 0);
+        let view = estafette_mailbox::AccountView::new(node.store.view(), AT).unwrap().unwrap();
+        let all = view.past_documents(u64::MAX, 100).unwrap().into_iter();
+        all.map(|(id, _, past)| view.past_document_content(id, &past).unwrap().unwrap().pop().unwrap())
+            .collect()
+    };
+    edit(&mut node, vec![create("c"), put("old", None, 0, 1 << 20)]);
+    assert_eq!(edit(&mut node, vec![delete("old", 0), put("a", None, 0, 1 << 20)]), Response::Done);
+    assert_eq!(edit(&mut node, vec![delete("a", 9)]), Response::Refused(Refusal::StateMismatch));
+    assert!(marks(&node).is_empty());
+    for mark in 0..34 {
+        edit(&mut node, vec![put("a", Some(mark), mark + 1, 1 << 20)]);
+    }
+    assert_eq!(marks(&node), (2..34).rev().collect::<Vec<u8>>());
+    assert_eq!(node.usage().floor_ms, 0);
+    node.time_ms += DAY_MS;
+    node.run(Action::History(HistoryAction::Expire));
+    assert!(marks(&node).is_empty());
+}

@@ -28,10 +28,13 @@ pub enum Command {
     #[n(3)] Forget(#[n(0)] AccountId),
     /// Sets the bytes that accounts and domains store on a day. 0 removes the figure.
     #[n(4)] Storage(#[n(0)] u32, #[n(1)] Vec<(Party, u64)>),
+    /// Removes from messages the recipients with these addresses that no account owns, and deletes the
+    /// counters with these days, owners and addresses.
+    #[n(5)] Erase(#[n(0)] Vec<(Position, BTreeSet<String>)>, #[n(1)] Vec<(u32, Party, String)>),
 }
 
 estafette_record::cluster_formats!(unchecked Command {
-    FORMAT_FIRST: [Record, ExpireRecords, ExpireCounters, Forget, Storage],
+    FORMAT_FIRST: [Record, ExpireRecords, ExpireCounters, Forget, Storage, Erase],
 });
 
 impl Command {
@@ -75,6 +78,17 @@ impl<'a> Writer<'a> {
             }
             Command::Storage(day, figures) => self.set_storage(*day, figures)?,
             Command::Forget(account) => return self.forget(*account),
+            Command::Erase(messages, counters) => {
+                for (at, addresses) in messages {
+                    self.forget_in(*at, |party, address| {
+                        party.account.is_none() && addresses.contains(address)
+                    })?;
+                }
+                for (day, party, address) in counters {
+                    self.tx
+                        .delete(FAMILY, key::counters_of(self.shard, *day, *party).bytes(address.as_bytes()));
+                }
+            }
         }
         Ok(false)
     }
@@ -195,7 +209,7 @@ impl<'a> Writer<'a> {
             }
         }
         for at in &entries {
-            self.forget_in(account, *at)?;
+            self.forget_in(*at, |party, _| party.account == Some(account))?;
             index::set(self.tx, shard, (scope, *at), false)?;
         }
         if entries.len() == FORGOTTEN_MAX {
@@ -215,16 +229,16 @@ impl<'a> Writer<'a> {
         Ok(false)
     }
 
-    /// Removes an account from the records of one message. What other accounts own is kept.
-    fn forget_in(&mut self, account: AccountId, at: Position) -> Result<(), Error> {
-        let (shard, is_own) = (self.shard, |party: Party| party.account == Some(account));
+    /// Removes the submitter and the recipients of one message whose owner and address satisfy `is_own`.
+    fn forget_in(&mut self, at: Position, is_own: impl Fn(Party, &str) -> bool) -> Result<(), Error> {
+        let shard = self.shard;
         let mut rows = read::records_near(&*self.tx, shard, at)?;
         let mut stale: BTreeSet<_> = rows.iter().flat_map(|(_, record)| key::index_entries(record)).collect();
         let mut destinations = BTreeSet::new();
         for (_, record) in &mut rows {
             if let Body::Arrival(message, recipients) = &mut record.body {
-                message.submitter.take_if(|submitter| is_own(submitter.party));
-                recipients.retain(|recipient| !is_own(recipient.owner));
+                message.submitter.take_if(|submitter| is_own(submitter.party, &submitter.counter));
+                recipients.retain(|recipient| !is_own(recipient.owner, &recipient.address));
                 destinations.extend(recipients.iter().map(|recipient| recipient.destination.clone()));
             }
         }

@@ -73,8 +73,12 @@ pub(crate) fn day_in(key: &[u8]) -> Option<u32> {
     key.get(HEAD..)?.first_chunk().copied().map(u32::from_be_bytes)
 }
 
+pub(crate) fn records_of_day(shard: ShardId, day: u32) -> Key {
+    section(shard, Section::Log).u32(day).u8(0)
+}
+
 pub(crate) fn records(shard: ShardId, day: u32, id: QueueId) -> Key {
-    section(shard, Section::Log).u32(day).u8(0).bytes(&id.0)
+    records_of_day(shard, day).bytes(&id.0)
 }
 
 pub(crate) fn index(shard: ShardId, day: u32, scope: Scope) -> Key {

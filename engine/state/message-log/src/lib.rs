@@ -24,6 +24,7 @@
 
 mod apply;
 mod counters;
+mod erasure;
 mod id;
 mod index;
 mod key;
@@ -38,6 +39,7 @@ mod trace;
 
 pub use apply::{Command, Writer};
 pub use counters::{Counters, CountersQuery, Grouping, Total};
+pub use erasure::Erased;
 pub use id::QueueId;
 pub use key::{Scope, day_of, shard_range};
 pub use limit::RejectionLimit;

@@ -89,6 +89,7 @@ impl Work<'_> {
                     edit::cancel_forwards(entry, time_ms, account)
                 })
             }
+            Command::Erase { id, indexes } => self.erase(id, &indexes),
             Command::Hold { id, reason } => {
                 self.change(id, Cause::Held, |entry| edit::hold(entry, time_ms, &reason))
             }
@@ -154,6 +155,19 @@ impl Work<'_> {
             }
             edit::results(entry, time_ms, replies, &results)
         })
+    }
+
+    /// The transcripts go too, because they show the addresses.
+    fn erase(&mut self, id: EntryId, indexes: &[u32]) -> Result<Response, Error> {
+        let mut transcripts = Default::default();
+        let response = self.change(id, Cause::Other, |entry| {
+            std::mem::swap(&mut transcripts, &mut entry.control.transcripts);
+            edit::erase(entry, indexes)
+        })?;
+        for destination in &transcripts {
+            self.tx.delete(Family::Queue, key::transcript(self.shard, id, destination));
+        }
+        Ok(response)
     }
 
     fn transcribe(&mut self, id: EntryId, transcript: &Transcript) -> Result<Response, Error> {

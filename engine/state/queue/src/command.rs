@@ -134,12 +134,20 @@ pub enum Command {
         /// The forwarding account.
         #[n(1)] account: AccountId,
     },
+    /// Cancels recipients without a DSN or a record in the message log, and removes their addresses.
+    /// Returns `Changed` or `Gone`.
+    #[n(15)] Erase {
+        /// The entry.
+        #[n(0)] id: EntryId,
+        /// The indexes of the recipients.
+        #[n(1)] indexes: Vec<u32>,
+    },
 }
 
 estafette_record::cluster_formats!(unchecked Command {
     FORMAT_FIRST: [
         Enqueue, Attempted, DsnSent, RetryNow, Remove, Lease, Release, Transcribe, Delayed, Hold, Unhold,
-        Reroute, Cancel, Batch, CancelForwards,
+        Reroute, Cancel, Batch, CancelForwards, Erase,
     ],
 });
 
@@ -217,6 +225,7 @@ impl Command {
             | Command::Unhold { id, .. }
             | Command::Reroute { id, .. }
             | Command::CancelForwards { id, .. }
+            | Command::Erase { id, .. }
             | Command::Cancel { id, .. } => Some(*id),
             Command::Lease { .. } | Command::Release { .. } | Command::Batch(_) => None,
         }

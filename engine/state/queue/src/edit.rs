@@ -2,7 +2,10 @@
 //! that it affected.
 
 use crate::{AttemptResult, DsnKind, Entry, Hold, LastReply, REPLY_TEXT_MAX, Retry, State};
-use estafette_types::{AccountId, Domain};
+use estafette_types::{AccountId, Address, Domain};
+
+/// The address that takes the place of an erased one (RFC 2606 §2).
+const ERASED: &str = "erased@erased.invalid";
 
 /// Applies results to pending recipients. A final state never changes.
 pub(crate) fn results(
@@ -116,6 +119,22 @@ pub(crate) fn cancel_forwards(entry: &mut Entry, time_ms: u64, account: AccountI
     let failed = |index| AttemptResult { index, state: State::Failed, reply: 0 };
     let failed: Vec<AttemptResult> = entry.forwarded_by(account).map(failed).collect();
     results(entry, time_ms, &[LastReply::own(550, (5, 7, 1), "Forwarding was cancelled")], &failed)
+}
+
+/// Fails recipients without a DSN, and removes all that describes them. The others keep their indexes.
+pub(crate) fn erase(entry: &mut Entry, indexes: &[u32]) -> Vec<u32> {
+    let mut affected = Vec::new();
+    for index in indexes {
+        let recipient = usize::try_from(*index).ok().and_then(|index| entry.recipients.get_mut(index));
+        let (Some(to), Ok(address)) = (recipient, Address::parse(ERASED)) else { continue };
+        (to.address, to.state) = (address, State::Failed);
+        (to.local, to.original, to.owed, to.last) = (None, None, None, None);
+        entry.local_actions.remove(index);
+        entry.control.forwarders.remove(index);
+        entry.control.routes.remove(index);
+        affected.push(*index);
+    }
+    affected
 }
 
 /// Returns the indexes of the pending recipients of `domain`, or of all.

@@ -21,6 +21,7 @@
 #![forbid(unsafe_code)]
 
 mod apply;
+pub mod backup;
 mod change;
 mod check;
 mod command;

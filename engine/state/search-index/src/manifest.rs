@@ -12,6 +12,7 @@ use estafette_mime::FOLD_TABLES;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
+use std::num::NonZeroU64;
 use std::ops::Range;
 
 #[rustfmt::skip]
@@ -26,6 +27,8 @@ pub(crate) struct Manifest {
     /// The highest segment number so far.
     #[n(3)] pub(crate) last_number: u64,
     #[n(4)] pub(crate) segments: Vec<Segment>,
+    /// The epoch of the account, if it has one. A restore brings back emails that the segments lack.
+    #[n(5)] epoch_ms: Option<NonZeroU64>,
 }
 
 #[rustfmt::skip]
@@ -57,7 +60,8 @@ impl Manifest {
     /// The manifest of an account without an index.
     pub(crate) fn empty(view: &AccountView) -> Manifest {
         let (created_ms, position) = (view.row().created_ms, view.row().log.last);
-        Manifest { fold_tables: FOLD_TABLES, created_ms, position, last_number: 0, segments: Vec::new() }
+        let (segments, epoch_ms) = (Vec::new(), NonZeroU64::new(view.row().epoch_ms));
+        Manifest { fold_tables: FOLD_TABLES, created_ms, position, last_number: 0, segments, epoch_ms }
     }
 
     /// Reads the manifest. One that is ahead of the rows counts as damaged: its segments lack the
@@ -68,6 +72,9 @@ impl Manifest {
         };
         let manifest: Manifest = estafette_record::decode(&row).map_err(|_| Damaged)?;
         let account = view.row();
+        if manifest.epoch_ms != NonZeroU64::new(account.epoch_ms) {
+            return Ok(Manifest::empty(view));
+        }
         let bounds = manifest.segments.iter().flat_map(|segment| [segment.range.start, segment.range.end]);
         let is_valid = manifest.fold_tables == FOLD_TABLES
             && manifest.created_ms == account.created_ms

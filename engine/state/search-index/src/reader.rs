@@ -107,7 +107,10 @@ impl<'a> Reader<'a> {
 
     /// Sums up the manifest.
     pub fn status(&self) -> Status {
-        let unindexed = self.manifest.gaps(self.view).map(|gap| gap.end - gap.start).sum();
+        let unindexed = self.manifest.gaps(self.view).map(|gap| gap.end - gap.start).sum::<u64>();
+        // A restore skips IDs.
+        let row = self.view.row();
+        let unindexed = if row.epoch_ms > 0 { unindexed.min(row.messages) } else { unindexed };
         let mut status = Status { unindexed, ..Status::default() };
         for segment in &self.manifest.segments {
             let emails = u64::from(segment.emails.saturating_sub(segment.dropped));
@@ -150,7 +153,7 @@ impl<'a> Reader<'a> {
     /// because the index lacks their keys.
     ///
     /// # Errors
-    /// [`Error`] if a message that is not indexed cannot be read.
+    /// [`Error`] if the store fails. A corrupt or missing message that is not indexed has empty keys.
     pub fn sort_keys<I, T>(
         &mut self,
         source: Source<'_>,
@@ -183,7 +186,10 @@ impl<'a> Reader<'a> {
             if let Some(result) = result {
                 return Ok(result);
             }
-            let records = sort::compute(&columns, &mut Content::new(source, email(item).1))?;
+            let records = match sort::compute(&columns, &mut Content::new(source, email(item).1)) {
+                Err(_) if source.store.is_unreadable(&email(item).1) => Vec::new(),
+                records => records?,
+            };
             let records = columns.iter().copied().zip(records.iter().map(Vec::as_slice));
             // Records that were just computed always decode.
             Ok(map(item, &sort::decode(records, &mut references).unwrap_or_default()))

@@ -38,6 +38,8 @@ pub struct AccountDetails {
     pub last_sign_in_ms: Option<u64>,
     /// The time when it last received mail, in milliseconds since the Unix epoch.
     pub last_received_ms: Option<u64>,
+    /// Whether it gives temporary errors until a restore supplies its data.
+    pub awaits_data: bool,
 }
 
 /// The body of `POST /accounts`.

@@ -40,6 +40,8 @@ pub struct Backup {
     pub duration_ms: u64,
     /// Whether the schedule made it.
     pub scheduled: bool,
+    /// Whether it is a continuous backup, which the next ones replace.
+    pub continuous: bool,
     /// The number of accounts with stored data.
     pub accounts: u64,
     /// The number of messages.
@@ -68,8 +70,12 @@ pub struct BackupList {
     pub next_ms: Option<u64>,
     /// Why the repository cannot be read.
     pub error: Option<String>,
-    /// The backups, newest first.
+    /// The nightly and the requested backups, newest first.
     pub items: Vec<Backup>,
+    /// The continuous backups, newest first.
+    pub continuous: Vec<Backup>,
+    /// The time up to which the continuous backup has all changes, in milliseconds since the Unix epoch.
+    pub current_ms: Option<u64>,
     /// The latest jobs of that node since its start, newest first.
     pub jobs: Vec<BackupJob>,
 }
@@ -80,7 +86,7 @@ pub struct BackupList {
 pub struct BackupVerify {
     /// The repository.
     pub location: BackupLocation,
-    /// The ID of the backup. The default is the newest.
+    /// The ID of the backup, or `latest`. The default is the newest that is not continuous.
     pub backup: Option<String>,
 }
 
@@ -98,18 +104,24 @@ pub struct BackupPrune {
     pub forget: Vec<String>,
 }
 
-/// A request to bring back mail. Nothing is deleted or changed, and messages get new UIDs.
+/// A request to bring back mail, and the accounts, domains and customers that no longer exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct BackupRestore {
     /// The repository. Operators only.
     pub location: BackupLocation,
-    /// The ID of the backup. The default is the newest.
+    /// The ID of the backup, or `latest`. The default is the newest that is not continuous.
     pub backup: Option<String>,
     /// The username or an address of the account in the backup. Operators only.
     pub account: Option<String>,
     /// A domain, instead of `account`. Operators only.
     pub domain: Option<String>,
+    /// A customer with all its domains, instead of `account`. Operators only.
+    pub customer: Option<String>,
+    /// Whether accounts that were purged on their own return with their domain or customer.
+    pub with_purged: bool,
+    /// Whether the job only reports what it would do.
+    pub dry_run: bool,
     /// Only this folder and its subfolders.
     pub folder: Option<String>,
     /// Only the messages of `folder` that have these UIDs in the backup.
@@ -126,7 +138,7 @@ pub struct BackupRestore {
 pub struct BackupBrowse {
     /// The repository. Operators only.
     pub location: BackupLocation,
-    /// The ID of the backup. The default is the newest.
+    /// The ID of the backup, or `latest`. The default is the newest that is not continuous.
     pub backup: Option<String>,
     /// The username or an address of the account in the backup. Operators only.
     pub account: Option<String>,
@@ -134,6 +146,61 @@ pub struct BackupBrowse {
     pub folder: Option<String>,
     /// Only messages with a lower UID; `next` of the previous page.
     pub before: Option<u32>,
+}
+
+/// The file of an image, and its key. Either `key_file` or `no_encryption` is required.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ImageFile {
+    /// An absolute path on the node.
+    pub path: String,
+    /// The path on the node of an age identity file.
+    pub key_file: Option<String>,
+    /// Whether the image is not encrypted.
+    pub no_encryption: bool,
+}
+
+impl ImageFile {
+    /// The image as a repository.
+    pub fn location(&self) -> BackupLocation {
+        let ImageFile { path, key_file, no_encryption } = self.clone();
+        BackupLocation { repository: Some(path), key_file, no_encryption }
+    }
+}
+
+/// A request to write the image of one account, domain or customer, with its secrets.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ImageExport {
+    /// The file, which must not exist.
+    pub image: ImageFile,
+    /// The username or an address of an account.
+    pub account: Option<String>,
+    /// The name of a domain.
+    pub domain: Option<String>,
+    /// The name of a customer.
+    pub customer: Option<String>,
+}
+
+/// A request to import an image. It can be repeated.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ImageImport {
+    /// The file.
+    pub image: ImageFile,
+    /// Whether the job only checks the image, and reports what would change.
+    pub dry_run: bool,
+    /// Whether an image that lacks messages is accepted. Its source must be trusted.
+    pub allow_missing: bool,
+}
+
+/// The options of `GET /store/dump`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DumpQuery {
+    /// The username or an address of the account.
+    pub account: String,
 }
 
 /// The work of a job.
@@ -150,6 +217,10 @@ pub enum BackupJobKind {
     Restore,
     /// Lists folders and messages.
     Browse,
+    /// Writes an image.
+    Export,
+    /// Imports an image.
+    Import,
     /// Takes a backup, verifies it and prunes.
     Scheduled,
 }
@@ -196,16 +267,34 @@ pub struct BackupResult {
     pub accounts: u64,
     /// The messages that were saved, verified or restored.
     pub messages: u64,
-    /// The messages that were not restored, because their folder has them.
+    /// The messages that were not restored, because the account has them.
     pub present: u64,
+    /// The corrupt or missing messages whose content was replaced.
+    pub repaired: u64,
     /// The contacts and calendar objects that were restored.
     pub documents: u64,
+    /// The contacts and calendar objects that have changed since the backup, and were left as they are.
+    pub changed_documents: u64,
+    /// The scheduled messages of the accounts that a running cluster got back. They are held.
+    pub held_scheduled: u64,
+    /// The queue entries that were restored, and are held until an operator releases them.
+    pub held_queued: u64,
     /// The bytes that were written to the repository.
     pub written_bytes: u64,
     /// The bytes of the packs that were deleted.
     pub deleted_bytes: u64,
     /// The IDs of the backups that were deleted.
     pub removed: Vec<String>,
+    /// Whether nothing was changed, and the results are those that a real run would have.
+    pub dry_run: bool,
+    /// The first 1,000 plans, customers, domains and accounts that were created, each after its kind.
+    pub created: Vec<String>,
+    /// The number of objects that were created.
+    pub created_count: u64,
+    /// The first 1,000 intended differences from the backup, such as later revocations.
+    pub left_out: Vec<BackupProblem>,
+    /// The number of intended differences.
+    pub left_out_count: u64,
     /// The first 100 problems.
     pub problems: Vec<BackupProblem>,
     /// The number of problems.

@@ -90,7 +90,8 @@ pub struct ClusterNode {
     pub address: String,
     /// The failure domain, such as a rack.
     pub zone: String,
-    /// `active`, `unreachable`, `leaving` or `dead`; or `failed` or `full` if its store cannot be written.
+    /// `active`, `unreachable`, `leaving` or `dead`; `failed` or `full` if its store cannot be written;
+    /// `rebuilding` after a start from an old copy of its data; or `behind` if its directory is not current.
     pub state: String,
     /// Whether the responding node can reach it.
     pub reachable: bool,
@@ -239,6 +240,23 @@ pub struct NodeUpdate {
     pub zone: Option<String>,
     /// The new state.
     pub state: Option<NodeState>,
+}
+
+/// The body of `POST /cluster/abandoned-data`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct AbandonData {
+    /// The username or an address of an account that awaits its data.
+    pub account: Option<String>,
+    /// Whether all such accounts are meant.
+    pub all: bool,
+}
+
+/// The response to `POST /cluster/abandoned-data`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AbandonedData {
+    /// The addresses of the accounts that are empty and in service now.
+    pub accounts: Vec<String>,
 }
 
 /// The body of `POST /cluster/migrations`.

@@ -109,3 +109,14 @@ pub struct CatchAll {
     /// The account or alias that receives mail for unknown addresses.
     pub to: String,
 }
+
+/// The response to `DELETE /domains/{domain}/aliases/{alias}`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct RemovedDomainAlias {
+    /// The domain.
+    #[serde(flatten)]
+    pub details: DomainDetails,
+    /// Up to 1,000 accounts and aliases that still pass mail to an address with the removed name. That
+    /// mail now goes to whoever serves the name.
+    pub still_named_by: Vec<String>,
+}

@@ -160,3 +160,62 @@ pub struct HistoryErased {
     /// Whether records remain, so that the request must be repeated.
     pub more: bool,
 }
+
+/// Selects a page of overwritten and deleted contacts and events.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct PastDocumentQuery {
+    /// Only the versions that ended at or after this time, in milliseconds since the Unix epoch.
+    pub since_ms: Option<u64>,
+    /// Only the versions with this text in their title, ignoring case.
+    pub search: String,
+    /// The `next` of the previous page.
+    pub after: Option<String>,
+    /// The maximum number of entries. The default and upper bound is 1,000.
+    pub limit: Option<usize>,
+}
+
+/// The type of a past document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DocumentKind {
+    /// A vCard.
+    Contact,
+    /// An event or another calendar object.
+    Event,
+}
+
+/// A contact or an event as it was until it was overwritten or deleted.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct PastDocument {
+    /// Identifies the version.
+    pub id: String,
+    /// Whether it is a contact or an event.
+    pub kind: DocumentKind,
+    /// The name of its address book or calendar in URLs.
+    pub collection: String,
+    /// The name of the contact or the summary of the event, or else the name of its resource.
+    pub title: String,
+    /// When it was overwritten or deleted, in milliseconds since the Unix epoch.
+    pub until_ms: u64,
+    /// Whether its collection has no version of it now.
+    pub deleted: bool,
+}
+
+/// The body of `POST /accounts/{account}/mail-history/restore-documents`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DocumentRestore {
+    /// The IDs of up to 1,000 versions. Of several versions of one object, the oldest is restored.
+    pub documents: Vec<String>,
+    /// Whether they go to the address book or calendar `restored`, so that the present versions stay.
+    pub beside: bool,
+}
+
+/// The result of a restore of contacts and events.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct DocumentsRestored {
+    /// The number of contacts and events that were added or replaced.
+    pub restored: u64,
+}

@@ -34,6 +34,7 @@ mod credential;
 mod deleted;
 mod dns;
 mod domain;
+mod erasure;
 mod error;
 mod filter;
 mod history;
@@ -78,14 +79,15 @@ pub use alias::{AliasUpdate, NewAlias};
 pub use audit::{AuditEntry, AuditQuery};
 pub use backup::{
     Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
-    BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify,
+    BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify, DumpQuery,
+    ImageExport, ImageFile, ImageImport,
 };
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
-    AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate, Comparison, FailedCommand,
-    FailedCommandState, GroupComparison, JoinToken, Migration, NewJoinToken, NewMigration, NodeRef,
-    NodeUpdate, PlannedMigration, RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum,
-    StartedMigration,
+    AbandonData, AbandonedData, AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate,
+    Comparison, FailedCommand, FailedCommandState, GroupComparison, JoinToken, Migration, NewJoinToken,
+    NewMigration, NodeRef, NodeUpdate, PlannedMigration, RebalancePlan, RebalanceRequest, Replica,
+    ReplicaChecksum, StartedMigration,
 };
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword, NewSecondFactor,
@@ -95,7 +97,8 @@ pub use credential::{
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
-pub use domain::{CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain};
+pub use domain::{CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain, RemovedDomainAlias};
+pub use erasure::{Erasure, ErasureRemains, NewErasure, RemainingBackup};
 pub use error::{ErrorBody, ErrorValue};
 pub use estafette_model::*;
 pub use filter::{
@@ -103,8 +106,9 @@ pub use filter::{
     InheritedEntry, PolicySources, StageResult, StageScore, Verdict, WhatIf,
 };
 pub use history::{
-    HistoryErased, HistoryErasure, HistoryRestore, HistoryRestored, MailHistory, MomentQuery, PastMailbox,
-    PastMessage, PastMessagePreview, PastMessageQuery, PastMessageState,
+    DocumentKind, DocumentRestore, DocumentsRestored, HistoryErased, HistoryErasure, HistoryRestore,
+    HistoryRestored, MailHistory, MomentQuery, PastDocument, PastDocumentQuery, PastMailbox, PastMessage,
+    PastMessagePreview, PastMessageQuery, PastMessageState,
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
 pub use import_export::{

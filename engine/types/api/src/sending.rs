@@ -154,7 +154,7 @@ pub struct NewHold {
 pub struct SenderQueueChange {
     /// The number of queue entries that this request changed.
     pub entries: u64,
-    /// The number of scheduled messages that a purge cancelled.
+    /// The number of scheduled messages that a purge cancelled, or that a release freed after a restore.
     pub scheduled: u64,
     /// The shards that are unreachable. A hold or a release takes effect there when they return,
     /// but a purge must be repeated.

@@ -157,7 +157,7 @@ pub struct Liveness {
 /// The response to `GET /health/ready`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Readiness {
-    /// Whether all groups have a leader and the store has not failed.
+    /// Whether the directory is current, all groups have a leader and the store has not failed.
     pub ready: bool,
     /// Whether incoming mail is accepted, which also requires free disk space.
     pub accepts_mail: bool,

@@ -72,3 +72,8 @@ named_enum! {
         Eml = (2, "eml"),
     }
 }
+
+impl ExportFormat {
+    /// The file that names the messages which an export lacks. A complete export does not have it.
+    pub const DAMAGE_LIST: &str = "DAMAGED.txt";
+}

@@ -28,6 +28,8 @@ pub struct ScheduledMessage {
     #[n(2)] pub recipients: Vec<String>,
     /// The number of all envelope recipients.
     #[n(3)] pub recipient_count: u64,
+    /// Whether it has returned from a backup, and is not sent until an operator releases the sender.
+    #[n(4)] pub held: bool,
 }
 
 /// Counts of an account's mail to other servers.

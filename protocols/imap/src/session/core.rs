@@ -199,6 +199,17 @@ pub(crate) fn refused_target(tag: Tag, response: &Response) -> Next {
     }
 }
 
+/// The most damaged messages that a response names.
+const DAMAGED_NAMED_MAX: u32 = 32;
+
+/// Names the messages that a command has left out (RFC 5530 §3).
+pub(crate) fn damage_outcome(mut uids: UidSet) -> Outcome {
+    let named = uids.split_off_first(DAMAGED_NAMED_MAX);
+    let more = if uids.is_empty() { "" } else { " and others" };
+    let text = format!("Damaged messages were skipped: UID {named}{more}").into();
+    Outcome { condition: Condition::No, code: Some(Code::Corruption), text }
+}
+
 pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
     let (code, text) = match failure {
         Failure::NonExistent if target => (Code::TryCreate, "Mailbox doesn't exist"),
@@ -221,12 +232,21 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::MailboxGone => (Code::NonExistent, "Mailbox was deleted"),
         Failure::Remote => (Code::Unavailable, "Account moved to another server"),
         Failure::Unavailable => (Code::Unavailable, "Temporary failure, try again later"),
+        Failure::Damaged => (Code::Corruption, "A message is damaged"),
         Failure::Internal => (Code::ServerBug, "Internal error occurred, refer to the server log"),
     };
     Outcome::no(Some(code), text)
 }
 
 impl Core {
+    /// Names the messages that a search could not read, if there are any.
+    pub(crate) fn warn_of_damage(&mut self, uids: UidSet) {
+        if !uids.is_empty() {
+            let Outcome { condition, code, text } = damage_outcome(uids);
+            self.encoder.untagged(condition, code.as_ref(), &text);
+        }
+    }
+
     pub(crate) fn new(config: Arc<Config>) -> Core {
         Core {
             config,

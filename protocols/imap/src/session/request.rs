@@ -485,6 +485,8 @@ pub enum Response {
     Found {
         /// The matching messages.
         uids: UidSet,
+        /// The messages that could not be read.
+        damaged: UidSet,
         /// The highest mod-sequence of the matches, if it was requested and there are any.
         found_modseq: Option<ModSeq>,
         /// The highest MODSEQ of the mailbox now.
@@ -561,6 +563,8 @@ pub enum Failure {
     #[n(18)] Unavailable,
     /// An error of the server: SERVERBUG.
     #[n(19)] Internal,
+    /// No node has an intact copy of a message: CORRUPTION.
+    #[n(20)] Damaged,
 }
 
 /// A mailbox in a list.

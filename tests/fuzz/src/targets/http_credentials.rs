@@ -3,8 +3,8 @@
 
 use crate::bounded;
 use estafette_auth::request::{TOKEN_PREFIX, cookie, format_token_id, parse_token_id, token_account};
+use estafette_auth::totp::TotpSecret;
 use estafette_auth::{secrets, totp};
-use estafette_directory::TotpSecret;
 
 /// The secret of RFC 6238 appendix B, and the codes of its first three time steps.
 const SECRET: TotpSecret = TotpSecret(*b"12345678901234567890");

@@ -162,7 +162,7 @@ async fn list_accounts(
         }
         None => caller.require_operator(&directory).map(|()| directory.deleted_accounts().collect())?,
     };
-    let single = all.into_iter().filter(|one| !one.with_domain);
+    let single = all.into_iter().filter(|one| !one.with_domain && one.note.staged_by.is_none());
     ACCOUNTS.page(single.map(|one| account(&directory, caller, one)), &query).map(Json)
 }
 
@@ -221,6 +221,7 @@ async fn list_domains(
         None => caller.require_operator(&directory).map(|()| None)?,
     };
     let found = directory.deleted_domains().filter(|one| parent.is_none() || parent == one.domain.parent);
+    let found = found.filter(|one| one.note.staged_by.is_none());
     DOMAINS.page(found.map(|one| domain(&directory, caller, one)), &query).map(Json)
 }
 

@@ -60,6 +60,7 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
     let with_usage = |info: AccountInfo| {
         let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
         wire::AccountDetails {
+            awaits_data: api.directory().awaits_data(AccountId(info.id)),
             account: info,
             used_bytes: activity.map(|activity| activity.bytes),
             messages: activity.map(|activity| activity.messages),

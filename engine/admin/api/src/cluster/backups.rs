@@ -29,6 +29,8 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(prune))
         .routes(routes!(restore))
         .routes(routes!(browse))
+        .routes(routes!(export))
+        .routes(routes!(import))
         .routes(routes!(job))
 }
 
@@ -40,7 +42,7 @@ pub(crate) fn account_routes() -> OpenApiRouter<Api> {
         .routes(routes!(own_job))
 }
 
-fn failure(error: Error) -> ApiError {
+pub(crate) fn failure(error: Error) -> ApiError {
     match error.code() {
         "backup-not-configured" => Coded::new(StatusCode::CONFLICT, "backup-not-configured", error),
         "backup-busy" => Coded::new(StatusCode::TOO_MANY_REQUESTS, "backup-busy", error),
@@ -67,15 +69,21 @@ fn activities(directory: &Directory, task: &Task) -> Vec<Activity> {
     };
     match task {
         Task::Browse(request) => request.account.iter().map(reads).collect(),
+        Task::Restore(request) if request.dry_run => request.account.iter().map(reads).collect(),
         Task::Restore(request) => {
             let source =
                 request.account.as_ref().filter(|name| request.into.is_some() || live(name).is_none());
             let target = request.into.as_ref().or(request.account.as_ref()).and_then(live);
-            let domain = request.domain.as_ref().map(|name| operated("restore", name));
+            let domain = request.domain.iter().chain(&request.customer).map(|name| operated("restore", name));
             let changed = target.map(|id| Activity::Changed(id, "mail".to_owned()));
             source.map(reads).into_iter().chain(changed).chain(domain).collect()
         }
-        Task::Create(_) | Task::Verify(_) | Task::Prune(_) | Task::Scheduled => Vec::new(),
+        Task::Create(_)
+        | Task::Verify(_)
+        | Task::Prune(_)
+        | Task::Export(_)
+        | Task::Import(_)
+        | Task::Scheduled => Vec::new(),
     }
 }
 
@@ -163,7 +171,7 @@ async fn prune(
     submit(&api, caller, None, Task::Prune(input)).await
 }
 
-/// Starts restoring messages, a folder, an account or a domain.
+/// Starts restoring messages, a folder, an account, a domain or a customer.
 #[utoipa::path(
     post, path = "/backups/restore", operation_id = "restore_from_backup", tag = "backups",
     request_body = wire::BackupRestore,
@@ -189,6 +197,36 @@ async fn browse(
     JsonBody(input): JsonBody<wire::BackupBrowse>,
 ) -> Job {
     submit(&api, caller, None, Task::Browse(input)).await
+}
+
+/// Starts writing an image for another cluster. Only the control socket accepts this request.
+#[utoipa::path(
+    post, path = "/backups/export", operation_id = "export_image", tag = "backups",
+    request_body = wire::ImageExport,
+    responses((status = 200, description = "Success.", body = wire::BackupJob)),
+)]
+async fn export(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::ImageExport>,
+) -> Job {
+    caller.require_console()?;
+    submit(&api, caller, None, Task::Export(input)).await
+}
+
+/// Starts importing an image. Only the control socket accepts this request.
+#[utoipa::path(
+    post, path = "/backups/import", operation_id = "import_image", tag = "backups",
+    request_body = wire::ImageImport,
+    responses((status = 200, description = "Success.", body = wire::BackupJob)),
+)]
+async fn import(
+    State(api): State<ClusterApi>,
+    caller: Caller,
+    JsonBody(input): JsonBody<wire::ImageImport>,
+) -> Job {
+    caller.require_console()?;
+    submit(&api, caller, None, Task::Import(input)).await
 }
 
 /// Returns the state and the results of a job.

@@ -20,11 +20,12 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     security(()),
 )]
 pub(crate) async fn live(State(api): State<ClusterApi>) -> Json<wire::Liveness> {
-    Json(wire::Liveness { live: true, waiting_for: api.waiting_for() })
+    Json(wire::Liveness { live: true, waiting_for: api.peers.waiting_for() })
 }
 
-/// Returns 200 if all groups have a leader and the store has not failed, and 503 otherwise. A full
-/// disk does not make the node unready, because reads still work.
+/// Returns 200 if a leader reaches the node, its directory is current, all groups have a leader and
+/// the store has not failed, and 503 otherwise. A full disk does not make the node unready, because
+/// reads still work.
 #[utoipa::path(
     get, path = "/health/ready", operation_id = "check_readiness", tag = "monitoring",
     responses(
@@ -39,5 +40,5 @@ pub(crate) async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wi
     let ready = led && health != Health::Failed;
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.waiting_for() }))
+    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.peers.waiting_for() }))
 }

@@ -5,6 +5,7 @@ pub(crate) mod backups;
 mod failed_commands;
 pub(crate) mod health;
 pub(crate) mod jobs;
+pub(crate) mod lost_data;
 pub(crate) mod monitoring;
 pub(crate) mod search_index;
 pub(crate) mod shard_moves;

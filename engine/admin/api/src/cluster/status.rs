@@ -33,18 +33,12 @@ impl ClusterApi {
         groups
     }
 
-    /// Describes the quorum that this node lacks, if it lacks one.
-    pub(crate) fn waiting_for(&self) -> Option<String> {
-        self.peers
-            .time_without_quorum(self.peers.control().group().id())
-            .map(|_| self.peers.describe_quorum())
-    }
-
-    /// Whether every group is running and knows a leader. A stale leader counts while another group
-    /// has a quorum, because the node can still serve that group's accounts.
+    /// Whether the directory is current, and every group is running and knows a leader. The stale leader
+    /// of a shard counts while another group has a quorum, because the node can still serve other accounts.
     pub(crate) fn has_leaders(&self) -> bool {
         // A partitioned node still remembers the previous leaders.
         !self.peers.is_partitioned()
+            && self.peers.waiting_for().is_none()
             && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
     }
 }
@@ -134,7 +128,7 @@ pub(crate) async fn status(
     Ok(Json(wire::NodeStatus {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         hostname: api.hostname.to_string(),
-        waiting_for: api.waiting_for(),
+        waiting_for: api.peers.waiting_for(),
         purging_accounts: api.mail.purging_accounts(),
         failed_commands: api.group.cluster.local_failed_commands(),
         pid: std::process::id(),

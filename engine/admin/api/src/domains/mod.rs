@@ -291,18 +291,21 @@ pub(super) async fn add_alias(
     details(&api.directory(), domain).map(Json)
 }
 
-/// Removes a domain alias.
+/// The most accounts and aliases that the removal of a domain alias lists.
+const STILL_NAMED_MAX: usize = 1000;
+
+/// Removes a domain alias, and lists the accounts and aliases whose destinations still name it.
 #[utoipa::path(
     delete, path = "/domains/{domain}/aliases/{alias}",
     operation_id = "remove_domain_alias", tag = "domains",
     params(("alias" = String, Path, description = "The name of the domain alias.")),
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
+    responses((status = 200, description = "Success.", body = wire::RemovedDomainAlias)),
 )]
 pub(super) async fn remove_alias(
     State(api): State<Api>,
     caller: Caller,
     PathParams((domain, name)): PathParams<(String, String)>,
-) -> Result<Json<wire::DomainDetails>, ApiError> {
+) -> Result<Json<wire::RemovedDomainAlias>, ApiError> {
     let name = domain_name(&name)?;
     let domain = {
         let directory = api.directory();
@@ -312,8 +315,10 @@ pub(super) async fn remove_alias(
         }
         domain
     };
-    api.peers.change(caller.actor, caller.origin, Change::RemoveDomainAlias { name }).await?;
-    details(&api.directory(), domain).map(Json)
+    api.peers.change(caller.actor, caller.origin, Change::RemoveDomainAlias { name: name.clone() }).await?;
+    let directory = api.directory();
+    let still_named_by = directory.lists_naming(&name).into_iter().take(STILL_NAMED_MAX).collect();
+    Ok(Json(wire::RemovedDomainAlias { details: details(&directory, domain)?, still_named_by }))
 }
 
 /// Resolves a catch-all target: an account by username or address, or an alias of the domain.

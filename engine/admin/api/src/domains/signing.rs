@@ -8,7 +8,7 @@ use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal, SigningSecret, SrsChange};
+use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal, SrsChange};
 use estafette_outbound::signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
 use utoipa_axum::router::OpenApiRouter;
@@ -221,12 +221,13 @@ pub(crate) async fn add_secrets(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewSrsSecrets>,
 ) -> Result<Json<wire::Srs>, ApiError> {
+    let key = api.peers.directory().data_key();
     let secrets = match input.secrets {
         Some(given) if given.is_empty() => {
             return Err(ApiError::invalid("secrets", "value-required", "no secret was given"));
         }
-        Some(given) => given.into_iter().map(|secret| SigningSecret::new(secret.into_bytes())).collect(),
-        None => vec![Keyring::new_srs_secret()?],
+        Some(given) => given.iter().map(|secret| key.seal(secret.as_bytes())).collect(),
+        None => vec![Keyring::new_srs_secret(key)?],
     };
     apply_srs(&api, caller, SrsChange::AddSecrets(secrets)).await
 }

@@ -47,6 +47,10 @@ impl Caller {
         if self.is_operator(directory) { Ok(()) } else { Err(Refusal::NotAllowed) }
     }
 
+    pub(crate) fn require_console(self) -> Result<(), Refusal> {
+        if self.actor == Actor::Console { Ok(()) } else { Err(Refusal::NotAllowed) }
+    }
+
     /// Requires an operator or the administrator of some domain.
     pub(crate) fn require_administrator(self, directory: &Directory) -> Result<(), Refusal> {
         if self.own().is_none_or(|id| directory.is_administrator(id)) {

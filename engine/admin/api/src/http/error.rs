@@ -318,6 +318,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::HasSubdomains
         | Refusal::AdministratorNeeded { .. }
         | Refusal::LastOperator
+        | Refusal::Erased
         | Refusal::Customer(_)
         | Refusal::DkimKeyActive { .. }
         | Refusal::DkimKeyPending { .. }

@@ -41,6 +41,11 @@ impl Phase {
 
     /// The object of "waits for".
     pub fn describe(&self) -> String {
+        if let Phase::Quorum(peers) | Phase::Shards(peers) = self
+            && let Some(rebuild) = peers.describe_rebuild()
+        {
+            return rebuild;
+        }
         match self {
             Phase::Loading => "its directory to be loaded".to_owned(),
             Phase::Quorum(peers) => peers.describe_quorum(),

@@ -68,12 +68,15 @@ fn solution(challenge: &Challenge, period: u64) -> String {
     hash.as_bytes().iter().filter_map(letter).take(LETTERS).collect()
 }
 
-/// Returns the arrival time of the message and the challenge that a link names.
+/// Returns the arrival time of the message and the challenge that a link names. Its secret is
+/// combined with the data key, so that the stored row does not reveal the solutions.
 fn find(api: &MailApi, name: &str) -> Option<(u64, Challenge)> {
     let id = hex::FromHex::from_hex(name).ok()?;
     let memory = api.group.spam_filter.state();
     let memory = memory.read();
-    memory.challenges().find(&id).map(|(arrival_ms, challenge)| (arrival_ms, challenge.clone()))
+    let (arrival_ms, challenge) = memory.challenges().find(&id)?;
+    let secret = blake3::keyed_hash(&api.peers.directory().data_key().derive("captcha"), &challenge.secret);
+    Some((arrival_ms, Challenge { secret: secret.into(), ..challenge.clone() }))
 }
 
 /// Returns the HTML page on which a sender releases a quarantined message.

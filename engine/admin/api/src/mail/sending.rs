@@ -12,9 +12,9 @@ use estafette_directory::{
     Change, DomainSendingChange, Language, LimitChanges, MtaStsMode, PAGE_MAX, Refusal, Right, SendingLimit,
     SendingLimits, UNLIMITED,
 };
-use estafette_jmap_server::{cancel_scheduled, list_scheduled};
+use estafette_jmap_server::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 use estafette_sending_limits::{Activity, QueueUpdate, Subject};
-use estafette_types::{AccountId, CustomerId, DomainId, Size};
+use estafette_types::{AccountId, CustomerId, DomainId, ShardId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa_axum::router::OpenApiRouter;
@@ -364,13 +364,17 @@ pub(crate) async fn purge_outgoing(
     }
     // The schedule comes first, because a message moves from there to the queue.
     let cancelled = cancel_scheduled(&api.mail, account).await;
-    let Json(mut change) = queue_change(MailApi::from_ref(api).group.limiter.purge(account).await);
-    match cancelled {
+    Ok(with_scheduled(MailApi::from_ref(api).group.limiter.purge(account).await, cancelled))
+}
+
+fn with_scheduled(queued: QueueUpdate, scheduled: Result<Scheduled, ShardId>) -> wire::SenderQueueChange {
+    let Json(mut change) = queue_change(queued);
+    match scheduled {
         Ok(scheduled) => change.scheduled = scheduled.count,
         Err(shard) if change.missing_shards.contains(&shard.0) => {}
         Err(shard) => change.missing_shards.push(shard.0),
     }
-    Ok(change)
+    change
 }
 
 /// Holds the outgoing mail of an account, including the mail that is queued already.
@@ -392,7 +396,7 @@ pub(crate) async fn hold(
     Ok(queue_change(api.group.limiter.hold_queued(account).await))
 }
 
-/// Ends the hold on an account, and sends its held mail.
+/// Ends the hold on an account, and sends its held mail. This includes scheduled mail from a backup.
 #[utoipa::path(
     delete, path = "/senders/{account}/hold", operation_id = "release_sender", tag = "sending",
     responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
@@ -404,7 +408,8 @@ pub(crate) async fn release(
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::ReleaseSending { account }).await?;
-    Ok(queue_change(api.group.limiter.release_queued(account).await))
+    let released = release_scheduled(&api.mail, account).await;
+    Ok(Json(with_scheduled(api.group.limiter.release_queued(account).await, released)))
 }
 
 /// Deletes the scheduled and queued mail of a held account without DSNs, bounces its waiting forwards,

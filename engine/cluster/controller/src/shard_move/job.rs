@@ -262,6 +262,9 @@ impl Job {
     async fn move_accounts(&self, is_closing: &mut bool) -> Result<(), JobError> {
         self.wait_for_replicas().await?;
         self.fresh().await?;
+        if self.locator.awaits_data(self.from.account) {
+            return Err(estafette_mailstore::Error::AwaitingData(self.from.account).into());
+        }
         if self.state(self.from)? != Some((AccountState::Sealed, self.of)) {
             // Clean up after an earlier shard move.
             self.locator.reconcile(self.from).await?;

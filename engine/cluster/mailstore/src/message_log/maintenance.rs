@@ -45,6 +45,9 @@ async fn round(mail: Arc<MailStore>, shard: ShardId, due: &mut Due<u64>) -> JobR
     if !deleted.is_empty() {
         // This node's directory may lack an account that was just created.
         mail.peers.directory_barrier().await?;
+        // Later events of queued mail would have no record of their owner, so nothing would remove them.
+        let senders = mail.queued_senders(shard).await?;
+        deleted.retain(|account| !senders.contains(account));
     }
     for account in deleted.into_iter().filter(is_unknown) {
         while shards.log(shard, &Command::Forget(account), shards.deadline()).await? {}

@@ -207,7 +207,7 @@ fn merge(
 /// Collects the first of each listed field. One unreadable message must not hide the others.
 fn entry(view: &View, position: QuarantinePosition, blob: BlobHash, size: u64) -> QuarantineEntry {
     let start = view.blob_with_len(blob, size).read(0..HEADER_MAX_BYTES.min(size)).map_err(Error::from);
-    let missing = start.as_ref().err().and_then(Error::missing_blob);
+    let missing = start.as_ref().err().and_then(Error::unreadable_blob);
     let start = start.map(|pieces| pieces.concat()).unwrap_or_default();
     let mut header = Vec::new();
     for name in LISTED_FIELDS {
@@ -268,7 +268,9 @@ impl MailStore {
         }
         let query = |(shard, accounts)| (shard, Query::Entries { accounts, order, limit });
         let queries: Vec<_> = by_shard.into_iter().map(query).collect();
-        let Gathered { value, unreachable } = self.ask_quarantines(queries).await;
+        let Gathered { value, mut unreachable } = self.ask_quarantines(queries).await;
+        let awaiting = accounts.iter().filter(|(account, _)| self.locator().awaits_data(*account));
+        unreachable.extend(awaiting.filter_map(|(account, _)| Some(self.account_ref(*account)?.shard)));
         let mut entries = Vec::new();
         for answer in value {
             if let Answer::Entries(some) = answer {

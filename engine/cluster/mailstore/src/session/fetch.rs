@@ -122,6 +122,7 @@ impl AccountSession {
                     Some((of, blob)) if of == hash => blob,
                     _ => snapshot.blob(&hash)?,
                 };
+                blob.require_undamaged()?;
                 parts.push(blob.read(range)?);
                 open = Some((hash, blob));
             }
@@ -219,6 +220,10 @@ impl Request {
             structure.as_deref().map_or(0, weight).saturating_add(if with_body { row.size } else { 0 });
         if bytes > limit {
             return Ok(None);
+        }
+        if self.options.body && !with_body {
+            // Damage that shows only during the stream would end the session.
+            mail.blob(&row.blob)?.probe()?;
         }
         let body = with_body.then(|| mail.store.blob_with_len(row.blob, row.size).all()).transpose()?;
         Ok(Some((FetchedMessage { message, structure, body }, bytes)))

@@ -124,7 +124,7 @@ impl AccountSession {
     /// The error to report instead.
     #[crate::boxed]
     pub async fn recover(&mut self, error: Error) -> Result<(), Error> {
-        match (&error, error.missing_blob()) {
+        match (&error, error.unreadable_blob()) {
             (Error::Relocated, _) => self.read_barrier().await.map(drop),
             (_, Some(hash)) if self.mail.fetch_on_demand(hash).await? => Ok(()),
             _ => Err(error),

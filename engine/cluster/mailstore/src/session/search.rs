@@ -87,6 +87,8 @@ pub trait Query: Clone + Send + 'static {
 pub struct Matches {
     /// The messages that match.
     pub uids: UidSet,
+    /// The candidates of which no node has an intact copy.
+    pub damaged: UidSet,
     /// The mod-sequence of the first match.
     pub first_modseq: Option<ModSeq>,
     /// The mod-sequence of the last match.
@@ -159,6 +161,7 @@ struct Search<Q> {
     decided: UidSet,
     /// The matches among the evaluated candidates.
     found: UidSet,
+    damaged: UidSet,
     mailbox_modseq: ModSeq,
 }
 
@@ -173,7 +176,8 @@ impl<Q: Query> Search<Q> {
         let (decided, rest) =
             if is_decided { (candidates, UidSet::new()) } else { (UidSet::new(), candidates) };
         let (view, found, mailbox_modseq) = (snapshot.view, UidSet::new(), row.highest_modseq);
-        Ok(Search { mail, view, at, keywords, query, rest, proven: None, decided, found, mailbox_modseq })
+        let (proven, damaged) = (None, UidSet::new());
+        Ok(Search { mail, view, at, keywords, query, rest, proven, decided, found, damaged, mailbox_modseq })
     }
 
     /// Removes the candidates that the search index rules out, and notes those that it proves.
@@ -235,14 +239,19 @@ impl<Q: Query> Search<Q> {
                 _ => self.query.matches(&mut candidate),
             };
             let must_fetch = thread == Thread::Blocking
-                && result.as_ref().is_err_and(|error| error.missing_blob().is_some());
+                && result.as_ref().is_err_and(|error| error.unreadable_blob().is_some());
             if must_fetch {
                 // A failed fetch matters only if this message is still missing.
                 let fetched = self.fetch_ahead(message, slice.after(message.uid));
                 result = self.query.matches(&mut candidate).or_else(|error| fetched.and(Err(error)));
             }
-            if result? {
-                self.found.insert(message.uid);
+            match result {
+                Ok(true) => self.found.insert(message.uid),
+                Ok(false) => {}
+                Err(error) if error.unreadable_blob().is_some_and(|hash| mail.is_lost(&hash)) => {
+                    self.damaged.insert(message.uid);
+                }
+                Err(error) => return Err(error),
             }
             bytes += candidate.content.bytes_read();
             read += u64::from(candidate.content.bytes_read() > 0);
@@ -265,7 +274,7 @@ impl<Q: Query> Search<Q> {
                     (first_modseq.or(last_modseq), highest_modseq.max(last_modseq));
             })?;
         }
-        Ok(Matches { uids, first_modseq, last_modseq, highest_modseq, mailbox_modseq })
+        Ok(Matches { uids, damaged: self.damaged, first_modseq, last_modseq, highest_modseq, mailbox_modseq })
     }
 }
 

@@ -130,7 +130,7 @@ impl AccountSession {
                     let mut fetched = Ok(());
                     let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch(blobs);
                     let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
-                    results.extend(keys.or_else(|error| fetched.and(Err(error.into())))?);
+                    results.extend(fetched.and(keys.map_err(Error::from))?);
                 }
                 Ok(arrange(results))
             })

@@ -196,6 +196,27 @@ impl SignIns {
         Ok(())
     }
 
+    /// Deletes the sessions, the failed logins and the sign-in histories that the shared-state group
+    /// holds of accounts.
+    ///
+    /// # Errors
+    /// If the group cannot commit a change. The call can be repeated.
+    #[crate::boxed]
+    pub async fn forget_accounts(
+        &self,
+        accounts: &std::collections::BTreeSet<AccountId>,
+    ) -> Result<(), estafette_raft::Error> {
+        for &account in accounts {
+            let sessions: Vec<u64> = self.list(Some(account)).iter().map(|session| session.id).collect();
+            self.end(&sessions).await?;
+            self.auth.reset_failures(None, Some(account)).await?;
+            if self.view.0.read().histories.contains_key(&account) {
+                self.propose(Command::ForgetSignIns(account)).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the sign-in history of an account. Attempts at other nodes appear within seconds,
     /// and their repetitions within half an hour.
     ///

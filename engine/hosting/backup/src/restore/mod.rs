@@ -1,24 +1,27 @@
-//! Restores messages, folders, accounts and domains into a running cluster, and lists what a backup
-//! holds of an account.
+//! Restores messages, folders, accounts, domains and customers into a running cluster, and lists what a
+//! backup holds of an account.
 //!
-//! A restore only adds, through the ordinary commands, so messages get new UIDs and clients see them
-//! arrive. It skips what the destination has, so an interrupted restore can be repeated.
+//! The directory comes first. An account that it creates awaits its data, which is then installed
+//! whole. Any other account only gets the mail that it lacks. An interrupted restore can be repeated.
 //!
 //! An account of a backup is a live account only if both the ID and the creation time agree. An
 //! address may have passed to another person, and an ID to another account after a full restore.
 
 mod directory;
+mod documents;
+mod install;
 mod mail;
+mod matching;
 mod stage;
 
-use crate::format::Part;
+use crate::format::{Manifest, Part};
 use crate::run::{Run, require_format};
 use crate::source::Live;
 use crate::{Error, Requester};
 use estafette_api_types as wire;
-use estafette_directory::Account;
+use estafette_directory::{Account, Directory, HostingChange, Owner, RestoreRequest};
 use estafette_mailbox::{MailboxName, read};
-use estafette_types::{AccountId, Domain, Uid};
+use estafette_types::{AccountId, Uid};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The number of messages in a page.
@@ -28,12 +31,17 @@ const FIELD_MAX_CHARS: usize = 300;
 /// The start of a message in which its headers are sought.
 const HEADER_BYTES: usize = 64 * 1024;
 
+static EVERYTHING: mail::Selection = mail::Selection { folder: None, uids: Vec::new(), beside: None };
+
 /// One backup, and the cluster into which it is restored.
 struct Restorer<'a> {
     run: &'a Run,
     live: &'a Live,
     by: &'a Requester,
     parts: Vec<Part>,
+    manifest: Manifest,
+    /// Whether the job only counts and reports.
+    dry_run: bool,
 }
 
 fn folder_name(text: Option<&String>) -> Result<Option<MailboxName>, Error> {
@@ -62,31 +70,53 @@ pub(crate) fn restore(
     if request.uids.contains(&0) || (!request.uids.is_empty() && request.folder.is_none()) {
         return invalid("messages are named by their folder and their UIDs, which start at 1");
     }
-    let restorer = Restorer::new(run, live, by, request.backup.as_deref())?;
-    let pairs = match (&request.domain, &request.account, &request.into) {
-        (Some(domain), None, None) if selection.folder.is_none() => restorer.domain(domain)?,
-        (Some(_), ..) => return invalid("a domain is restored without an account or a folder"),
-        (None, account, Some(into)) => {
-            let unknown = || Error::Invalid(format!("there is no account '{into}' to restore into"));
-            let into = live.mail.directory().read().login(into).ok_or_else(unknown)?.account.id;
-            vec![(restorer.account(account.as_deref())?.0, into)]
-        }
-        (None, account, None) => match restorer.account(account.as_deref())? {
-            (old, None) => vec![(old, old)],
-            (old, Some(directory)) => restorer.recreate_account(&directory, old)?,
-        },
+    run.progress.lock().dry_run = request.dry_run;
+    let restorer =
+        Restorer { dry_run: request.dry_run, ..Restorer::new(run, live, by, request.backup.as_deref())? };
+    let whole = |old: &Directory, owner| {
+        restorer.owner(
+            old,
+            RestoreRequest { owner, with_purged: request.with_purged, is_import: false },
+            &selection,
+        )
     };
-    for (old, new) in pairs {
-        let Some(part) = restorer.part(old) else { continue };
-        match restorer.mail(part, new, &selection) {
-            Err(error @ (Error::Problems(_) | Error::Mail(estafette_mailstore::Error::Refused(_)))) => {
-                restorer.run.problem(&part.name, error);
-            }
-            result => result?,
+    let names_mail = request.account.is_some() || request.into.is_some() || request.folder.is_some();
+    match (&request.customer, &request.domain, &request.into) {
+        (Some(name), None, _) if !names_mail => {
+            let old = restorer.stage_directory()?;
+            whole(&old, restorer.find_customer(&old, name)?)?;
         }
-        restorer.run.progress.lock().accounts += 1;
+        (None, Some(name), _) if !names_mail => {
+            let old = restorer.stage_directory()?;
+            whole(&old, restorer.find_domain(&old, name)?)?;
+        }
+        (None, None, Some(name)) => {
+            let unknown = || Error::Invalid(format!("there is no account '{name}' to restore into"));
+            let into = live.mail.directory().read().login(name).ok_or_else(unknown)?.account.id;
+            restorer.data(restorer.account(request.account.as_deref())?.0, into, &selection, false)?;
+        }
+        (None, None, None) => match restorer.account(request.account.as_deref())? {
+            (id, None) => restorer.data(id, id, &selection, by.only.is_none())?,
+            (id, Some(old)) => whole(&old, Owner::Account(id))?,
+        },
+        _ => return invalid("name one customer, domain or account; only an account has folders"),
     }
     restorer.run.conclude("the restore is incomplete")
+}
+
+/// Restores an owner from the only backup of an image file.
+pub(crate) fn import(
+    run: &mut Run,
+    live: &Live,
+    by: &Requester,
+    owner: Owner,
+    dry_run: bool,
+) -> Result<(), Error> {
+    run.progress.lock().dry_run = dry_run;
+    let restorer = Restorer { dry_run, ..Restorer::new(run, live, by, None)? };
+    let request = RestoreRequest { owner, with_purged: false, is_import: true };
+    restorer.owner(&restorer.stage_directory()?, request, &EVERYTHING)?;
+    restorer.run.conclude("the import is incomplete")
 }
 
 impl<'a> Restorer<'a> {
@@ -99,7 +129,7 @@ impl<'a> Restorer<'a> {
         let manifest = run.select(backup)?;
         require_format(&manifest)?;
         live.wait(live.mail.peers().directory_barrier())?;
-        Ok(Restorer { parts: run.parts(&manifest)?, run, live, by })
+        Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false })
     }
 
     fn part(&self, account: AccountId) -> Option<&Part> {
@@ -111,10 +141,7 @@ impl<'a> Restorer<'a> {
     }
 
     /// Finds an account in the backup. Unless it is a live one, the backup's directory comes with it.
-    fn account(
-        &self,
-        name: Option<&str>,
-    ) -> Result<(AccountId, Option<Box<estafette_directory::Directory>>), Error> {
+    fn account(&self, name: Option<&str>) -> Result<(AccountId, Option<Box<Directory>>), Error> {
         let current = match (self.by.only, name) {
             (Some(id), _) => self.live.mail.directory().read().account(id).cloned(),
             (None, Some(name)) => self.live.mail.directory().read().login(name).map(|login| login.account),
@@ -127,16 +154,64 @@ impl<'a> Restorer<'a> {
             return Err(Error::NotFound("this backup holds nothing of the account".to_owned()));
         };
         let directory = self.stage_directory()?;
-        let unknown = || Error::NotFound(format!("this backup has no account '{name}'"));
-        Ok((directory.login(name).ok_or_else(unknown)?.account.id, Some(Box::new(directory))))
+        Ok((self.find_account(&directory, name)?, Some(Box::new(directory))))
     }
 
-    /// Pairs the accounts of a domain in the backup with the live ones that receive their mail.
-    fn domain(&self, name: &str) -> Result<Vec<(AccountId, AccountId)>, Error> {
-        let old = self.stage_directory()?;
-        let domain = Domain::parse(name).ok().and_then(|name| old.domain_named(&name));
-        let domain = domain.ok_or_else(|| Error::NotFound(format!("this backup has no domain '{name}'")))?;
-        self.recreate_domain(&old, domain)
+    /// Restores an owner in the directory, and then the data of each of its accounts.
+    fn owner(
+        &self,
+        old: &Directory,
+        request: RestoreRequest,
+        selection: &mail::Selection,
+    ) -> Result<(), Error> {
+        for (id, live) in self.install_directory(old, request)? {
+            let name = old.account(id).and_then(|account| old.primary_address(account));
+            let name = name.map(|address| address.to_string()).unwrap_or_default();
+            let has_data = |now: &Directory| now.account(live).is_some() && !now.awaits_data(live);
+            let has_data = has_data(&self.live.mail.directory().read());
+            if !has_data && !selection.is_whole_account() {
+                self.run.left_out(&name, "it did not exist, so all its folders return in their own places");
+            }
+            if old.awaits_data(id) && self.part(id).is_none() {
+                self.run.problem(&name, "this backup lacks its data; choose another");
+            } else {
+                self.data(id, live, if has_data { selection } else { &EVERYTHING }, true)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores the data of the account `old` in the backup into a live account. `may_install` says that
+    /// an operator restores the account into itself.
+    fn data(
+        &self,
+        old: AccountId,
+        live: AccountId,
+        selection: &mail::Selection,
+        may_install: bool,
+    ) -> Result<(), Error> {
+        let awaits = self.live.mail.directory().read().awaits_data(live);
+        if awaits && !(may_install && selection.is_whole_account()) {
+            return Err(Error::Invalid(
+                "the account awaits its data; an operator must restore it whole first".into(),
+            ));
+        }
+        if let Some(part) = self.part(old) {
+            match self.mail(part, live, selection) {
+                Err(error @ (Error::Problems(_) | Error::Mail(estafette_mailstore::Error::Refused(_)))) => {
+                    self.run.problem(&part.name, error);
+                    return Ok(());
+                }
+                result => result?,
+            }
+            self.run.progress.lock().accounts += 1;
+        } else if awaits {
+            self.install(None, live)?;
+        }
+        if awaits && !self.dry_run {
+            self.change(HostingChange::AwaitData { accounts: vec![live], awaits: false })?;
+        }
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@ use crate::format::{Node, Part};
 use crate::walk::Walk;
 use estafette_directory::{Directory, StoreRows};
 use estafette_mailbox::{AccountRef, backup};
-use estafette_storage::{Batch, BlobHash, Family, Key, NewBlob, Read, Store};
+use estafette_storage::{Batch, BlobHash, Direction, Family, Key, NewBlob, Read, Store};
 use estafette_types::{AccountId, ShardId};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -22,6 +22,28 @@ impl Staged {
     /// A key for facts about this account. It is removed with the rows.
     pub(super) fn key(&self, kind: u8) -> Key {
         Key::new().u32(self.at.shard.0).u8(kind)
+    }
+
+    /// Stores a fact that is all in its key.
+    pub(super) fn note(&self, key: Key) -> Result<(), Error> {
+        let mut batch = Batch::new();
+        batch.put(SCRATCH, key, []);
+        Ok(self.store.apply_batch(batch)?)
+    }
+
+    /// The first key that has a prefix.
+    pub(super) fn first(&self, prefix: Key) -> Result<Option<Vec<u8>>, Error> {
+        let row = self.store.scan(SCRATCH, prefix.range(), Direction::Forward)?.next().transpose()?;
+        Ok(row.map(|row| row.key.to_vec()))
+    }
+
+    /// Removes the first key that has a prefix, and returns its end.
+    pub(super) fn take<const N: usize>(&self, prefix: Key) -> Result<Option<[u8; N]>, Error> {
+        let Some(key) = self.first(prefix)? else { return Ok(None) };
+        let (end, mut batch) = (key.last_chunk().copied(), Batch::new());
+        batch.delete(SCRATCH, key);
+        self.store.apply_batch(batch)?;
+        Ok(end)
     }
 }
 
@@ -58,7 +80,7 @@ impl Spool<'_> {
 }
 
 impl Restorer<'_> {
-    fn staged(&self) -> Staged {
+    pub(super) fn staged(&self) -> Staged {
         let at = AccountRef { shard: ShardId(self.run.next_number()), account: AccountId(0) };
         Staged { at, store: self.run.cache.store.clone() }
     }
@@ -69,7 +91,14 @@ impl Restorer<'_> {
         walk.nodes(|_, _, _, node| {
             if let Node::Rows(rows) = node {
                 let batch = buffer.batch()?;
-                rows.iter().for_each(|row| batch.put(family, [prefix, row.key].concat(), row.value));
+                for row in rows {
+                    let mut value = row.value.to_vec();
+                    // An image, or the backup of another cluster, has another data key.
+                    if family == Family::Directory {
+                        self.manifest.data_key.reseal(self.live.mail.directory().data_key(), &mut value)?;
+                    }
+                    batch.put(family, [prefix, row.key].concat(), value);
+                }
             }
             Ok(())
         })?;
@@ -107,9 +136,11 @@ impl Restorer<'_> {
             Ok(())
         })?;
         buffer.flush()?;
-        match estafette_mailbox::read::account(&staged.store, staged.at)? {
-            Some(_) => Ok(staged),
-            None => Err(estafette_mailstore::Error::ShardMoveInProgress(at.account).into()),
+        match estafette_mailbox::read::account_row(&staged.store, staged.at)? {
+            Some(row) if row.state.is_complete() => Ok(staged),
+            // A dry run does not create the default mailboxes in the shard.
+            None if self.dry_run => self.reopen(&staged, None).map(|_| staged),
+            _ => Err(estafette_mailstore::Error::ShardMoveInProgress(at.account).into()),
         }
     }
 

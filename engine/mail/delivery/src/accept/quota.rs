@@ -58,7 +58,7 @@ impl Acceptor {
     /// unknown. Bcc recipients do not count.
     ///
     /// # Errors
-    /// [`Problem::OverQuota`].
+    /// [`Problem::OverQuota`]; [`Problem::Fault`] if all of its mailboxes await their data.
     #[crate::boxed]
     pub async fn check_room(&self, path: &ForwardPath, targets: &Targets, size: u64) -> Result<(), Problem> {
         // A report needs no room in the postmaster's mailbox.
@@ -68,6 +68,11 @@ impl Acceptor {
         let is_forwarded = targets.outside.iter().any(|target| !target.is_bcc);
         if is_report || is_forwarded || !has_mailbox || targets.is_last_resort {
             return Ok(());
+        }
+        let mut own =
+            targets.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc).map(|mailbox| mailbox.account);
+        if let Some(first) = own.clone().next().filter(|_| own.all(|id| self.locator.awaits_data(id))) {
+            return Err(fault(estafette_mailstore::Error::AwaitingData(first)));
         }
         let mut elsewhere = Vec::new();
         for mailbox in &targets.mailboxes {

@@ -121,7 +121,7 @@ impl Runner<'_> {
         let answers = timeout_at(deadline, query).await.ok().and_then(Result::ok);
         if answers.is_none() {
             tracing::warn!(account = account.0, shard = %at.shard, "cannot answer the lookups of a Sieve script");
-            self.unavailable.insert(at.shard);
+            self.unavailable.extend((!self.acceptor.locator().awaits_data(account)).then_some(at.shard));
         }
         answers
     }

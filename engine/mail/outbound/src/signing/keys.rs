@@ -2,8 +2,8 @@
 
 use crate::signing::{Error, Keyring};
 use estafette_directory::{
-    Actor, Change, Command, DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, Origin, Refusal,
-    SigningSecret,
+    Actor, Change, Command, DataKey, DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey, Origin,
+    Refusal,
 };
 use estafette_dkim::{Algorithm, Digest, PrivateKey};
 use estafette_node::admission::{Claimant, Pool};
@@ -57,7 +57,7 @@ impl Keyring {
         let selector = selector.unwrap_or_else(|| self.free_selector(name, algorithm));
         let add = |key| Change::Dkim { name: name.clone(), change: DkimChange::Add { key, activate: false } };
         // A request that would be refused must not cost the time of generating a key.
-        let (private_key, public_key) = (SigningSecret::new(Vec::new()), Vec::new());
+        let (private_key, public_key) = (self.directory().data_key().seal(&[]), Vec::new());
         let empty = NewDkimKey { selector: selector.clone(), algorithm, private_key, public_key };
         self.directory().read().validate(&Command { actor, origin, change: add(empty) })?;
         let key = self.generate(name, selector, algorithm).await?;
@@ -79,6 +79,7 @@ impl Keyring {
         activate: bool,
     ) -> Result<(), Error> {
         let key = stored(
+            self.directory().data_key(),
             selector,
             &blocking(&self.generating, self.claimant(name), move || PrivateKey::from_pem(&pem)).await?,
         );
@@ -95,7 +96,10 @@ impl Keyring {
     pub async fn sign(&self, name: &Domain, digest: Digest) -> Result<String, Error> {
         let mut active = Vec::new();
         for key in self.keys(name).await?.into_iter().filter(|key| key.state == DkimState::Active) {
-            let parse = || PrivateKey::from_der(key.private_key.as_bytes()).map(Arc::new);
+            let parse = || {
+                let der = self.directory().data_key().open(&key.private_key)?;
+                Ok::<_, Error>(Arc::new(PrivateKey::from_der(&der)?))
+            };
             active.push((self.parsed.get_or_insert_with(&key.public_key, parse)?, key.selector));
         }
         // Some receivers report only the first signature, and RSA is the one that all support.
@@ -127,7 +131,7 @@ impl Keyring {
             PrivateKey::generate(algorithm_of(algorithm))
         })
         .await?;
-        Ok(stored(selector, &key))
+        Ok(stored(self.directory().data_key(), selector, &key))
     }
 
     /// A selector such as `rsa-20270131`, with a number appended if that is taken.
@@ -149,12 +153,12 @@ pub(crate) fn algorithm_of(algorithm: DkimAlgorithm) -> Algorithm {
     }
 }
 
-fn stored(selector: String, key: &PrivateKey) -> NewDkimKey {
+fn stored(data_key: &DataKey, selector: String, key: &PrivateKey) -> NewDkimKey {
     let algorithm = match key.algorithm() {
         Algorithm::Rsa => DkimAlgorithm::Rsa,
         Algorithm::Ed25519 => DkimAlgorithm::Ed25519,
     };
-    let private_key = SigningSecret::new(key.der().to_vec());
+    let private_key = data_key.seal(key.der());
     NewDkimKey { selector, algorithm, private_key, public_key: key.public_key() }
 }
 

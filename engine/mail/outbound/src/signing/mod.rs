@@ -74,6 +74,12 @@ pub enum Error {
     Interrupted,
 }
 
+impl From<estafette_directory::SealError> for Error {
+    fn from(error: estafette_directory::SealError) -> Error {
+        Error::Peers(error.into())
+    }
+}
+
 impl From<estafette_directory::Refusal> for Error {
     fn from(refusal: estafette_directory::Refusal) -> Error {
         Error::Peers(refusal.into())

@@ -134,14 +134,14 @@ impl Keyring {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_directory::{DkimAlgorithm, SigningSecret};
+    use estafette_directory::{DkimAlgorithm, Sealed};
 
     #[test]
     fn only_a_retired_key_becomes_removable_and_only_after_a_week() {
         let key = |state| DkimKey {
             selector: "one".into(),
             algorithm: DkimAlgorithm::Ed25519,
-            private_key: SigningSecret::new(Vec::new()),
+            private_key: Sealed::from_bytes(Vec::new()),
             public_key: Vec::new(),
             state,
             created_ms: 0,

@@ -56,8 +56,12 @@ impl Kept {
         period(self.time_ms, DAY_MS)
     }
 
+    fn key(&self) -> Vec<u8> {
+        Kind::Challenge.key(&[&self.day().to_be_bytes(), &self.challenge.id])
+    }
+
     fn write(&self, rows: &mut dyn Rows) {
-        rows.put(Kind::Challenge.key(&[&self.day().to_be_bytes(), &self.challenge.id]), encode(self));
+        rows.put(self.key(), encode(self));
     }
 }
 
@@ -80,6 +84,20 @@ impl ChallengeTable {
     pub fn waiting(&self) -> Vec<Challenge> {
         let waiting = self.challenges.values().filter(|kept| kept.state == State::Waiting);
         waiting.map(|kept| kept.challenge.clone()).collect()
+    }
+
+    /// Returns the ID of the account of each challenge.
+    pub fn accounts(&self) -> impl Iterator<Item = u64> {
+        self.challenges.values().map(|kept| kept.challenge.account)
+    }
+
+    /// Rebuilds the table, so that it equals one that is loaded from the remaining rows.
+    pub(super) fn forget(&mut self, account: u64, rows: &mut dyn Rows) {
+        if self.accounts().any(|other| other == account) {
+            for kept in std::mem::take(self).challenges.into_values() {
+                if kept.challenge.account == account { rows.delete(kept.key()) } else { self.insert(kept) }
+            }
+        }
     }
 
     fn insert(&mut self, kept: Kept) {

@@ -81,14 +81,28 @@ pub enum Event {
     #[n(14)] Complained(#[n(0)] Complaint),
     /// A user sent a message, answered it, or read and kept it.
     #[n(15)] ImplicitHam(#[n(0)] Box<ImplicitHam>),
+    /// The training data and the challenges of this account are deleted.
+    #[n(16)] Forget(#[n(0)] u64),
 }
 
 estafette_record::cluster_formats!(unchecked Event {
     FORMAT_FIRST: [
         Tried, Passed, SpamtrapHit, MailSent, Domain, Reported, Reset, Quarantined, ChallengeSent,
-        Released, ClawbackDone, ComplaintWithdrawn, Segment, Counted, Complained, ImplicitHam,
+        Released, ClawbackDone, ComplaintWithdrawn, Segment, Counted, Complained, ImplicitHam, Forget,
     ],
 });
+
+impl Event {
+    /// Returns the ID of the account from whose mail the event quotes text.
+    pub fn quoted_account(&self) -> Option<u64> {
+        match self {
+            Event::Reported(feedback) => feedback.by.number().checked_sub(1),
+            Event::ImplicitHam(ham) => Some(ham.account),
+            Event::Quarantined(challenge) => Some(challenge.account),
+            _ => None,
+        }
+    }
+}
 
 /// The settings that affect the state. Each batch carries them, so all nodes apply the same values.
 #[rustfmt::skip]
@@ -205,6 +219,10 @@ impl FilterState {
                 Event::Reported(mark) => self.marked(time_ms, *mark, &limits, rows),
                 Event::ImplicitHam(ham) => self.training.add_implicit(*ham, rows),
                 Event::Reset(scope) => self.reset(scope, rows),
+                Event::Forget(account) => {
+                    self.reset(Scope::Account(account), rows);
+                    self.challenges.forget(account, rows);
+                }
                 Event::ComplaintWithdrawn(account, domain) => {
                     self.reputation.withdraw_complaint(account, &domain, rows)
                 }

@@ -232,6 +232,15 @@ fn challenge(id: u8, sender: &str) -> Event {
 }
 
 #[test]
+fn a_forgotten_account_loses_only_its_own_challenges() {
+    let mut bench = Bench::default();
+    bench.apply(vec![challenge(1, "a@x.test"), Event::Forget(8)]);
+    assert!(bench.state.challenges().find(&[1; 16]).is_some());
+    bench.apply(vec![Event::Forget(7), challenge(2, "a@x.test")]);
+    assert_eq!([1, 2].map(|id| bench.state.challenges().find(&[id; 16]).is_some()), [false, true]);
+}
+
+#[test]
 fn a_sender_is_challenged_once_a_day_and_releases_once() {
     let mut bench = Bench::default();
     bench.apply(vec![challenge(1, "a@x.test"), challenge(2, "A@x.test"), challenge(3, "b@x.test")]);

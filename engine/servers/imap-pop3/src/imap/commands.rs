@@ -215,5 +215,10 @@ fn found(matches: Matches, modseq_scope: ModSeqScope) -> Response {
             matches.first_modseq.filter(|_| first).max(matches.last_modseq.filter(|_| last))
         }
     };
-    Response::Found { uids: matches.uids, found_modseq, modseq: matches.mailbox_modseq }
+    Response::Found {
+        uids: matches.uids,
+        damaged: matches.damaged,
+        found_modseq,
+        modseq: matches.mailbox_modseq,
+    }
 }

@@ -315,8 +315,11 @@ fn failure(mail: &MailStore, session: Option<&AccountSession>, error: Error) -> 
         Error::Refused(refusal) => convert::refusal(refusal),
         Error::MailboxGone => Failure::MailboxGone,
         Error::Relocated | Error::DiskFull => Failure::Unavailable,
-        // On a standalone node a missing blob is lost.
-        error if error.missing_blob().is_some() && mail.peers().is_joined() => {
+        error if error.unreadable_blob().is_some_and(|hash| mail.is_lost(&hash)) => {
+            tracing::error!(%error, "IMAP command cannot read a message");
+            Failure::Damaged
+        }
+        error if error.unreadable_blob().is_some() => {
             tracing::warn!(%error, "blob not yet fetched from another node");
             Failure::Unavailable
         }

@@ -70,8 +70,9 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let (mut list, mut not_found) = (Vec::new(), Vec::new());
     for id in ids.map_or_else(|| all_ids(context, &view, Id::Email, |entry| entry.email.0), Ok)? {
         context.check_time()?;
-        match find(&view, &id)? {
-            Some(email) => list.push(render(context, &email, &shape)?.into()),
+        let read = |email: Email| context.unless_lost(email.blob, || render(context, &email, &shape));
+        match find(&view, &id)?.map_or(Ok(None), read)? {
+            Some(email) => list.push(email.into()),
             None => not_found.push(id),
         }
     }

@@ -105,13 +105,10 @@ impl<'a> Matcher<'a> {
     }
 
     fn matches(&mut self, email: &Email) -> Result<bool, Error> {
-        let mut result = self.evaluate(email);
-        if result.as_ref().is_err_and(|error| error.missing_blob().is_some()) {
-            self.context.blob(&email.blob)?;
-            result = self.evaluate(email);
-        }
-        self.context.check_time()?;
-        result.or_fail()
+        let context = self.context;
+        let result = context.unless_lost(email.blob, || self.evaluate(email).or_fail());
+        context.check_time()?;
+        Ok(result?.unwrap_or(false))
     }
 
     fn evaluate(&mut self, email: &Email) -> Result<bool, store::Error> {
@@ -374,9 +371,11 @@ pub(crate) fn get_snippets(context: &mut Context, mut arguments: Fields) -> Resu
             not_found.push(id);
             continue;
         };
-        // This fetches the message if the node lacks it.
-        context.blob(&email.blob)?;
-        let snippet = matcher.search.snippet(&email).or_fail()?;
+        let read = || context.blob(&email.blob).and_then(|_| matcher.search.snippet(&email).or_fail());
+        let Some(snippet) = context.unless_lost(email.blob, read)? else {
+            not_found.push(id);
+            continue;
+        };
         let snippet = json!({"emailId": Id::Email.of(email.id.0), "subject": snippet.subject, "preview": snippet.preview});
         list.push(context.budget.charge(snippet)?);
     }

@@ -7,6 +7,8 @@
 //!
 //! The ID of a submission with an `idempotencyKey` is a digest of that key, so a repeated request finds
 //! the first one on any node, and sends nothing.
+//!
+//! A submission from before a restore is held, because it may have been sent or cancelled after the backup.
 
 mod schedule;
 mod scheduled;
@@ -15,7 +17,7 @@ mod status;
 
 pub(crate) use schedule::start_schedule;
 pub(crate) use scheduled::serve_scheduled;
-pub use scheduled::{Scheduled, cancel_scheduled, list_scheduled};
+pub use scheduled::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 
 use crate::context::{Context, decode_record, encode_record};
 use crate::error::{OrFail, unavailable};
@@ -31,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::num::NonZeroU64;
 
 pub(crate) const SUBMISSIONS: DataType = DataType::Object(ObjectKind::Submission);
 const PROPERTIES: [&str; 10] = [
@@ -49,6 +52,8 @@ const PROPERTIES: [&str; 10] = [
 const RETENTION_MS: u64 = 7 * 24 * 3600 * 1000;
 /// How often a step is tried while other submissions of the account change.
 const ATTEMPTS_MAX: usize = 16;
+/// The delivery status of a held submission. The webmail recognizes its codes.
+const HELD_REPLY: &str = "451 4.3.2 Held after a restore from a backup";
 
 /// The names of the variants and fields are on disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,18 +85,34 @@ struct Record {
     /// The queue ID of a message that was sent, by which the message log finds it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     queue_id: Option<[u8; 16]>,
+    /// The epoch of the account in which the submission was made or released.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    epoch_ms: Option<NonZeroU64>,
+    /// Whether the account has another epoch now.
+    #[serde(skip)]
+    is_restored: bool,
     #[serde(skip)]
     blob: Option<HeldBlob>,
 }
 
 impl Record {
-    fn of(stored: &estafette_mailbox::Object) -> Result<Record, Error> {
-        Ok(Record { blob: stored.blob, ..decode_record(&stored.value)? })
+    fn of(view: &AccountView, stored: &estafette_mailbox::Object) -> Result<Record, Error> {
+        let record: Record = decode_record(&stored.value)?;
+        Ok(Record { blob: stored.blob, is_restored: record.epoch_ms != epoch(view), ..record })
     }
 
-    /// The time at which the schedule must act, in ms since 1970; `None` if it is finished.
+    fn is_open(&self) -> bool {
+        matches!(self.stage, Stage::Pending | Stage::Sending { .. })
+    }
+
+    fn is_held(&self) -> bool {
+        self.is_restored && self.is_open()
+    }
+
+    /// The time at which the schedule must act, in ms since 1970; `None` if it is finished or held.
     fn due_ms(&self) -> Option<u64> {
         match self.stage {
+            _ if self.is_held() => None,
             Stage::Pending => Some(self.send_ms),
             Stage::Sending { retry_ms, .. } => Some(retry_ms),
             Stage::Sent(_) | Stage::Failed(_) | Stage::Cancelled => None,
@@ -99,7 +120,7 @@ impl Record {
     }
 
     fn put(&self, id: u64) -> Edit {
-        let is_open = self.due_ms().is_some();
+        let is_open = self.is_open();
         let object = estafette_mailbox::Object {
             value: encode_record(self),
             blob: self.blob.filter(|_| is_open),
@@ -110,6 +131,7 @@ impl Record {
 
     fn undo_status(&self) -> &'static str {
         match self.stage {
+            _ if self.is_held() => "pending",
             Stage::Pending => "pending",
             Stage::Cancelled => "canceled",
             Stage::Sending { .. } | Stage::Sent(_) | Stage::Failed(_) => "final",
@@ -118,6 +140,7 @@ impl Record {
 
     fn render(&self, id: u64) -> Object {
         let status = match &self.stage {
+            _ if self.is_held() => Some((HELD_REPLY, "queued")),
             Stage::Pending | Stage::Sending { .. } => Some(("250 2.1.5 Ok", "queued")),
             Stage::Sent(reply) => Some((reply.as_str(), "unknown")),
             Stage::Failed(reply) => Some((reply.as_str(), "no")),
@@ -137,11 +160,15 @@ impl Record {
     }
 }
 
+fn epoch(view: &AccountView) -> Option<NonZeroU64> {
+    NonZeroU64::new(view.row().epoch_ms)
+}
+
 fn all(view: &AccountView) -> Result<Vec<(u64, Record)>, Error> {
     view.objects(ObjectKind::Submission)
         .or_fail()?
         .iter()
-        .map(|(id, one)| Ok((*id, Record::of(one)?)))
+        .map(|(id, one)| Ok((*id, Record::of(view, one)?)))
         .collect()
 }
 
@@ -159,7 +186,7 @@ fn step(
     for _ in 0..ATTEMPTS_MAX {
         let view = context.mail().account_view(context.at).or_fail()?;
         let stored = view.object(ObjectKind::Submission, id).or_fail()?.ok_or_else(Error::not_found)?;
-        let mut record = Record::of(&stored)?;
+        let mut record = Record::of(&view, &stored)?;
         let Some(edit) = decide(&mut record)? else { return Ok(record) };
         let is_guarded = context.writes.is_guarded();
         match context.edit_one(Some(view.states().of(SUBMISSIONS)), edit) {
@@ -258,7 +285,7 @@ fn update(context: &mut Context, id: &str, patch: &Object) -> Result<Record, Err
             Some(status) if status != "canceled" => {
                 Err(Error::property("undoStatus", "can only become canceled"))
             }
-            Some(_) if record.stage != Stage::Pending => {
+            Some(_) if record.stage != Stage::Pending && !record.is_held() => {
                 Err(Error::new("cannotUnsend", "the message has been sent"))
             }
             Some(_) => {
@@ -272,9 +299,9 @@ fn update(context: &mut Context, id: &str, patch: &Object) -> Result<Record, Err
 /// Destroying a submission must not affect its delivery, so an unfinished one stays.
 fn destroy(context: &mut Context, id: &str) -> Result<Record, Error> {
     let id = context.created.number(Id::Submission, id).ok_or_else(Error::not_found)?;
-    step(context, id, &|record| match record.due_ms() {
-        Some(_) => Err(Error::new("forbidden", "the message has not been sent yet; cancel it first")),
-        None => Ok(Some(Edit::DestroyObject { kind: ObjectKind::Submission, id })),
+    step(context, id, &|record| match record.is_open() {
+        true => Err(Error::new("forbidden", "the message has not been sent yet; cancel it first")),
+        false => Ok(Some(Edit::DestroyObject { kind: ObjectKind::Submission, id })),
     })
 }
 

@@ -107,7 +107,7 @@ impl Times {
 async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
     // The client's address comes from each submission.
     let user = User { account: at.account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false };
-    if jmap.mail.directory().read().account(at.account).is_none() {
+    if jmap.mail.account_ref(at.account).is_none() || jmap.mail.locator().awaits_data(at.account) {
         // The messages of a deleted account wait, in case it is restored.
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! Lists and cancels the scheduled mail of an account, from any node.
+//! Lists, cancels and releases the scheduled mail of an account, from any node.
 //!
 //! Invariant: a cancellation also covers the submissions that wait for another attempt, as they do at
 //! a sending limit. Only an attempt that is running at that moment can still reach the queue.
@@ -29,6 +29,7 @@ type Call = AccountCall<Scheduled>;
 
 const LIST: Call = PeerCall::new("scheduled-mail-list", Channel::Entries, Duration::from_secs(5));
 const CANCEL: Call = PeerCall::new("scheduled-mail-cancel", Channel::Bulk, Duration::from_secs(30));
+const RELEASE: Call = PeerCall::new("scheduled-mail-release", Channel::Bulk, Duration::from_secs(30));
 
 /// The submissions of an account that have not been sent.
 #[rustfmt::skip]
@@ -56,6 +57,14 @@ pub fn cancel_scheduled(mail: &MailStore, account: AccountId) -> BoxFuture<'_, R
     Box::pin(ask(mail, CANCEL, account))
 }
 
+/// Releases the scheduled mail that a restore has held, and returns it. Overdue messages leave at once.
+///
+/// # Errors
+/// The account's shard, if none of its replicas could commit the change.
+pub fn release_scheduled(mail: &MailStore, account: AccountId) -> BoxFuture<'_, Result<Scheduled, ShardId>> {
+    Box::pin(ask(mail, RELEASE, account))
+}
+
 /// Answers the calls of all nodes, including this one.
 pub(crate) fn serve_scheduled(jmap: &Arc<Jmap>) {
     jmap.mail.peers().serve(LIST, jmap, |jmap, _, account| {
@@ -64,27 +73,47 @@ pub(crate) fn serve_scheduled(jmap: &Arc<Jmap>) {
     });
     // A hijacker may have used up the share of the account.
     jmap.mail.peers().serve(CANCEL, jmap, |jmap, _, account| answer(jmap, Claimant::SERVER, account, cancel));
+    jmap.mail
+        .peers()
+        .serve(RELEASE, jmap, |jmap, _, account| answer(jmap, Claimant::SERVER, account, release));
 }
 
 fn unsent(view: &AccountView) -> Result<Vec<(u64, Record)>, Error> {
     let mut records = all(view)?;
-    records.retain(|(_, record)| record.due_ms().is_some());
+    records.retain(|(_, record)| record.is_open());
     records.sort_by_key(|(_, record)| record.send_ms);
     Ok(records)
 }
 
 fn describe(records: &[(u64, Record)]) -> Scheduled {
-    let message = |(_, Record { envelope, send_ms, .. }): &(u64, Record)| ScheduledMessage {
+    let message = |(_, record @ Record { envelope, send_ms, .. }): &(u64, Record)| ScheduledMessage {
         send_ms: *send_ms,
         sender: envelope.mail_from.email.clone(),
         recipients: envelope.rcpt_to.iter().take(RECIPIENTS_MAX).map(|to| to.email.clone()).collect(),
         recipient_count: envelope.rcpt_to.len() as u64,
+        held: record.is_held(),
     };
     Scheduled { count: records.len() as u64, first: records.iter().take(LISTED_MAX).map(message).collect() }
 }
 
 fn list(context: &mut Context) -> Result<Scheduled, Error> {
     Ok(describe(&unsent(&context.view()?)?))
+}
+
+fn release(context: &mut Context) -> Result<Scheduled, Error> {
+    let view = context.view()?;
+    context.begin(&view, SUBMISSIONS, false);
+    let mut records = unsent(&view)?;
+    records.retain(|(_, record)| record.is_held());
+    for (id, _) in &records {
+        super::step(context, *id, &|record| {
+            record.epoch_ms = super::epoch(&view);
+            // The attempts end a fixed time after this one.
+            record.send_ms = record.send_ms.max(estafette_storage::now_ms());
+            Ok(record.is_held().then(|| record.put(*id)))
+        })?;
+    }
+    Ok(describe(&records))
 }
 
 fn cancel(context: &mut Context) -> Result<Scheduled, Error> {

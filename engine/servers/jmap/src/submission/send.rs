@@ -119,6 +119,8 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         client: context.user.client,
         stage: if send_ms > now_ms { Stage::Pending } else { claim(None)? },
         queue_id: None,
+        epoch_ms: super::epoch(&view),
+        is_restored: false,
         blob: Some(HeldBlob { hash: email.blob, size: email.size }),
     })
 }
@@ -151,7 +153,7 @@ fn keyed_id(context: &Context, properties: &mut Object) -> Result<Option<u64>, E
 /// has failed is an error, so that its email is not filed as sent.
 fn earlier(view: &AccountView, id: u64) -> Result<Option<Record>, Error> {
     let stored = view.object(ObjectKind::Submission, id).or_fail()?;
-    let Some(record) = stored.as_ref().map(Record::of).transpose()? else { return Ok(None) };
+    let Some(record) = stored.map(|one| Record::of(view, &one)).transpose()? else { return Ok(None) };
     let reason = match &record.stage {
         Stage::Cancelled => "the submission was cancelled",
         Stage::Failed(reply) => reply.as_str(),

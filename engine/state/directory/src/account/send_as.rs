@@ -90,6 +90,13 @@ pub(crate) struct Grant {
     #[n(1)] pub(crate) binding: Option<Binding>,
 }
 
+impl Grant {
+    /// The account whose address is granted.
+    pub(crate) fn account(&self) -> Option<AccountId> {
+        if let Node::Account(id) = self.binding.as_ref()?.target { Some(id) } else { None }
+    }
+}
+
 /// The grants of an account, by their canonical patterns.
 pub(crate) type Grants = BTreeMap<SenderPattern, Grant>;
 
@@ -167,6 +174,11 @@ impl Directory {
     pub(crate) fn canonical_pattern(&self, pattern: &SenderPattern) -> SenderPattern {
         let hosted = self.hosted_domain_of(pattern).and_then(|id| self.domain(id));
         pattern.folded(hosted.map(|domain| &domain.name))
+    }
+
+    /// The pattern of a grant from a backup, under the name that its domain has now.
+    pub(crate) fn renamed_pattern(&self, pattern: &SenderPattern, domain: Option<DomainId>) -> SenderPattern {
+        pattern.folded(domain.and_then(|id| self.domain(id)).map(|domain| &domain.name))
     }
 
     fn is_granted(&self, account: AccountId, address: &Address) -> bool {

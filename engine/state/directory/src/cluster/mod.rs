@@ -5,47 +5,25 @@
 //! records, and holds every shard.
 
 pub(crate) mod decide;
+mod margins;
 pub(crate) mod placement;
 
+use crate::seal::Sealed;
 use crate::store::membership_tables;
 use crate::store::rows::table_range;
-use crate::store::tables::{Directory, Record};
+use crate::store::tables::Directory;
 pub use estafette_model::NodeState;
 use estafette_raft::NodeId;
 use estafette_record::format::FORMAT_FIRST;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::{AccountId, ShardId};
 use std::collections::BTreeMap;
-use std::fmt;
 
 /// The ID of a standalone node.
 const SOLE_NODE: NodeId = NodeId(1);
 
 /// The default shard move rate in KiB/s: some ten thousand messages per second.
 const SHARD_MOVE_RATE_KIB: u32 = 4 * 1024;
-
-/// The private key of the cluster CA, which signs node certificates. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-#[cbor(transparent)]
-pub struct AuthorityKey(#[cbor(n(0), with = "as_bytes")] Vec<u8>);
-
-impl AuthorityKey {
-    /// Wraps the serialized key.
-    pub fn new(bytes: Vec<u8>) -> AuthorityKey {
-        AuthorityKey(bytes)
-    }
-
-    /// The serialized key.
-    pub fn as_bytes(&self) -> &[u8] {
-        &self.0
-    }
-}
-
-impl fmt::Debug for AuthorityKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("AuthorityKey(…)")
-    }
-}
 
 /// The identity and settings of the cluster.
 #[rustfmt::skip]
@@ -56,7 +34,7 @@ pub struct Cluster {
     /// The certificate of the cluster CA, in DER.
     #[cbor(n(1), with = "as_bytes")] pub authority_certificate: Vec<u8>,
     /// The CA's key. It is replicated so that any node can admit another.
-    #[n(2)] pub authority_key: AuthorityKey,
+    #[n(2)] pub authority_key: Sealed,
     /// The replication factor of shards (default 3), limited by the number of nodes.
     #[n(3)] pub replicas: u8,
     /// How long a node may be down before its replicas are replaced (default 10 minutes).
@@ -143,10 +121,6 @@ pub struct ShardMove {
     #[n(3)] pub started_ms: u64,
 }
 
-/// How far a recovery advances the ID counters. The lost end of the log may have assigned IDs that the
-/// shards know.
-const ID_MARGIN: u32 = 100_000;
-
 /// Which accounts the cluster moves by itself.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -209,13 +183,9 @@ impl Directory {
     ///
     /// # Errors
     /// If a row cannot be written.
-    pub fn dissolve_cluster(mut self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
+    pub fn dissolve_cluster(self, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
         membership_tables().try_for_each(|table| rows.delete_range(table_range(table)))?;
-        let mut counters = self.counters;
-        for counter in [&mut counters.domain, &mut counters.account, &mut counters.alias] {
-            *counter = counter.saturating_add(ID_MARGIN.into());
-        }
-        self.put(Record::Counters(counters), rows)
+        Ok(())
     }
 
     /// All nodes, ordered by ID.

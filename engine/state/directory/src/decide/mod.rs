@@ -43,9 +43,15 @@ pub(crate) struct Conclusion {
 }
 
 impl Conclusion {
-    /// Adds the audit entry to the history of each deleted or restored account. There can be many, and
-    /// this needs no lock.
+    /// Adds the audit entry to the history of each deleted or restored account, and writes the other rows
+    /// of the audit log. There can be many, and this needs no lock.
     pub(crate) fn index_accounts(&self, at: &At, rows: &mut impl Rows) -> Result<(), Error> {
+        for (key, value) in self.audit.rows.iter().cloned() {
+            match value {
+                Some(value) => rows.put(key, value)?,
+                None => rows.delete(key)?,
+            }
+        }
         let key = |id: &AccountId| index_key(AuditScope::Account(*id), (at.time_ms, self.counters.audit));
         self.audit.deleted_or_restored.iter().try_for_each(|id| rows.put(key(id), Vec::new()))
     }
@@ -177,7 +183,13 @@ impl Directory {
                 self.drop_references(one.account, rows)?;
             }
         }
+        if matches!(&command.change, Change::Hosting(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
         if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
+        if matches!(&command.change, Change::Erasure(_, step) if step.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
         if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
@@ -267,6 +279,7 @@ impl Directory {
         draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);
         draft.announce(command);
+        draft.keep_identities();
         Ok((draft, reply))
     }
 
@@ -331,6 +344,7 @@ impl Draft<'_> {
             Change::Hosting(change) => self.change_hosting(change),
             Change::Permissions(change) => self.change_access(change),
             Change::Customer(change) => self.change_customer(change),
+            Change::Erasure(subject, step) => self.change_erasure(*subject, step),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),
@@ -489,6 +503,13 @@ pub(crate) fn at(local: &LocalPart, domain: &HostedDomain) -> String {
 }
 
 impl Directory {
+    /// Whether an account can take an address: no account has it, nor an alias without local delivery.
+    pub(crate) fn is_free(&self, entry: &DomainEntry, local: &LocalPart) -> bool {
+        let holder = self.holder_in(entry, local);
+        let alias = holder.alias.and_then(|id| self.alias(id));
+        holder.account.is_none() && alias.is_none_or(|alias| alias.options.deliver_locally)
+    }
+
     pub(crate) fn holder_in(&self, entry: &DomainEntry, local: &LocalPart) -> LocalPartEntry {
         self.holder(entry.record.id, &local.folded())
     }

@@ -16,7 +16,6 @@ use crate::command::Actor;
 use crate::model::{AccountAddress, Destination, HostedDomain, Role};
 use crate::refusal::Refusal;
 use crate::resolve::Node;
-use crate::store::references::{IdMap, References};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, LocalPart, Username};
@@ -40,11 +39,6 @@ impl Destination {
             Node::Account(id) => Some(id),
             Node::Alias(_) => None,
         }
-    }
-
-    /// The destination with the IDs of another directory; `None` if its target is not there.
-    pub fn translated(mut self, ids: &dyn IdMap) -> Option<Destination> {
-        self.translate(ids).then_some(self)
     }
 
     pub(crate) fn target(&self) -> Option<Node> {
@@ -99,6 +93,18 @@ impl Directory {
             Destination::Address(address) => Some(address.clone()),
             Destination::ForeignSuccessor(address, _) => Some(Address::clone(address)),
         }
+    }
+
+    /// The present form of an address that `account` stored as text at `stored_ms`, in ms since 1970.
+    /// Returns `None` unless a domain of the account's customer has been renamed from that name since.
+    pub fn renamed(&self, account: AccountId, address: &str, stored_ms: u64) -> Option<Address> {
+        let address = Address::parse(address).ok()?;
+        let renames = self.customer_entries(self.customer_of_account(account)?).filter_map(|entry| {
+            let (_, time_ms) = entry.record.former_names.iter().find(|(name, _)| *name == address.domain)?;
+            (*time_ms >= stored_ms).then_some((*time_ms, &entry.record.name))
+        });
+        let domain = renames.min_by_key(|(time_ms, _)| *time_ms)?.1.clone();
+        Some(Address { domain, ..address })
     }
 
     /// Formats a destination in the way in which it was entered: as a username or as an address.

@@ -1,13 +1,13 @@
 //! Reports the lists that lead to an account, and the destinations that receive no mail.
 //!
-//! Invariant: a report says nothing about the accounts and aliases of another customer.
+//! Invariant: only a report for operators names the accounts and aliases of another customer.
 
 use crate::model::{Account, Alias, CatchAll, Destination};
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{Referrer, destinations_of};
 use crate::store::tables::Directory;
 use estafette_model::{AccountReference, ReferenceKind};
-use estafette_types::{AccountId, CustomerId, DomainId};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::BTreeSet;
 
 /// The most destinations that are examined for the warnings of one domain.
@@ -61,6 +61,13 @@ impl Directory {
             .chain(catch_alls)
             .map(|(kind, (domain, name))| (domain, AccountReference { kind, name }))
             .collect()
+    }
+
+    /// The addresses of the accounts and aliases of all customers that have a destination in the domain
+    /// `name` as text. Only operators may see the result.
+    pub fn lists_naming(&self, name: &Domain) -> BTreeSet<String> {
+        let referrers = self.domain_referrers.get(name).into_iter().flatten();
+        referrers.filter_map(|referrer| Some(self.domain_and_address(referrer.node())?.1)).collect()
     }
 
     /// The ways in which a record names an account.

@@ -4,35 +4,12 @@
 //! Each host name has one record, so a name that fails validation never delays another. Host names
 //! are in lower-case ASCII. The directory parses no certificate: the proposer has checked it.
 
+use crate::seal::Sealed;
 use crate::store::tables::Directory;
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
 use estafette_types::{Domain, DomainId};
-use std::fmt;
 use std::sync::Arc;
-
-/// A private key, or a document that contains one. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-#[cbor(transparent)]
-pub struct SecretText(String);
-
-impl SecretText {
-    /// Wraps the text.
-    pub fn new(text: String) -> SecretText {
-        SecretText(text)
-    }
-
-    /// The text, which must not be logged or sent to a client.
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for SecretText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("SecretText(…)")
-    }
-}
 
 /// A certificate chain with its private key.
 #[rustfmt::skip]
@@ -41,7 +18,7 @@ pub struct StoredCertificate {
     /// The chain in PEM, starting with the server's certificate.
     #[n(0)] pub chain: String,
     /// The private key in PEM.
-    #[n(1)] pub key: SecretText,
+    #[n(1)] pub key: Sealed,
     /// The distinguished name of the issuer.
     #[n(2)] pub issuer: String,
     /// The start of the validity, in milliseconds since the Unix epoch.
@@ -150,7 +127,7 @@ pub enum CertificateChange {
         /// The URL of the CA's ACME directory.
         #[n(0)] authority: String,
         /// The account's URL and private key.
-        #[n(1)] credentials: SecretText,
+        #[n(1)] credentials: Sealed,
     },
     /// Records the host names of a node.
     #[n(6)] SetNodeNames {
@@ -197,7 +174,7 @@ impl Directory {
     }
 
     /// The credentials of the account at the CA with this ACME directory URL.
-    pub fn acme_account(&self, authority: &str) -> Option<&SecretText> {
+    pub fn acme_account(&self, authority: &str) -> Option<&Sealed> {
         self.acme_accounts.get(authority)
     }
 

@@ -8,37 +8,14 @@
 //!
 //! Keys are opaque here. The proposer has generated or validated them.
 
+use crate::seal::Sealed;
 use crate::store::tables::Directory;
 pub use estafette_model::DkimAlgorithm;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::Domain;
-use std::fmt;
 
 /// The most keys of one name, including retired ones.
 pub(crate) const DKIM_KEYS_MAX: usize = 32;
-
-/// A private key or a shared secret. `Debug` does not reveal it.
-#[derive(Clone, PartialEq, Eq, Encode, Decode)]
-#[cbor(transparent)]
-pub struct SigningSecret(#[cbor(n(0), with = "as_bytes")] Vec<u8>);
-
-impl SigningSecret {
-    /// Wraps the bytes.
-    pub fn new(bytes: Vec<u8>) -> SigningSecret {
-        SigningSecret(bytes)
-    }
-
-    /// The secret bytes.
-    pub fn as_bytes(&self) -> &[u8] {
-        &self.0
-    }
-}
-
-impl fmt::Debug for SigningSecret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("SigningSecret(…)")
-    }
-}
 
 /// The stage in the life of a DKIM key.
 #[rustfmt::skip]
@@ -73,7 +50,7 @@ pub struct DkimKey {
     /// The type of the key.
     #[n(1)] pub algorithm: DkimAlgorithm,
     /// The private key in DER.
-    #[n(2)] pub private_key: SigningSecret,
+    #[n(2)] pub private_key: Sealed,
     /// The bytes that `p=` publishes.
     #[cbor(n(3), with = "as_bytes")] pub public_key: Vec<u8>,
     /// Whether the key signs.
@@ -93,7 +70,7 @@ pub struct NewDkimKey {
     /// The type of the key.
     #[n(1)] pub algorithm: DkimAlgorithm,
     /// The private key in DER.
-    #[n(2)] pub private_key: SigningSecret,
+    #[n(2)] pub private_key: Sealed,
     /// The bytes that `p=` publishes.
     #[cbor(n(3), with = "as_bytes")] pub public_key: Vec<u8>,
 }

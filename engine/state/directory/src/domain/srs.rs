@@ -2,7 +2,7 @@
 //!
 //! Invariant: the SRS domain is a hosted domain or domain alias, so that its bounces arrive here.
 
-use crate::domain::dkim::SigningSecret;
+use crate::seal::Sealed;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::Domain;
@@ -22,7 +22,7 @@ pub struct SrsSettings {
     #[n(1)] pub domain: Option<Domain>,
     /// The first secret makes new addresses, and all are accepted. There is none until one is
     /// needed.
-    #[n(2)] pub secrets: Vec<SigningSecret>,
+    #[n(2)] pub secrets: Vec<Sealed>,
 }
 
 /// A change to the [`SrsSettings`].
@@ -32,9 +32,9 @@ pub struct SrsSettings {
 pub enum SrsChange {
     /// Sets the first secret. It is refused with [`crate::Refusal::NameTaken`] if there is one, so
     /// of several nodes only one succeeds.
-    #[n(0)] Initialize(#[n(0)] SigningSecret),
+    #[n(0)] Initialize(#[n(0)] Sealed),
     /// Puts secrets in front of the present ones.
-    #[n(1)] AddSecrets(#[n(0)] Vec<SigningSecret>),
+    #[n(1)] AddSecrets(#[n(0)] Vec<Sealed>),
     /// Deletes all secrets but the first.
     #[n(2)] RemoveOldSecrets,
     /// Updates the settings. `None` leaves a field unchanged.

@@ -8,6 +8,9 @@ use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId, ShardId};
 use std::sync::Arc;
 
+/// The time after which the objects that an interrupted restore has staged are purged.
+const KEEP_STAGED_MS: u64 = 60 * 60 * 1_000;
+
 /// Who deleted something, and when.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -18,6 +21,8 @@ pub struct DeletionNote {
     #[n(1)] pub by: String,
     /// Whether that actor had the permissions of an operator.
     #[n(2)] pub by_operator: bool,
+    /// The restore that has staged the object. It was then not deleted, and may be incomplete.
+    #[n(3)] pub staged_by: Option<u64>,
 }
 
 /// An account as it was when it was deleted.
@@ -81,6 +86,18 @@ impl Directory {
         self.account(id).map(AsRef::as_ref).or_else(deleted)
     }
 
+    /// All accounts that exist or can be restored.
+    pub fn kept_accounts(&self) -> impl Iterator<Item = Account> {
+        let live = self.account_ids(AccountId(0)).filter_map(|id| self.peek_account(id));
+        live.chain(self.deleted_accounts().map(|deleted| deleted.account.clone()))
+    }
+
+    /// The primary address of an account, or else its username.
+    pub fn address_or_username(&self, account: &Account) -> String {
+        self.primary_address(account)
+            .map_or_else(|| account.username.to_string(), |address| address.to_string())
+    }
+
     /// Whether an account exists or can be restored.
     pub fn is_kept(&self, id: AccountId) -> bool {
         self.kept_account(id).is_some()
@@ -88,12 +105,18 @@ impl Directory {
 
     /// When a deletion becomes final, in milliseconds since the Unix epoch.
     pub fn purge_time_ms(&self, note: &DeletionNote) -> u64 {
-        note.time_ms.saturating_add(self.keep_deleted_ms())
+        note.time_ms.saturating_add(note.staged_by.map_or(self.keep_deleted_ms(), |_| KEEP_STAGED_MS))
     }
 
     /// The purges that are due at `now_ms`.
     pub fn due_purges(&self, now_ms: u64) -> impl Iterator<Item = HostingChange> {
-        let is_due = move |note: &DeletionNote| self.purge_time_ms(note) <= now_ms;
+        self.purges(move |note| self.purge_time_ms(note) <= now_ms)
+    }
+
+    pub(crate) fn purges(
+        &self,
+        is_due: impl Fn(&DeletionNote) -> bool + Copy,
+    ) -> impl Iterator<Item = HostingChange> {
         let accounts = self.deleted_accounts().filter(move |one| !one.with_domain && is_due(&one.note));
         let domains = self.deleted_domains().filter(move |one| is_due(&one.note));
         accounts

@@ -8,16 +8,18 @@
 
 pub(crate) mod decide;
 mod deleted;
+mod places;
 mod references;
 
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionNote};
+pub(crate) use places::places_in;
 pub(crate) use references::{Place, Reference, in_account, in_alias, in_user_rules};
 
 use crate::command::{Change, NewAccount, QuotaChoice};
+use crate::image::InstallStep;
 use crate::model::{PlanId, Role};
 use crate::policy::permissions::Right;
 use crate::refusal::Refusal;
-use crate::store::image::Image;
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
@@ -71,13 +73,12 @@ pub enum HostingChange {
         /// True if they do.
         #[n(1)] enabled: bool,
     },
-    /// Gives an account or a domain that was created again its records from a backup. Records that it
-    /// has by now stay as they are.
-    #[n(10)] RestoreRecords {
-        /// The new account or domain.
-        #[n(0)] owner: Owner,
-        /// The result of [`Directory::restorable_records`].
-        #[n(1)] records: Image,
+    /// Installs a part of an image from a backup or a file.
+    #[n(10)] Install {
+        /// A random number that all steps of one restore share.
+        #[n(0)] run: u64,
+        /// One of [`crate::RestorePlan::steps`].
+        #[n(1)] step: InstallStep,
     },
     /// Chooses which of the things that are switched off only an operator can switch on again.
     #[n(11)] SetRestrictions {
@@ -96,6 +97,13 @@ pub enum HostingChange {
         /// Whether the deletion is final.
         #[n(2)] purge: bool,
     },
+    /// Sets the result of [`Directory::awaits_data`]. Idempotent.
+    #[n(13)] AwaitData {
+        /// The accounts, which may be deleted. Unknown ones are ignored.
+        #[n(0)] accounts: Vec<AccountId>,
+        /// False once their shards have their data.
+        #[n(1)] awaits: bool,
+    },
 }
 
 impl HostingChange {
@@ -104,11 +112,12 @@ impl HostingChange {
             HostingChange::DeleteAccount(_) | HostingChange::HandOver { .. } => "account.delete",
             HostingChange::DeleteDomain(_) => "domain.delete",
             HostingChange::RestoreAccount(_)
-            | HostingChange::RestoreRecords { owner: Owner::Account(_), .. } => "account.restore",
-            HostingChange::RestoreRecords { owner: Owner::Customer(_), .. } => "customer.change",
+            | HostingChange::AwaitData { .. }
+            | HostingChange::Install { step: InstallStep::CommitAccount(_), .. } => "account.restore",
+            HostingChange::Install { step: InstallStep::Customer { .. }, .. } => "customer.create",
             HostingChange::SetRestrictions { owner: Owner::Account(_), .. } => "account.change",
             HostingChange::SetRestrictions { .. } => "domain.change",
-            HostingChange::RestoreDomain { .. } | HostingChange::RestoreRecords { .. } => "domain.restore",
+            HostingChange::RestoreDomain { .. } | HostingChange::Install { .. } => "domain.restore",
             HostingChange::PurgeAccount(_) => "account.purge",
             HostingChange::PurgeDomain(_) => "domain.purge",
             HostingChange::KeepDeleted { .. } => "cluster.keep-deleted",
@@ -126,6 +135,14 @@ impl HostingChange {
             }
             HostingChange::DeleteDomain(domain) => Some(Change::DeleteDomain { domain }),
             _ => None,
+        }
+    }
+
+    /// Whether the change is left out of the audit log.
+    pub(crate) fn is_bookkeeping(&self) -> bool {
+        match self {
+            HostingChange::Install { step, .. } => step.is_staging(),
+            _ => matches!(self, HostingChange::AwaitData { .. }),
         }
     }
 
@@ -182,20 +199,20 @@ impl Directory {
         match *change {
             HostingChange::DeleteAccount(id)
             | HostingChange::HandOver { account: id, .. }
-            | HostingChange::SetRestrictions { owner: Owner::Account(id), .. }
-            | HostingChange::RestoreRecords { owner: Owner::Account(id), .. } => self.account(id)?.domain,
-            HostingChange::RestoreAccount(id) | HostingChange::PurgeAccount(id) => {
-                self.deleted_account(id)?.account.domain
-            }
+            | HostingChange::SetRestrictions { owner: Owner::Account(id), .. } => self.account(id)?.domain,
+            HostingChange::Install { step: InstallStep::CommitAccount(id), .. }
+            | HostingChange::RestoreAccount(id)
+            | HostingChange::PurgeAccount(id) => self.deleted_account(id)?.account.domain,
             HostingChange::DeleteDomain(domain)
             | HostingChange::RestoreDomain { domain, .. }
             | HostingChange::PurgeDomain(domain)
-            | HostingChange::RestoreRecords { owner: Owner::Domain(domain), .. }
+            | HostingChange::Install { step: InstallStep::CommitDomain(domain), .. }
             | HostingChange::SetRestrictions { owner: Owner::Domain(domain), .. }
             | HostingChange::AddressBook { domain, .. }
             | HostingChange::ManagerHost { domain, .. } => Some(domain),
             HostingChange::StorageFull { .. }
-            | HostingChange::RestoreRecords { owner: Owner::Customer(_), .. }
+            | HostingChange::Install { .. }
+            | HostingChange::AwaitData { .. }
             | HostingChange::SetRestrictions { owner: Owner::Customer(_), .. }
             | HostingChange::KeepDeleted { .. } => None,
         }

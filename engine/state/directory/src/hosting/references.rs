@@ -7,18 +7,22 @@
 //! A reference that returns withdraws the account's successors from its place, including those that
 //! are deleted by then. A list that was saved since has made its successor an ordinary destination.
 
+use crate::account::send_as::{Grant, SenderPattern};
 use crate::account::user_rules::UserRules;
 use crate::decide::Write;
 use crate::error::Error;
 use crate::model::{Account, Alias, AliasId, AliasOptions, CatchAll, Destination, Forwarding, HostedDomain};
+use crate::policy::permissions::Delegation;
 use crate::store::indexes::LocalPartEntry;
+use crate::store::references::{IdMap, References};
 use crate::store::rows::Rows;
+use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, CustomerId, DomainId};
+use estafette_types::{AccountId, Address, CustomerId, DomainId, MailboxId, Rights};
 use std::collections::BTreeSet;
 
-/// A place in which an account was a destination.
+/// A place that an account has in the record of another owner.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
@@ -32,6 +36,14 @@ pub(crate) enum Place {
     #[n(4)] AutoReplyRule { #[n(0)] of: AccountId, #[n(1)] name: String },
     /// The account itself, or an alias that went with it.
     #[n(5)] CatchAll { #[n(0)] domain: DomainId, #[n(1)] to: CatchAll },
+    #[n(6)] Administrator { #[n(0)] domain: DomainId },
+    #[n(7)] Delegate { #[n(0)] domain: DomainId, #[n(1)] delegation: Delegation },
+    /// This place and the following ones last until the purge, so only a backup has to bring them back.
+    #[n(8)] FolderGrant { #[n(0)] owner: AccountId, #[n(1)] mailbox: MailboxId, #[n(2)] rights: Rights },
+    #[n(9)] SendAs { #[n(0)] holder: AccountId, #[n(1)] pattern: SenderPattern, #[n(2)] grant: Grant },
+    #[n(10)] Redirect { #[n(0)] of: AccountId, #[n(1)] address: Address },
+    #[n(11)] PausedForward { #[n(0)] from: AccountId, #[n(1)] keep_copy: bool },
+    #[n(12)] DelegatedForward { #[n(0)] from: AccountId },
 }
 
 /// A destination that waits for the restore of its account.
@@ -62,10 +74,16 @@ impl Reference {
     }
 }
 
-/// References, each with the account that it leads to.
-type Found = Vec<(AccountId, Reference)>;
+impl References for Reference {
+    fn translate(&mut self, ids: &dyn IdMap) -> bool {
+        self.place.translate(ids) && self.to.translate(ids) && self.successor.translate(ids)
+    }
+}
 
-fn going<'a>(
+/// References, each with the account that it leads to.
+pub(crate) type Found = Vec<(AccountId, Reference)>;
+
+pub(super) fn going<'a>(
     list: impl IntoIterator<Item = &'a Destination>,
     goes: &impl Fn(AccountId) -> bool,
     place: &Place,
@@ -196,27 +214,19 @@ impl Directory {
         std::iter::successors(reference.successor, next).take(self.detached.len() + 1).collect()
     }
 
-    fn customer_of_place(&self, place: &Place) -> Option<CustomerId> {
-        match place {
-            Place::Alias { alias: Alias { domain, .. }, .. } | Place::CatchAll { domain, .. } => {
-                self.customer_of_domain(*domain)
-            }
-            Place::Member { group: holder }
-            | Place::Forward { from: holder, .. }
-            | Place::Bcc { of: holder, .. }
-            | Place::AutoReplyRule { of: holder, .. } => self.customer_of_account(*holder),
+    pub(crate) fn customer_of_owner(&self, owner: Owner) -> Option<CustomerId> {
+        match owner {
+            Owner::Customer(id) => Some(id),
+            Owner::Domain(id) => self.customer_of_domain(id),
+            Owner::Account(id) => self.customer_of_account(id),
         }
     }
 
     fn holder_is_deleted(&self, reference: &Reference) -> bool {
-        match &reference.place {
-            Place::Alias { alias: Alias { domain, .. }, .. } | Place::CatchAll { domain, .. } => {
-                self.deleted_domain(*domain).is_some()
-            }
-            Place::Member { group: holder }
-            | Place::Forward { from: holder, .. }
-            | Place::Bcc { of: holder, .. }
-            | Place::AutoReplyRule { of: holder, .. } => self.deleted_account(*holder).is_some(),
+        match reference.place.holder() {
+            Owner::Customer(_) => false,
+            Owner::Domain(id) => self.deleted_domain(id).is_some(),
+            Owner::Account(id) => self.deleted_account(id).is_some(),
         }
     }
 
@@ -227,7 +237,7 @@ impl Directory {
         reference: &Reference,
         emptied: &BTreeSet<AliasId>,
     ) -> Option<Record> {
-        let customer = self.customer_of_place(&reference.place)?;
+        let customer = self.customer_of_owner(reference.place.holder())?;
         let to = self.stored_form(customer, &reference.to);
         match &reference.place {
             Place::Alias { alias, .. } => {
@@ -270,6 +280,7 @@ impl Directory {
                     Record::from(HostedDomain { catch_all: Some(*to), ..HostedDomain::clone(domain) })
                 })
             }
+            place => self.with_place(id, place.clone(), to),
         }
     }
 
@@ -290,6 +301,8 @@ impl Directory {
         let is_free = self.holder(bare.domain, &bare.local.folded()) == LocalPartEntry::default();
         let used = self.customer_usage(self.customer(entry.record.customer)?).aliases;
         let has_room = self.plan_of(&entry.record)?.fields.aliases.is_none_or(|max| used < max.into());
-        (emptied && went && is_free && has_room).then(|| Alias { destinations: vec![to], ..bare.clone() })
+        let mut alias = Alias { destinations: vec![to], ..bare.clone() };
+        alias.options.bounce |= self.disposable(bare.id).is_some_and(|one| !one.fields.enabled);
+        (emptied && went && is_free && has_room).then_some(alias)
     }
 }

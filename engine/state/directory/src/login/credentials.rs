@@ -13,6 +13,7 @@ use crate::login::scram::{ScramChange, ScramParameters};
 use crate::model::Role;
 use crate::refusal::Refusal;
 use crate::resolve::Node;
+use crate::seal::Sealed;
 use crate::store::tables::Directory;
 pub use estafette_model::{AppProtocol, LinkPurpose};
 use estafette_record::{Decode, Encode, as_bytes};
@@ -37,23 +38,12 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// The shared secret of TOTP, of 160 bits (RFC 4226 §4). `Debug` does not reveal it.
-#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
-#[cbor(transparent)]
-pub struct TotpSecret(#[cbor(n(0), with = "as_bytes")] pub [u8; 20]);
-
-impl fmt::Debug for TotpSecret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("TotpSecret(…)")
-    }
-}
-
 /// A confirmed TOTP generator (RFC 6238) with its recovery codes.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct SecondFactor {
     /// The secret that the generator shares with the server.
-    #[n(0)] pub secret: TotpSecret,
+    #[n(0)] pub secret: Sealed,
     /// When it was enabled, in log time.
     #[n(1)] pub created_ms: u64,
     /// The unused recovery codes.
@@ -176,7 +166,7 @@ pub enum CredentialEdit {
     /// Switches the second factor on, after the proposer has verified a code.
     #[n(0)] EnableSecondFactor {
         /// The shared secret.
-        #[n(0)] secret: TotpSecret,
+        #[n(0)] secret: Sealed,
         /// The first recovery codes.
         #[n(1)] recovery_codes: Vec<Digest>,
     },

@@ -1,7 +1,6 @@
 //! The records of one account or domain, taken from all tables by their declarations.
 
-use crate::store::references::IdMap;
-use crate::store::table::{Owner, Restore, Selection};
+use crate::store::table::{Owner, Selection};
 use crate::store::tables::{Directory, Record};
 use estafette_record::{Decode, Encode};
 use minicbor::bytes::ByteVec;
@@ -23,9 +22,8 @@ impl Image {
         )
     }
 
-    /// Whether the image has no record.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    pub(crate) fn append(&mut self, more: Image) {
+        self.0.extend(more.0);
     }
 
     /// Decodes the records; `None` if a row is damaged.
@@ -44,12 +42,5 @@ impl Directory {
     /// The records of an owner in the selected tables, in load order.
     pub(crate) fn records_of(&self, owner: Owner, tables: Selection) -> impl Iterator<Item = Record> {
         self.names_of(owner, tables).into_iter().filter_map(|name| self.record(name))
-    }
-
-    /// The records of an owner that [`crate::HostingChange::RestoreRecords`] copies into another
-    /// directory, with the IDs of that directory.
-    pub fn restorable_records(&self, owner: Owner, ids: &dyn IdMap) -> Image {
-        let records = self.records_of(owner, |_, restore| restore == Restore::Copied);
-        Image::of(records.filter_map(|record| record.translated(ids)))
     }
 }

@@ -83,12 +83,16 @@ impl Directory {
         Ok(())
     }
 
+    /// The records whose declared `references` name an account.
+    pub(crate) fn records_naming(&self, account: AccountId) -> impl Iterator<Item = &RecordName> {
+        // The cluster is the first table, so its name is the lowest.
+        let all = self.references.range((account, RecordName::Cluster(()))..);
+        all.take_while(move |(id, _)| *id == account).map(|(_, name)| name)
+    }
+
     /// Takes a purged account out of every record that still names it, in whichever table.
     pub(crate) fn drop_references(&mut self, purged: AccountId, rows: &mut impl Rows) -> Result<(), Error> {
-        // The cluster is the first table, so its name is the lowest.
-        let all =
-            self.references.range((purged, RecordName::Cluster(()))..).take_while(|(id, _)| *id == purged);
-        let names: Vec<RecordName> = all.map(|(_, name)| name.clone()).collect();
+        let names: Vec<RecordName> = self.records_naming(purged).cloned().collect();
         let is_purged = |id: AccountId| id == purged;
         for name in names {
             match self.record(name.clone()).and_then(|record| record.translated(&Without(&is_purged))) {

@@ -16,7 +16,7 @@ use std::mem::take;
 const PREDECESSORS_MAX: usize = 32;
 
 /// Maps IDs to the ones that replace them, or to `None` if the object is gone.
-pub trait IdMap {
+pub(crate) trait IdMap {
     /// Maps the ID of an account.
     fn account(&self, id: AccountId) -> Option<AccountId>;
 

@@ -2,6 +2,7 @@
 //!
 //! This module knows no particular record. [`super::tables`] lists them.
 
+use crate::image::tombstone::Review;
 use crate::store::compact::Packed;
 use crate::store::references::{IdMap, Without};
 use estafette_record::{Decode, Encode, Record};
@@ -30,7 +31,7 @@ pub(crate) enum Lifetime {
     UntilPurge,
     /// Like `UntilPurge`, but the record also ends when its account moves to another domain.
     UntilMove,
-    /// The record holds a name that others may take. A deletion removes it, and an undo puts it back.
+    /// The record holds a name or lets somebody in. A deletion removes it, and an undo puts it back.
     SetAside,
     /// The record ends with the deletion, even if that is undone.
     UntilDeletion,
@@ -39,9 +40,9 @@ pub(crate) enum Lifetime {
 /// How a record returns from a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Restore {
-    /// The restore of a purged owner copies the record, with its references translated.
+    /// The record is part of its owner's image.
     Copied,
-    /// The restore of a purged owner creates the record with commands, which check names and limits.
+    /// Like `Copied`, for the customers, domains, accounts and aliases themselves.
     Recreated,
     /// The record returns only with the whole server.
     WithServer,
@@ -86,6 +87,8 @@ type Index<D, K, V> = fn(&mut D, &K, &V, Indexing);
 
 type Translate<V> = fn(&mut V, &dyn IdMap) -> bool;
 
+type Compare<K, V> = fn(&K, &mut Option<V>, &mut Review<'_>);
+
 /// The declaration of a table of the directory `D`, with keys `K` and values `V`.
 pub(crate) struct Table<D, K, V> {
     /// Returns the keys under which an owner can have records.
@@ -95,6 +98,10 @@ pub(crate) struct Table<D, K, V> {
     /// Translates the IDs in a value; see [`super::references::References::translate`].
     pub(crate) references: Option<Translate<V>>,
     pub(crate) index: Option<Index<D, K, V>>,
+    /// Removes the secrets from a value, and returns whether anything is left.
+    pub(crate) secrets: Option<fn(&mut V) -> bool>,
+    /// Lists the credentials, grants and restrictions in a value; see [`crate::image::review`].
+    pub(crate) review: Option<Compare<K, V>>,
 }
 
 impl<D, K, V: Clone> Table<D, K, V> {
@@ -105,6 +112,8 @@ impl<D, K, V: Clone> Table<D, K, V> {
         restore: Restore::WithServer,
         references: None,
         index: None,
+        secrets: None,
+        review: None,
     };
     /// A table of the server that describes its nodes.
     pub(crate) const MEMBERSHIP: Self = Table { restore: Restore::Never, ..Self::SERVER };
@@ -279,6 +288,12 @@ macro_rules! tables {
         })?)*
 
         impl RecordName {
+            pub(crate) fn lifetime(&self) -> Lifetime {
+                match self {
+                    $(RecordName::$Name(_) => Declared::$field().lifetime,)*
+                }
+            }
+
             pub(crate) fn key(&self) -> Vec<u8> {
                 match self {
                     $(RecordName::$Name(key) => row_key($number, key),)*
@@ -311,6 +326,22 @@ macro_rules! tables {
                     $(Record::$One(_))|* => None,
                     $(Record::$Name(key, _) => Some(RecordName::$Name(Clone::clone(key))),)*
                 }
+            }
+
+            pub(crate) fn table_name(&self) -> &'static str {
+                match self {
+                    $(Record::$One(_) => stringify!($One),)*
+                    $(Record::$Name(..) => stringify!($Name),)*
+                }
+            }
+
+            /// The record of an owner without its secrets; `None` if nothing else is in it.
+            pub(crate) fn without_secrets(mut self) -> Option<Record> {
+                let stays = match &mut self {
+                    $(Record::$One(_))|* => false,
+                    $(Record::$Name(_, value) => Declared::$field().secrets.is_none_or(|strip| strip(value)),)*
+                };
+                stays.then_some(self)
             }
 
             /// Translates the IDs in the key and the value; `None` if an indispensable one is gone.
@@ -346,6 +377,17 @@ macro_rules! tables {
             pub(crate) fn record(&self, name: RecordName) -> Option<Record> {
                 match name {$(RecordName::$Name(key) => {
                     Memory::<$Key, $Value>::read(&self.$field, &key).map(|value| Record::$Name(key, value))
+                })*}
+            }
+
+            /// A record after its table's `review`, which may also create or drop it.
+            pub(crate) fn reviewed(&self, name: RecordName, review: &mut Review<'_>) -> Option<Record> {
+                match name {$(RecordName::$Name(key) => {
+                    let mut value = Memory::<$Key, $Value>::read(&self.$field, &key);
+                    if let Some(compare) = Declared::$field().review {
+                        compare(&key, &mut value, review);
+                    }
+                    value.map(|value| Record::$Name(key, value))
                 })*}
             }
 

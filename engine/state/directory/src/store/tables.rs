@@ -16,11 +16,15 @@ use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken
 use crate::customer::Customer;
 use crate::destinations::names::{self, FormerName, FormerNamesByAge, LocalName};
 use crate::destinations::redirects::{self, Redirects};
-use crate::domain::certificates::{CertifiedHost, NodeNames, SecretText};
+use crate::domain::certificates::{CertifiedHost, NodeNames};
 use crate::domain::dkim::DkimKey;
 use crate::domain::srs::SrsSettings;
+use crate::erasure::Erasure;
 use crate::error::Error;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
+use crate::image::review;
+use crate::image::secrets::{self, only_secrets};
+use crate::image::tombstone::{Review, Tombstone};
 use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
 use crate::login::scram::ScramVerifiers;
@@ -30,6 +34,7 @@ use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending, SendingLimits};
+use crate::seal::Sealed;
 use crate::store::compact::{NameIndex, Packed};
 use crate::store::indexes::{self as index, DomainEntry, Referrer};
 use crate::store::journal::Journal;
@@ -37,7 +42,7 @@ use crate::store::references::{IdMap, References, fields};
 use crate::store::rows::{read_row, row_key, table_of};
 use crate::store::table::Lifetime::{SetAside, UntilDeletion, UntilMove, UntilPurge};
 use crate::store::table::Restore::{Copied, Never, Recreated, WithServer};
-use crate::store::table::{Indexing, Memory, Owner, Restore, Selection, Table, tables};
+use crate::store::table::{Indexing, Lifetime, Memory, Owner, Restore, Selection, Table, tables};
 use estafette_raft::NodeId;
 use estafette_record::encode;
 use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
@@ -93,6 +98,9 @@ tables! {
         pub(crate) expiries: BTreeSet<(u64, AliasId)>,
         /// The deleted accounts by their domain, which may be deleted too.
         pub(crate) deleted_by_domain: BTreeSet<(Option<DomainId>, AccountId)>,
+        /// Each erased object with its creation time and the subject of its erasure.
+        pub(crate) erased: BTreeSet<(Owner, u64, Owner)>,
+        pub(crate) unfinished_erasures: BTreeSet<Owner>,
     }
 
     singletons {
@@ -121,7 +129,7 @@ tables! {
             ..Table::SERVER
         }
         /// The credentials at each CA, by the URL of its ACME directory.
-        27 AcmeAccount(String => SecretText) in acme_accounts: BTreeMap<String, SecretText> {
+        27 AcmeAccount(String => Sealed) in acme_accounts: BTreeMap<String, Sealed> {
             ..Table::SERVER
         }
         28 Plan(PlanId => Plan) by id in plans: BTreeMap<PlanId, Plan> { ..Table::SERVER }
@@ -132,158 +140,179 @@ tables! {
         30 Customer(CustomerId => Customer) by id in customers: BTreeMap<CustomerId, Customer> {
             owner: customer, lifetime: UntilPurge, restore: Recreated,
             references: fields!(id), index: Some(index::customer),
+            secrets: None, review: Some(review::customer),
         }
         40 CustomerSending(CustomerId => SendingLimits)
         in customer_sending: BTreeMap<CustomerId, SendingLimits> {
             owner: customer, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::customer_sending),
         }
 
         /// An undo takes the record from [`DeletedDomain::domain`].
         60 Domain(DomainId => HostedDomain) by id in domains: BTreeMap<DomainId, DomainEntry> {
             owner: domain, lifetime: UntilDeletion, restore: Recreated,
             references: fields!(id, customer, parent, administrator, catch_all), index: Some(index::domain),
+            secrets: None, review: Some(review::domain),
         }
         61 DomainAlias(Domain => DomainId) in domain_aliases: BTreeMap<Domain, DomainId> {
-            owner: domain_by_name, lifetime: SetAside, restore: WithServer,
+            owner: domain_by_name, lifetime: SetAside, restore: Copied,
             references: Some(DomainId::translate), index: Some(index::domain_alias),
+            secrets: None, review: Some(review::domain_alias),
         }
         /// The keys of each domain and domain alias, oldest first.
         62 Dkim(Domain => Vec<DkimKey>) in dkim: BTreeMap<Domain, Vec<DkimKey>> {
-            owner: domain_by_name, lifetime: SetAside, restore: WithServer,
-            references: None, index: None,
+            owner: domain_by_name, lifetime: SetAside, restore: Copied,
+            references: None, index: None, secrets: Some(only_secrets), review: Some(review::dkim),
         }
         63 Alias(AliasId => Alias) by id in aliases: Packed<Alias> {
             owner: domain_by_alias, lifetime: SetAside, restore: Recreated,
             references: fields!(id, domain, destinations), index: Some(index::alias),
+            secrets: None, review: Some(review::alias),
         }
         64 DomainAccess(DomainId => DomainAccess) in domain_access: BTreeMap<DomainId, DomainAccess> {
-            owner: domain, lifetime: UntilPurge, restore: WithServer,
+            owner: domain, lifetime: UntilPurge, restore: Copied,
             references: fields!(administrators, delegates), index: None,
+            secrets: None, review: Some(review::access),
         }
         65 DomainSending(DomainId => DomainSending) in domain_sending: BTreeMap<DomainId, DomainSending> {
             owner: domain, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::domain_sending),
         }
         /// The references of a deleted object are examined when the deletion is undone.
         66 DeletedDomain(DomainId => DeletedDomain) by domain.id
         in deleted_domains: Shared<DomainId, DeletedDomain> {
             owner: domain, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: None,
+            references: None, index: None, secrets: Some(only_secrets), review: None,
         }
         /// The permissions of the accounts that set none of their own.
         67 PermissionDefaults(DomainId => PermissionChoices)
         in permission_defaults: BTreeMap<DomainId, PermissionChoices> {
             owner: domain, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::permissions),
         }
         /// The free names that an account or alias has had. They outlast the purge of that account.
         68 FormerName(LocalName => FormerName) in former_names: BTreeMap<LocalName, FormerName> {
-            owner: names::of_domain, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: Some(names::index),
+            owner: names::of_domain, lifetime: UntilPurge, restore: Copied,
+            references: None, index: Some(names::index), secrets: None, review: None,
         }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
             owner: account, lifetime: UntilDeletion, restore: Recreated,
             references: Some(Account::translate), index: Some(index::account),
+            secrets: Some(secrets::account), review: Some(review::account),
         }
         /// The server, each domain and each account can have a policy.
         101 Filter(FilterScope => FilterPolicy) in filters: Shared<FilterScope, FilterPolicy> {
             owner: filter_scope, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: None,
         }
         102 OwnerSettings(AccountId => OwnerSettings) in owner_settings: BTreeMap<AccountId, OwnerSettings> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: fields!(paused_forwarding), index: None,
+            references: fields!(paused_forwarding), index: None, secrets: None, review: None,
         }
         103 UserRules(AccountId => UserRules) in user_rules: Shared<AccountId, UserRules> {
             owner: account, lifetime: UntilPurge, restore: Copied,
             references: Some(UserRules::translate), index: Some(index::user_rules),
+            secrets: None, review: Some(review::user_rules),
         }
         104 ScriptLibrary(AccountId => ScriptLibrary) in libraries: Shared<AccountId, ScriptLibrary> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: None,
         }
         105 Permissions(AccountId => PermissionChoices)
         in permissions: BTreeMap<AccountId, PermissionChoices> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::permissions),
         }
         106 AccountSending(AccountId => AccountSending)
         in account_sending: BTreeMap<AccountId, AccountSending> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::account_sending),
         }
         107 Delegated(AccountId => Delegated) in delegated: BTreeMap<AccountId, Delegated> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: fields!(forwards), index: None,
+            references: fields!(forwards), index: None, secrets: None, review: None,
         }
-        /// Grants and credentials are not copied from a backup, because they may have been revoked since.
         108 SendAs(AccountId => Grants) in send_as: BTreeMap<AccountId, Grants> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: Some(translate_grants), index: None,
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: Some(translate_grants), index: None, secrets: None, review: Some(review::send_as),
         }
         /// Folders are shared only within a domain, and a grant to `anyone` would reach a new one.
         109 Acl(AccountId => AclRecord) by owner in acls: BTreeMap<AccountId, AclRecord> {
-            owner: account, lifetime: UntilMove, restore: WithServer,
+            owner: account, lifetime: UntilMove, restore: Copied,
             references: fields!(owner, domain, grants), index: Some(index::acl),
+            secrets: None, review: Some(review::acl),
         }
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: Copied,
             references: None, index: None,
+            secrets: Some(secrets::credentials), review: Some(review::credentials),
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.
         111 Scram(AccountId => ScramVerifiers) in scram: BTreeMap<AccountId, ScramVerifiers> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: None,
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None, secrets: Some(only_secrets), review: Some(review::scram),
         }
         112 SignIn(AccountId => SignInRecord) in sign_ins: Shared<AccountId, SignInRecord> {
-            owner: account, lifetime: UntilDeletion, restore: WithServer,
+            owner: account, lifetime: SetAside, restore: Copied,
             references: Some(SignInRecord::translate), index: Some(index::sign_in),
+            secrets: Some(secrets::sign_in), review: Some(review::sign_in),
         }
         113 Disposable(AliasId => Disposable) by alias in disposables: BTreeMap<AliasId, Disposable> {
-            owner: account_by_disposable, lifetime: UntilPurge, restore: WithServer,
+            owner: account_by_disposable, lifetime: UntilPurge, restore: Copied,
             references: fields!(alias, owner), index: Some(index::disposable),
+            secrets: None, review: Some(review::disposable),
         }
         114 ImapImport(AccountId => ImapImport) by account in imap_imports: BTreeMap<AccountId, ImapImport> {
             owner: account, lifetime: UntilDeletion, restore: WithServer,
-            references: fields!(account), index: None,
+            references: fields!(account), index: None, secrets: Some(secrets::imap_import), review: None,
         }
         115 ShardMove(AccountId => ShardMove) by account in shard_moves: BTreeMap<AccountId, ShardMove> {
             owner: account, lifetime: UntilDeletion, restore: Never,
-            references: fields!(account), index: None,
+            references: fields!(account), index: None, secrets: None, review: None,
         }
         116 DeletedAccount(AccountId => DeletedAccount) by account.id
         in deleted_accounts: Shared<AccountId, DeletedAccount> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: Some(index::deleted_account),
+            references: None, index: Some(index::deleted_account), secrets: Some(only_secrets), review: None,
         }
         /// The places from which a deletion has taken an account.
         117 Detached(AccountId => Vec<Reference>) in detached: BTreeMap<AccountId, Vec<Reference>> {
             owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: None,
         }
         118 Announcements(AccountId => Announcements) in announcements: BTreeMap<AccountId, Announcements> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
-            references: None, index: Some(Announcements::index),
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: None, index: Some(Announcements::index), secrets: None, review: None,
         }
         119 Redirects(AccountId => Redirects) in redirects: BTreeMap<AccountId, Redirects> {
             owner: account, lifetime: UntilPurge, restore: Copied,
             references: Some(redirects::translate), index: Some(index::redirects),
+            secrets: None, review: None,
         }
         /// The things that an operator has switched off in an account or a domain.
         120 Restrictions(Owner => BTreeSet<Restriction>)
         in restrictions: BTreeMap<Owner, BTreeSet<Restriction>> {
-            owner: any, lifetime: UntilPurge, restore: Recreated,
-            references: None, index: None,
+            owner: any, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None, secrets: None, review: Some(review::restrictions),
         }
         /// The permissions that an operator has chosen, which an administrator can only lower.
         121 PermissionCeiling(Owner => PermissionChoices)
         in permission_ceilings: BTreeMap<Owner, PermissionChoices> {
             owner: any, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: None, secrets: None, review: Some(review::ceiling),
+        }
+        /// The state of each owner at its latest deletion. It is the server's, and outlasts the purge.
+        122 Tombstone(Owner => Tombstone) in tombstones: BTreeMap<Owner, Tombstone> { ..Table::SERVER }
+        /// The accounts whose mail has yet to be installed in their shards.
+        123 AwaitsData(AccountId => ()) in awaiting_data: BTreeMap<AccountId, ()> {
+            owner: account, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: None, secrets: None, review: None,
+        }
+        126 Erasure(Owner => Erasure) in erasures: BTreeMap<Owner, Erasure> {
+            index: Some(Erasure::index), ..Table::SERVER
         }
     }
 }

@@ -2,15 +2,13 @@
 
 use super::*;
 use crate::domain::certificates::CertifiedHost;
-use crate::{
-    AuditQuery, CertificateChange, IssuanceCause, IssuanceFailure, NodeNames, SecretText, StoredCertificate,
-};
+use crate::{AuditQuery, CertificateChange, IssuanceCause, IssuanceFailure, NodeNames, StoredCertificate};
 use estafette_raft::NodeId;
 
 const HOST: &str = "mta-sts.example.org";
 
 fn certificate(imported: bool) -> StoredCertificate {
-    let (chain, key, issuer) = ("c".to_owned(), SecretText::new("secret".to_owned()), "i".to_owned());
+    let (chain, key, issuer) = ("c".to_owned(), crate::tests::signing::secret("secret"), "i".to_owned());
     StoredCertificate { chain, key, issuer, not_before_ms: 1, not_after_ms: 300, imported }
 }
 
@@ -36,7 +34,10 @@ fn changes() -> [CertificateChange; 7] {
         CertificateChange::Request { names: vec![a()], domain: None },
         CertificateChange::Challenge { name: a(), key_authorization: "t.k".to_owned() },
         CertificateChange::Fail { name: a(), failure: failure() },
-        CertificateChange::SetAccount { authority: a(), credentials: SecretText::new("secret".to_owned()) },
+        CertificateChange::SetAccount {
+            authority: a(),
+            credentials: crate::tests::signing::secret("secret"),
+        },
         CertificateChange::SetNodeNames { node: NodeId(2), names: names() },
     ]
 }

@@ -1,7 +1,7 @@
 //! Cluster initialization, join tokens, nodes and shard placement.
 
 use super::*;
-use crate::cluster::{AuthorityKey, NodeState};
+use crate::cluster::NodeState;
 use crate::command::{NewCluster, NodeChange};
 use estafette_raft::NodeId;
 
@@ -16,7 +16,7 @@ pub(super) fn founding() -> NewCluster {
     NewCluster {
         id: [1; 16],
         authority_certificate: vec![1, 2, 3],
-        authority_key: AuthorityKey::new(b"secret".to_vec()),
+        authority_key: crate::tests::signing::secret("secret"),
         node: NodeId(1),
         address: "one.example:7400".into(),
         zone: "east".into(),
@@ -84,7 +84,7 @@ fn init_is_idempotent() {
 
     let cluster = bench.directory.cluster().unwrap();
     assert_eq!((cluster.id, cluster.replicas, cluster.replace_after_ms), ([1; 16], 3, 600_000));
-    assert_eq!(cluster.authority_key.as_bytes(), b"secret");
+    assert_eq!(cluster.authority_key, crate::DataKey::default().seal(b"secret"));
     let founder = bench.directory.node(NodeId(1)).unwrap();
     assert_eq!((founder.zone.as_str(), founder.state), ("east", NodeState::Active));
     bench.done(Change::SetClusterSettings { replicas: 5, replace_after_ms: 60_000 });

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::login::credentials::{
-    AppProtocol, CredentialChange, CredentialEdit as Edit, CredentialRefusal, Digest, LinkPurpose, TotpSecret,
+    AppProtocol, CredentialChange, CredentialEdit as Edit, CredentialRefusal, Digest, LinkPurpose,
 };
 use crate::login::password::{Hasher, Parameters, PasswordHash};
 use estafette_types::Username;
@@ -79,7 +79,10 @@ fn reset_links_are_limited_per_hour_and_end_with_their_address() {
 fn an_administrator_revokes_credentials_but_adds_none() {
     let (mut bench, administrator, zoe) = bench();
     let (_, stranger) = bench.domain("example.net");
-    let enable = Edit::EnableSecondFactor { secret: TotpSecret([1; 20]), recovery_codes: vec![digest(1)] };
+    let enable = Edit::EnableSecondFactor {
+        secret: crate::tests::signing::secret("totp"),
+        recovery_codes: vec![digest(1)],
+    };
     for add in [enable, app_password("phone"), Edit::ProposeRecoveryAddress(digest(2), home())] {
         assert_eq!(bench.run(Actor::Account(administrator), add.clone().of(zoe)), Err(Refusal::NotAllowed));
         assert_eq!(bench.run(Actor::Account(zoe), add.of(zoe)), Ok(Reply::Done));

@@ -5,13 +5,13 @@
 
 mod administration;
 mod customers;
+mod erasure;
 
 use super::*;
 use crate::account::send_as::SenderPattern;
 use crate::audit::{AuditEntry, AuditField, audit_row, read_audit};
 use crate::cluster::{
-    AuthorityKey, Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, NodeState, Placement,
-    ShardMove,
+    Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, NodeState, Placement, ShardMove,
 };
 use crate::command::{AccountChange, DomainChange, NewCluster, NodeChange, Removed};
 use crate::login::password::PasswordHash;
@@ -101,6 +101,7 @@ fn domain() -> HostedDomain {
         manager_host: Some(name("mail.example.org")),
         address_book: false,
         session_epoch: 300,
+        former_names: vec![(name("example.edu"), 9)],
     }
 }
 
@@ -151,6 +152,7 @@ fn records() -> Vec<Record> {
         audit_from_ms: 70_000,
         last_shard: ShardId(300),
         last_shard_move: Some(70_000),
+        first_number: None,
     };
     vec![
         Record::Counters(counters),
@@ -195,7 +197,7 @@ fn records_of_cluster() -> Vec<Record> {
             Cluster {
                 id: [5; 16],
                 authority_certificate: vec![1, 2],
-                authority_key: AuthorityKey::new(vec![3]),
+                authority_key: signing::secret("k"),
                 replicas: 3,
                 replace_after_ms: 600_000,
             },
@@ -337,8 +339,16 @@ fn shard_move() -> ShardMove {
 
 /// At least one record of every table.
 fn all_records() -> Vec<Record> {
-    [records(), records_of_cluster(), vec![send_as()], sending(), signing(), administration::records()]
-        .concat()
+    [
+        records(),
+        records_of_cluster(),
+        vec![send_as()],
+        sending(),
+        signing(),
+        administration::records(),
+        erasure::records(),
+    ]
+    .concat()
 }
 
 #[test]
@@ -352,8 +362,9 @@ fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
     for changes in [vec![Change::DeleteDomain { domain }], undoable.map(Change::Hosting).into()] {
         let mut bench = Bench { directory: Directory::load(&rows).unwrap(), rows: rows.clone(), now_ms: 0 };
         changes.into_iter().for_each(|change| bench.done(change));
+        // Tombstones and the records of erasures are meant to outlast their owners.
         let owned = RecordName::Domain(DomainId(0)).key()..crate::store::rows::record_range().end;
-        assert_eq!(bench.rows.0.range(owned).next(), None);
+        assert_eq!(bench.rows.0.range(owned).find(|(key, _)| ![122, 126].contains(&key[1])), None);
         assert_eq!(bench.reloaded(), bench.directory);
     }
 }
@@ -491,7 +502,7 @@ fn changes_of_cluster() -> Vec<Change> {
     let new = NewCluster {
         id: [5; 16],
         authority_certificate: vec![1, 2],
-        authority_key: AuthorityKey::new(vec![3]),
+        authority_key: signing::secret("k"),
         node: NodeId(1),
         address: address(),
         zone: zone(),
@@ -596,6 +607,7 @@ fn commands() {
         vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
         changes_of_manager(),
         customers::changes(),
+        erasure::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
@@ -636,9 +648,12 @@ fn limit(limit: LimitKind) -> Refusal {
     Refusal::PlanLimit { limit, allowed: 1, used: 300, asked: u64::MAX }
 }
 
+fn a() -> String {
+    "a".to_owned()
+}
+
 fn refusals() -> Vec<Refusal> {
     use Refusal::*;
-    let a = || "a".to_owned();
     let mut all = vec![
         UnknownPlan,
         UnknownDomain,
@@ -704,6 +719,7 @@ fn refusals() -> Vec<Refusal> {
         FormatNotActive { format: 300 },
         UnknownRecipient { text: a(), suggestion: Some(a()) },
         InvalidSuccessor,
+        Erased,
     ];
     all.extend(customer_refusals().map(Customer));
     all
@@ -711,7 +727,6 @@ fn refusals() -> Vec<Refusal> {
 
 fn customer_refusals() -> [crate::CustomerRefusal; 4] {
     use crate::CustomerRefusal::*;
-    let a = || "a".to_owned();
     [Unknown, HasDomain { domain: a() }, HoldsPlan { name: a() }, LastAdministrator { domain: a() }]
 }
 

@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::HostingChange::{self, *};
-use crate::store::tables::Record;
-use crate::{AccountChange, CatchAll, IdMap, Image, LimitKind, Owner, Removed};
+use crate::{AccountChange, CatchAll, LimitKind, Removed};
 
 impl Bench {
     fn host(&mut self, change: HostingChange) -> Result<Reply, Refusal> {
@@ -218,38 +217,4 @@ fn an_alias_defers_its_mail_while_the_domain_of_one_destination_changes() {
         assert_eq!(bench.resolve(address), Resolution::Suspended, "{address}");
     }
     assert_eq!(bench.targets("admin@y.test"), ["y0001"]);
-}
-
-impl IdMap for BTreeMap<AccountId, AccountId> {
-    fn account(&self, id: AccountId) -> Option<AccountId> {
-        self.get(&id).copied()
-    }
-}
-
-#[test]
-fn a_recreated_account_gets_its_records_with_live_references() {
-    let mut bench = Bench::new();
-    let (domain, admin) = bench.domain("x.test");
-    let [old, gone] = ["ann", "bob"].map(|name| bench.account(domain, name));
-    let bcc = [admin, gone].map(Destination::Account).into();
-    bench.done(Change::SetBcc { account: old, local: local("ann"), to: bcc });
-    bench.done(Change::HoldSending { account: old, reason: "earlier".into() });
-    bench.done(Change::SetSendAs { account: old, sender: crate::SenderPattern::Any, granted: true });
-    let backup = bench.reloaded();
-    [old, gone].into_iter().for_each(|account| bench.done(Change::DeleteAccount { account }));
-    let new = bench.account(domain, "ann");
-    bench.done(Change::HoldSending { account: new, reason: "later".into() });
-
-    let ids = BTreeMap::from([(old, new), (admin, admin), (gone, gone)]);
-    let records = backup.restorable_records(Owner::Account(old), &ids);
-    let restore = |id| RestoreRecords { owner: Owner::Account(id), records: records.clone() };
-    assert_eq!(bench.run(Actor::Account(admin), Change::Hosting(restore(new))), Err(Refusal::NotAllowed));
-    assert_eq!(bench.host(restore(admin)), Err(Refusal::NotAllowed));
-    bench.host(restore(new)).unwrap();
-    assert_eq!(bench.directory.user_rules(new).unwrap().bcc["ann"], [Destination::Account(admin)]);
-    assert_eq!(bench.directory.sending_hold(new).unwrap().reason, "later");
-    assert_eq!(bench.directory.send_as_grants(new).count(), 0);
-
-    let records = Image::of([Record::SendAs(new, backup.send_as[&old].clone())]);
-    assert_eq!(bench.host(RestoreRecords { owner: Owner::Account(new), records }), Err(Refusal::NotAllowed));
 }

@@ -14,6 +14,7 @@ mod domains;
 mod encoding;
 mod fixtures;
 mod hosting;
+mod image;
 mod machine;
 mod moving_in;
 mod owner;

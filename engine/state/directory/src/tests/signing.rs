@@ -1,11 +1,11 @@
 //! DKIM keys and SRS settings: their life cycle, permissions and secrecy.
 
 use super::*;
-use crate::{AuditQuery, DkimAlgorithm, DkimChange, NewDkimKey, SigningSecret, SrsChange};
+use crate::{AuditQuery, DkimAlgorithm, DkimChange, NewDkimKey, Sealed, SrsChange};
 use DkimAlgorithm::{Ed25519, Rsa};
 
-pub(super) fn secret(text: &str) -> SigningSecret {
-    SigningSecret::new(text.as_bytes().to_vec())
+pub(super) fn secret(text: &str) -> Sealed {
+    crate::DataKey::default().seal(text.as_bytes())
 }
 
 pub(super) fn key(selector: &str, algorithm: DkimAlgorithm) -> NewDkimKey {

@@ -5,8 +5,9 @@ use crate::command::{Refusal, Response};
 use crate::documents::{
     CHUNK_BYTES, COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
     DOCUMENTS_MAX_BYTES, Document, DocumentEdit, Keys, PROPERTIES_MAX_BYTES, Space, TOMBSTONES_MAX,
-    collections, decode, encode, tombstone,
+    collections, content, decode, documents, encode, tombstone,
 };
+use crate::history::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES, PastDocument};
 use crate::key::Kind;
 use crate::read;
 use estafette_storage::Family;
@@ -28,7 +29,13 @@ impl Applier<'_> {
             return Err(Refusal::TooMuch.into());
         }
         let bytes_before = self.account.bytes;
-        edits.iter().try_for_each(|edit| self.edit_documents(edit))?;
+        for edit in edits {
+            if let Some(limits) = self.limits() {
+                let lost = self.lost_by(edit, edits)?;
+                self.keep_documents(lost, &limits)?;
+            }
+            self.edit_documents(edit)?;
+        }
         // An account that is over quota may still shrink, move and delete its documents.
         if self.account.bytes > bytes_before {
             self.check_quota(0, quota)?;
@@ -43,6 +50,52 @@ impl Applier<'_> {
             return Err(Refusal::TooManyObjects.into());
         }
         Ok(Response::Done)
+    }
+
+    /// Reads what an edit is about to overwrite or delete. A document that the command stores again, as
+    /// in a move, is not lost.
+    fn lost_by(
+        &self,
+        edit: &DocumentEdit,
+        all: &[DocumentEdit],
+    ) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
+        let (collection, name) = match edit {
+            DocumentEdit::PutCollection { .. } | DocumentEdit::Put { expected: None, .. } => {
+                return Ok(Vec::new());
+            }
+            DocumentEdit::DeleteCollection { collection } => return self.lost_with(collection),
+            DocumentEdit::Put { collection, name, .. } | DocumentEdit::Delete { collection, name, .. } => {
+                (collection, name)
+            }
+        };
+        let keys = Keys(self.at, collection);
+        let old = read::row(&*self.tx, Kind::Document, keys.of(Space::Head, name.as_bytes()), decode)?;
+        let is_lost = |old: &Document| {
+            !all.iter()
+                .any(|edit| matches!(edit, DocumentEdit::Put { document, .. } if document.tag == old.tag))
+        };
+        let Some(document) = old.filter(is_lost) else { return Ok(Vec::new()) };
+        let content = content(&*self.tx, keys, &document)?;
+        Ok(vec![(PastDocument { collection: collection.clone(), name: name.clone(), document }, content)])
+    }
+
+    /// Reads as many documents of a collection as the history can hold, and then its properties.
+    fn lost_with(&self, collection: &str) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
+        let (keys, mut lost) = (Keys(self.at, collection), Vec::new());
+        let row: Option<Collection> = read::row(&*self.tx, Kind::Collection, keys.own(), decode)?;
+        let Some(Collection { properties, .. }) = row else { return Ok(lost) };
+        let past = |name, document| PastDocument { collection: collection.to_owned(), name, document };
+        let mut room = PAST_DOCUMENTS_MAX_BYTES.saturating_sub(properties.len() as u64);
+        for (_, (name, document)) in (1..PAST_DOCUMENTS_MAX).zip(documents(&*self.tx, keys)?) {
+            if let Some(left) = room.checked_sub(document.size) {
+                let content = content(&*self.tx, keys, &document)?;
+                lost.push((past(name, document), content));
+                room = left;
+            }
+        }
+        let document = Document { size: properties.len() as u64, ..Document::default() };
+        lost.push((past(String::new(), document), properties));
+        Ok(lost)
     }
 
     fn edit_documents(&mut self, edit: &DocumentEdit) -> Result<(), Abort> {

@@ -5,11 +5,12 @@
 
 use super::{Abort, Applier, Arrival};
 use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, Refusal, Response};
+use crate::documents::CHUNK_BYTES;
 use crate::email::{Deleted, Kept, LastCopy};
 use crate::flags::{Flags, SystemFlags};
 use crate::history::{
-    ENTRY_EMAILS_MAX, Entry, HISTORY_ITEMS_MAX, Head, HistoryAction, HistoryOutcome, Queue, Record, Resolved,
-    Retention, Version, VersionRow, decode, encode, resolve,
+    ENTRY_EMAILS_MAX, Entry, HISTORY_ITEMS_MAX, Head, HistoryAction, HistoryOutcome, PastDocument, Queue,
+    Record, Resolved, Retention, Version, VersionRow, decode, encode, resolve,
 };
 use crate::key::Kind;
 use crate::log::Change;
@@ -75,6 +76,29 @@ impl Applier<'_> {
         }
         let added = head.next - before.next;
         self.drop_records(&mut head, None, Some(&limits), DROPPED_MAX + added)?;
+        self.write_head(before, head);
+        Ok(())
+    }
+
+    /// Records documents with their content, and drops the records that then exceed the limits.
+    pub(super) fn keep_documents(
+        &mut self,
+        lost: Vec<(PastDocument, Vec<u8>)>,
+        limits: &Retention,
+    ) -> Result<(), Abort> {
+        if lost.is_empty() {
+            return Ok(());
+        }
+        let before = Head::read(&*self.tx, self.at)?;
+        let (mut head, budget) = (before, DROPPED_MAX + lost.len() as u64);
+        for (past, content) in lost {
+            for (key, chunk) in past.chunks(self.at, head.next).zip(content.chunks(CHUNK_BYTES)) {
+                self.put(key, chunk.to_vec());
+            }
+            head.document_bytes = head.document_bytes.saturating_add(past.document.size);
+            self.enqueue(&mut head, Record::Document(past));
+        }
+        self.drop_records(&mut head, None, Some(limits), budget)?;
         self.write_head(before, head);
         Ok(())
     }
@@ -209,6 +233,12 @@ impl Applier<'_> {
             for (sequence, version) in (sequence..=u64::MAX).zip(versions) {
                 self.remove_row(version.key(self.at, sequence));
             }
+        }
+        if let Record::Document(past) = &entry.record {
+            past.chunks(self.at, sequence).for_each(|key| self.remove_row(key));
+            head.document_bytes = head.document_bytes.saturating_sub(past.document.size);
+            head.count_out(queue, count);
+            return Ok(());
         }
         let Record::Deleted(emails) = &mut entry.record else {
             head.floor_ms = head.floor_ms.max(entry.time_ms);

@@ -101,6 +101,7 @@ fn run(
         (Action::Unseal { of }, row) => return shard_move::unseal(at, row, *of, tx),
         (Action::Adopt { of }, row) => return shard_move::adopt(at, row, *of, tx, notifications),
         (Action::Clear { of }, row) => return shard_move::clear(at, row, *of, context.time_ms, tx),
+        (Action::Revive, row) => return shard_move::revive(at, row, tx),
         (_, row) => Applier::begin(*context, at, row, tx, notifications)?,
     };
     applier.retention = command.retention;
@@ -223,7 +224,7 @@ impl<'a> Applier<'a> {
 
     fn execute(&mut self, action: &Action) -> Result<Response, Abort> {
         match action {
-            Action::Ensure | Action::DeleteAccount => Ok(Response::Done),
+            Action::Ensure | Action::DeleteAccount | Action::Revive => Ok(Response::Done),
             Action::Purge => self.purge_mailboxes(),
             // An account that has no rows yet moves with its default mailboxes.
             Action::Seal { of } => {

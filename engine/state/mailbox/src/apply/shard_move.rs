@@ -111,6 +111,22 @@ fn install_one(at: AccountRef, moved: &TransferredRow, tx: &mut Transaction) -> 
     Ok(())
 }
 
+/// Turns the tombstone of a purge into that of a move, which still rejects a late delivery.
+pub(super) fn revive(
+    at: AccountRef,
+    row: Option<AccountRow>,
+    tx: &mut Transaction,
+) -> Result<Response, Abort> {
+    let Some(row) = row else { return Ok(Response::Done) };
+    match row.state {
+        AccountState::Gone | AccountState::Moved => {
+            put(at, AccountRow { state: AccountState::Moved, ..row }, tx)
+        }
+        AccountState::Live => Err(Refusal::Exists.into()),
+        _ => Err(Refusal::NoShardMove.into()),
+    }
+}
+
 /// Freezes writes to an existing account.
 pub(super) fn seal(
     at: AccountRef,

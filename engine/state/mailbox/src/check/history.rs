@@ -34,6 +34,10 @@ impl HistoryCheck {
                     self.records.found(email, 1);
                 }
             }
+            Kind::PastDocument => {
+                self.counted.document_bytes = self.counted.document_bytes.saturating_add(value.len() as u64);
+                self.records.found(parsed.tail, 1);
+            }
             _ => return None,
         }
         Some(())
@@ -54,6 +58,11 @@ impl HistoryCheck {
                 }
             }
             Record::Name { .. } => {}
+            Record::Document(past) => {
+                for key in past.chunks(at, sequence) {
+                    self.records.expect(key.get(HEAD..)?, 1);
+                }
+            }
         }
         (self.stored.extent_mut(queue).first <= sequence && end <= self.stored.next).then_some(())
     }
@@ -63,6 +72,8 @@ impl HistoryCheck {
         let HistoryCheck { stored, counted, records } = self;
         report.equal(key, "deleted messages of the history", stored.messages, counted.messages);
         report.equal(key, "bytes of the history", stored.bytes, counted.bytes);
+        report.equal(key, "documents of the history", stored.documents.records, counted.documents.records);
+        report.equal(key, "bytes of past documents", stored.document_bytes, counted.document_bytes);
         for (stored, counted) in stored.queues.iter().zip(&counted.queues) {
             report.equal(key, "records of the history", stored.records, counted.records);
         }

@@ -3,17 +3,20 @@
 //! A command that carries a [`Retention`] records what it overwrites: former flags and removed copies
 //! as versions, former mailbox names, and each email that loses its last copy. Additions are not
 //! recorded, because a message has its save date and a mailbox its creation time. Hidden mailboxes
-//! have no history.
+//! have no history. Overwritten and deleted documents are kept with their content.
 //!
 //! Invariants:
-//! - Each record has a sequence number, and an entry in one of three queues. Records expire from the
+//! - Each record has a sequence number, and an entry in one of four queues. Records expire from the
 //!   front of their queue, so flag changes never displace deleted mail.
 //! - A deleted email keeps its [`crate::EmailContent`], and thus its blob. Versions name their email
 //!   by ID, and are shown only while that ID leads to a live or a deleted email ([`resolve`]).
 //! - Every change of these rows raises [`Head::next`], so equal heads mean equal histories.
 
+mod documents;
 mod view;
 
+pub use documents::PastDocument;
+pub(crate) use documents::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES};
 pub use view::{CurrentLocation, History, HistoryPage, PastMailbox, PastMessage, Source};
 
 use crate::codec::{Reader, Writer};
@@ -143,10 +146,11 @@ pub(crate) enum Queue {
     Deleted = 1,
     Versions = 2,
     Names = 3,
+    Documents = 4,
 }
 
 impl Queue {
-    pub(crate) const ALL: [Queue; 3] = [Queue::Deleted, Queue::Versions, Queue::Names];
+    pub(crate) const ALL: [Queue; 4] = [Queue::Deleted, Queue::Versions, Queue::Names, Queue::Documents];
 
     pub(crate) fn key(self, at: AccountRef, sequence: u64) -> Vec<u8> {
         at.history().key(Kind::HistoryQueue, &[&[self as u8][..], &sequence.to_be_bytes()].concat())
@@ -178,6 +182,8 @@ pub(crate) struct Head {
     #[n(3)] pub(crate) messages: u64,
     #[n(4)] pub(crate) bytes: u64,
     #[n(5)] pub(crate) queues: [Extent; 3],
+    #[cbor(n(6), default)] pub(crate) documents: Extent,
+    #[cbor(n(7), default)] pub(crate) document_bytes: u64,
 }
 
 impl Head {
@@ -192,6 +198,7 @@ impl Head {
             Queue::Deleted => deleted,
             Queue::Versions => versions,
             Queue::Names => names,
+            Queue::Documents => &mut self.documents,
         }
     }
 
@@ -210,6 +217,10 @@ impl Head {
             Queue::Deleted => records > limits.max_records || self.bytes > limits.max_bytes,
             Queue::Versions => records > limits.max_records,
             Queue::Names => records > limits.max_records.min(NAMES_MAX),
+            Queue::Documents => {
+                records > limits.max_records.min(PAST_DOCUMENTS_MAX)
+                    || self.document_bytes > PAST_DOCUMENTS_MAX_BYTES
+            }
         }
     }
 
@@ -260,6 +271,8 @@ pub(crate) enum Record {
         /// The encoded keyword table, if the mailbox was deleted.
         #[cbor(n(3), with = "as_bytes")] keywords: Option<Vec<u8>>,
     },
+    /// A document, whose content is stored under the sequence number of the entry.
+    #[n(3)] Document(#[n(0)] PastDocument),
 }
 
 impl Record {
@@ -269,6 +282,7 @@ impl Record {
             Record::Deleted(emails) => (Queue::Deleted, emails.iter().flatten().count() as u64),
             Record::Versions(rows) => (Queue::Versions, rows.iter().map(|row| u64::from(row.messages)).sum()),
             Record::Name { .. } => (Queue::Names, 1),
+            Record::Document(_) => (Queue::Documents, 1),
         }
     }
 }

@@ -201,6 +201,24 @@ impl History {
         Ok(pager.page)
     }
 
+    /// Whether a position of the deleted messages names one that has been restored since.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn was_restored(&self, position: u64) -> Result<bool, Error> {
+        let range = Queue::Deleted.range(self.at, position.saturating_sub(ENTRY_EMAILS_MAX as u64), position);
+        let row = self.rows.scan(Family::Row, range, Direction::Backward)?.next().transpose()?;
+        let Some((sequence, Entry { record: Record::Deleted(emails), .. })) =
+            row.as_ref().map(Entry::of).transpose()?
+        else {
+            return Ok(false);
+        };
+        let email = (sequence..=position).zip(emails).find(|(at, _)| *at == position).and_then(|(_, id)| id);
+        let Some(email) = email else { return Ok(false) };
+        let mut deleted = Pages::new(self.at.history());
+        Ok(matches!(deleted.get(&self.rows, email.0)?, Some(Deleted::Restored(_))))
+    }
+
     fn deleted(
         &self,
         since_ms: u64,

@@ -151,6 +151,7 @@ impl Account {
             | Action::Seal { .. }
             | Action::Unseal { .. }
             | Action::Adopt { .. }
+            | Action::Revive
             | Action::Clear { .. } => Err(Refusal::NoShardMove),
         }
     }

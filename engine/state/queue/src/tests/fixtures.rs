@@ -100,6 +100,7 @@ fn script() -> Vec<Command> {
         Command::Unhold { id: fifth },
         Command::Reroute { id: fifth, domain: Some(domain.clone()), host: Some("h.example:26".into()) },
         attempted(5, 1, 800_000, vec![result(0, State::Pending)]).under_lease(None, true),
+        Command::Erase { id: fifth, indexes: vec![300] },
         Command::Transcribe { id: fifth, destination: "example.net".into(), text: "< 450 later".into() },
         Command::Delayed { id: fifth },
         Command::Cancel { id: fifth, domain: Some(domain), bounce: true, reason: "why".into() },

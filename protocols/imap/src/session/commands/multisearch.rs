@@ -134,7 +134,8 @@ impl Searching {
             }
             Response::Selected(selected) if selected.uids.is_empty() => {}
             Response::Selected(selected) => return self.search(&View::new(&selected, true)),
-            Response::Found { uids, found_modseq, modseq } => {
+            Response::Found { uids, damaged, found_modseq, modseq } => {
+                core.warn_of_damage(damaged);
                 self.send(core, &uids, found_modseq);
                 if let Some(view) = core.view.as_mut().filter(|_| !is_other) {
                     view.note(modseq);

@@ -63,7 +63,10 @@ pub(super) fn modseq_scope(returns: Option<SearchReturn>, modseq: bool) -> ModSe
 
 impl Searching {
     pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
-        let Response::Found { uids, found_modseq, modseq } = response else { return self.failed(&response) };
+        let Response::Found { uids, damaged, found_modseq, modseq } = response else {
+            return self.failed(&response);
+        };
+        core.warn_of_damage(damaged);
         let Some(view) = &mut core.view else { return Outcome::bad("No mailbox selected").of(self.tag) };
         view.note(modseq);
         let uids = uids.intersection(view.uids());

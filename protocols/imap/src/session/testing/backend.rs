@@ -281,7 +281,7 @@ impl Backend {
                     }
                 };
                 let uids = hits.iter().map(|hit| hit.0).collect();
-                Response::Found { uids, found_modseq, modseq: ModSeq(folder.modseq) }
+                Response::Found { uids, damaged: UidSet::new(), found_modseq, modseq: ModSeq(folder.modseq) }
             }
             Request::Changes { mailbox, since, known, limit, .. } => {
                 self.changes(mailbox, since, &known, limit)

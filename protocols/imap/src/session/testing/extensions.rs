@@ -39,7 +39,7 @@ impl Backend {
                 let modseq_scope = if with_modseq { ModSeqScope::All } else { ModSeqScope::None };
                 let found =
                     self.respond_selected(Request::Search { mailbox, among, criterion, modseq_scope });
-                let Response::Found { uids, found_modseq, modseq } = found else { return found };
+                let Response::Found { uids, found_modseq, modseq, .. } = found else { return found };
                 let mails = &self.by_id(mailbox).mails;
                 let summaries = uids.iter().map(|of| summary(&order, of, &mails[&of.value()])).collect();
                 Response::Arranged { messages: order.arrange(summaries), found_modseq, modseq }

@@ -1,6 +1,6 @@
-//! The handler for `/accounts/{account}/messages/export`.
+//! The handlers for `/accounts/{account}/messages/export` and `/store/dump`.
 
-use crate::http::authentication::VerifiedLogin;
+use crate::http::authentication::{Credential, VerifiedLogin};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
@@ -12,16 +12,18 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
 use estafette_directory::Refusal;
+use estafette_import_export::{ExportOptions, Pieces};
 use std::io;
 use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(export))
+    OpenApiRouter::new().routes(routes!(export)).routes(routes!(dump))
 }
 
-/// Streams the account's mail, contacts and calendars as a tar archive, from one snapshot. If a
-/// message cannot be read, the connection is closed before the end of the response.
+/// Streams the account's data as a tar archive, from one snapshot and without secrets. The file
+/// `DAMAGED.txt` names the messages that cannot be read. A token or an app password gets only mail,
+/// contacts and calendars, and only the owner gets deleted ones.
 #[utoipa::path(
     get, path = "/accounts/{account}/messages/export", operation_id = "export_account", tag = "mailboxes",
     params(wire::ExportQuery),
@@ -48,17 +50,52 @@ async fn export(
     let at = api.mail.account_ref(account.id).ok_or(Refusal::NoMailbox)?;
     api.mail.open_account(at).await?;
     let view = api.mail.account_view(api.mail.read_barrier(at).await?)?;
-    let pieces = estafette_import_export::export(Arc::clone(&api.mail), view, query.format, worker);
-    let body = futures_util::stream::unfold(Some(pieces), |pieces| async move {
+    let options = ExportOptions {
+        format: query.format,
+        with_settings: !matches!(caller.credential, Credential::Token { .. } | Credential::AppPassword),
+        with_history: caller.own().is_none_or(|own| own == account.id),
+    };
+    let pieces = estafette_import_export::export(Arc::clone(&api.mail), view, options, worker);
+    let headers = [
+        (header::CONTENT_TYPE, "application/x-tar".to_owned()),
+        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{}.tar\"", account.username)),
+    ];
+    Ok((headers, until_revoked(body(pieces))).into_response())
+}
+
+/// Lists the rows of an account, its domain and its customer, one JSON object in each line. The form
+/// may change with any version. Only the control socket accepts this request.
+#[utoipa::path(
+    get, path = "/store/dump", operation_id = "dump_account", tag = "cluster",
+    params(wire::DumpQuery),
+    responses((status = 200, description = "Success.", body = String, content_type = "text/plain")),
+)]
+async fn dump(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(query): QueryParams<wire::DumpQuery>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    caller.require_console()?;
+    let account = caller.account(&api.directory(), &query.account)?;
+    if let Some(at) = proxy::remote_location(&api, account.id) {
+        return proxy::download(&api, caller, at, request.map(|_| Body::empty())).await;
+    }
+    let worker = api.exports.try_admit(api.peers.claimant(account.id))?;
+    let at = api.mail.account_ref(account.id).ok_or(Refusal::NoMailbox)?;
+    api.mail.open_account(at).await?;
+    let view = api.mail.account_view(api.mail.read_barrier(at).await?)?;
+    let records = api.directory().dump(&account, api.peers.directory().data_key());
+    let pieces = estafette_import_export::dump(records, view, worker);
+    Ok(([(header::CONTENT_TYPE, "text/plain")], body(pieces)).into_response())
+}
+
+fn body(pieces: Pieces) -> Body {
+    Body::from_stream(futures_util::stream::unfold(Some(pieces), |pieces| async move {
         let mut pieces = pieces?;
         match pieces.recv().await {
             Some(piece) => Some((Ok(piece?), Some(pieces))),
             None => Some((Err(io::Error::other("the export has failed")), None)),
         }
-    });
-    let headers = [
-        (header::CONTENT_TYPE, "application/x-tar".to_owned()),
-        (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{}.tar\"", account.username)),
-    ];
-    Ok((headers, until_revoked(Body::from_stream(body))).into_response())
+    }))
 }

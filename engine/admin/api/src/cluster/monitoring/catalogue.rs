@@ -563,6 +563,21 @@ const BACKUPS: &[Metric] = &[
         "Backup jobs that have ended.",
     ),
     counter("estafette_backup_written_bytes_total", &[], "Bytes written to backup repositories."),
+    gauge(
+        "estafette_backup_continuous_timestamp_seconds",
+        &[],
+        "Unix time up to which the continuous backup has all changes; 0 until this node has made a pass.",
+    ),
+    gauge(
+        "estafette_backup_continuous_duration_seconds",
+        &[],
+        "Duration of the last pass of the continuous backup.",
+    ),
+    counter(
+        "estafette_backup_scanned_bytes_total",
+        &[],
+        "Bytes of the rows that backups have read and hashed.",
+    ),
 ];
 
 const STORAGE: &[Metric] = &[
@@ -635,7 +650,7 @@ const STORAGE: &[Metric] = &[
     counter(
         "estafette_storage_blobs_fetched_total",
         &[],
-        "Missing blobs that were fetched from other nodes.",
+        "Missing or corrupt blobs that were fetched from other nodes or from a backup.",
     ),
     counter("estafette_storage_scrubbed_bytes_total", &[], "Bytes verified by the scrub."),
     counter(

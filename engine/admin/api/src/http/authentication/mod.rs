@@ -165,6 +165,7 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
 type Authenticated = (AccountId, Credential, Proof);
 
 async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<Authenticated, ApiError> {
+    api.peers.require_current_directory(true).await?;
     let attempt = TokenAttempt::begin(from);
     let presented = token::Presented::parse(text).ok_or_else(token::invalid)?;
     if presented.scope(&api.directory()).is_none() {
@@ -246,6 +247,7 @@ pub(crate) fn accepted(outcome: Outcome) -> Result<Arc<Account>, ApiError> {
 pub(crate) async fn find_session(api: &Api, parts: &Parts) -> Result<(TokenHash, Arc<WebSession>), ApiError> {
     let hash = cookie::token_hash(api, &parts.headers).ok_or(ApiError::AuthenticationRequired)?;
     cookie::require_application(parts)?;
+    api.peers.require_current_directory(true).await?;
     let current = api.sign_ins.barrier().await;
     let find = || api.sign_ins.get(&hash).filter(|session| session.is_valid(&api.directory()));
     if let Some(session) = find() {

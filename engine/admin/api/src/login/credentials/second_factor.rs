@@ -68,6 +68,7 @@ async fn enable(
         return Err(wrong_code().into());
     }
     let (recovery_codes, digests) = secrets::recovery_codes()?;
+    let secret = api.peers.directory().data_key().seal(&secret.0);
     api.edit_credentials(
         caller,
         account.id,

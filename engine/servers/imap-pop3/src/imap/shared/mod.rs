@@ -74,6 +74,7 @@ pub(super) fn is_routed(mail: &MailStore, user: AccountId, has_link: bool, reque
         Request::Read { .. } => has_link,
         Request::Spool { spool_handle: None, .. } => !mail.directory().read().sharing_with(user).is_empty(),
         Request::Status { name, .. }
+        | Request::Subscribe { name, subscribed: false }
         | Request::Append { name, .. }
         | Request::Copy { to: name, .. }
         | Request::Metadata { name: Some(name) }
@@ -132,6 +133,7 @@ impl<'a> Router<'a> {
             Request::Select { name, read_only, claim_recent } => {
                 Box::pin(self.select(name, read_only, claim_recent)).await
             }
+            Request::Subscribe { name, subscribed: false } => Box::pin(self.unsubscribe(name)).await,
             // The target is not known yet, and so neither is the quota that applies.
             Request::Spool { spool_handle: None, size, pieces, binary } => {
                 let spool =
@@ -289,6 +291,27 @@ impl<'a> Router<'a> {
         Ok(Response::Selected(selected))
     }
 
+    /// Removes the names in the namespace from a list of the own account. Returns the subscribed ones,
+    /// each in its present and its stored form.
+    fn take_subscriptions(&self, all: &mut Vec<MailboxInfo>) -> Vec<(Mailbox, Mailbox)> {
+        let directory = self.mail.directory().read();
+        let owners = names::owners(&directory, self.user);
+        let subscribed = all.extract_if(.., |info| is_shared(&info.name)).filter(|info| info.subscribed);
+        subscribed.map(|info| (names::present(&directory, &owners, &info.name), info.name)).collect()
+    }
+
+    /// Ends the subscription to a shared mailbox under its present and its former names.
+    async fn unsubscribe(&mut self, name: Mailbox) -> Result<Response, Failure> {
+        let listed = self.personal(Request::Mailboxes { counts: false, deleted_bytes: false }).await?;
+        let Response::Mailboxes(mut all) = listed else { return Err(Failure::Internal) };
+        for (present, stored) in self.take_subscriptions(&mut all) {
+            if present == name && stored != name {
+                self.personal(Request::Subscribe { name: stored, subscribed: false }).await?;
+            }
+        }
+        self.personal(Request::Subscribe { name, subscribed: false }).await
+    }
+
     /// Lists the own and the shared mailboxes. The own account stores the subscriptions to both.
     async fn list(&mut self, counts: bool, deleted_bytes: bool) -> Result<Response, Failure> {
         let Response::Mailboxes(mut all) =
@@ -296,9 +319,8 @@ impl<'a> Router<'a> {
         else {
             return Err(Failure::Internal);
         };
-        let in_namespace = all.extract_if(.., |info| is_shared(&info.name));
         let mut subscribed: BTreeSet<Mailbox> =
-            in_namespace.filter(|info| info.subscribed).map(|info| info.name).collect();
+            self.take_subscriptions(&mut all).into_iter().map(|(present, _)| present).collect();
         let shared = list_shared(self.mail, self.user, counts, deleted_bytes).await;
         all.extend(
             shared.into_iter().map(|info| MailboxInfo { subscribed: subscribed.remove(&info.name), ..info }),

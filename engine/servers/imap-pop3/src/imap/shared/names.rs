@@ -4,7 +4,7 @@ use estafette_directory::Directory;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::session::OTHER_USERS;
 use estafette_mailbox::SEPARATOR;
-use estafette_types::AccountId;
+use estafette_types::{AccountId, Address};
 
 /// Stands for the separator in an address, which must be one level: U+2215 DIVISION SLASH.
 const SEPARATOR_IN_ADDRESS: &str = "\u{2215}";
@@ -40,4 +40,24 @@ pub(super) fn owners(directory: &Directory, user: AccountId) -> Vec<(AccountId, 
             Some((owner.id, address.replace(SEPARATOR, SEPARATOR_IN_ADDRESS)))
         })
         .collect()
+}
+
+/// The present form of a subscribed name, after a rename of its owner's domain or a change of the
+/// primary address. `owners` is the result of [`owners`].
+pub(super) fn present(directory: &Directory, owners: &[(AccountId, String)], name: &Mailbox) -> Mailbox {
+    let renamed = || {
+        let (level, rest) = split(name).filter(|(level, _)| owners.iter().all(|(_, now)| now != level))?;
+        let address = Address::parse(&level.replace(SEPARATOR_IN_ADDRESS, "/")).ok()?;
+        let (_, now) = owners.iter().find(|(owner, _)| had_address(directory, *owner, &address))?;
+        join(now, &Mailbox::new(rest)?)
+    };
+    renamed().unwrap_or_else(|| name.clone())
+}
+
+fn had_address(directory: &Directory, owner: AccountId, address: &Address) -> bool {
+    let Some(account) = directory.account(owner) else { return false };
+    let Some(domain) = account.domain.and_then(|id| directory.domain(id)) else { return false };
+    let mut names = domain.former_names.iter().map(|(name, _)| name).chain([&domain.name]);
+    names.any(|name| *name == address.domain)
+        && account.addresses.iter().any(|own| own.local.folded() == address.local.folded())
 }

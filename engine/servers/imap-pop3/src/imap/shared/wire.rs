@@ -217,7 +217,12 @@ subset! {
             #[n(4)] interrupted: bool,
         }
         #[n(7)] Expunged { #[n(0)] uids: UidSet, #[n(1)] modseq: ModSeq }
-        #[n(8)] Found { #[n(0)] uids: UidSet, #[n(1)] found_modseq: Option<ModSeq>, #[n(2)] modseq: ModSeq }
+        #[n(8)] Found {
+            #[n(0)] uids: UidSet,
+            #[n(1)] found_modseq: Option<ModSeq>,
+            #[n(2)] modseq: ModSeq,
+            #[n(3)] damaged: UidSet,
+        }
         #[n(18)] Flags { #[n(0)] messages: Vec<Changed>, #[n(1)] modseq: ModSeq }
     ] [
         #[n(9)] Mailboxes(#[n(0)] all: Vec<MailboxInfo>)

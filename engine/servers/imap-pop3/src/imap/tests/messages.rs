@@ -89,7 +89,7 @@ async fn only_requested_ranges_of_a_large_message_are_read() {
     assert!(matches!(structure.header(), estafette_mime::HeaderBlock::Kept(_)));
     let Response::Read(parts) = client.request(read(600_000..700_000)).await else { panic!() };
     assert_eq!(parts[0].concat(), text.as_bytes()[600_000..700_000]);
-    assert_eq!(client.failure(read(0..10)).await, Failure::Internal);
+    assert_eq!(client.failure(read(0..10)).await, Failure::Damaged);
     fixture.end().await;
 }
 
@@ -258,7 +258,7 @@ async fn a_lost_blob_is_an_error_and_not_an_expunge() {
     let (messages, through) = client.fetch(range(1, 2), BODY, 100).await;
     assert_eq!((messages.len(), through), (1, uid(1)));
     let request = Request::Fetch { mailbox, uids: set(&[2]), items: BODY, budget_bytes: 100 };
-    assert_eq!(client.failure(request).await, Failure::Internal);
+    assert_eq!(client.failure(request).await, Failure::Damaged);
     assert_eq!(client.fetch(range(1, 2), FetchItems::default(), 100).await.0.len(), 2);
     fixture.end().await;
 }

@@ -43,9 +43,7 @@ impl Draft<'_> {
         check_text("real-name", &new.real_name, true)?;
         check_hash(new.password_hash.as_ref())?;
         self.directory.need_shard(new.shard)?;
-        let username = format!("{}{:04}", prefix.name, prefix.next_number);
-        let username = Username::parse(&username).map_err(|_| Refusal::Exhausted)?;
-        prefix.next_number = prefix.next_number.checked_add(1).ok_or(Refusal::Exhausted)?;
+        let username = prefix.next_username()?;
         Ok(Account {
             id: self.next_account()?,
             username,
@@ -154,9 +152,7 @@ impl Draft<'_> {
 
     /// Refuses an address that belongs to an account, or to an alias without local delivery.
     pub(crate) fn check_free(&self, entry: &DomainEntry, local: &LocalPart) -> Result<(), Refusal> {
-        let holder = self.directory.holder_in(entry, local);
-        let alias = holder.alias.and_then(|id| self.directory.alias(id));
-        if holder.account.is_some() || alias.is_some_and(|alias| !alias.options.deliver_locally) {
+        if !self.directory.is_free(entry, local) {
             return Err(Refusal::NameTaken { name: at(local, &entry.record) });
         }
         Ok(())

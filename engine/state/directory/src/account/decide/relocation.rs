@@ -14,7 +14,10 @@ use crate::resolve::Overlay;
 use crate::store::indexes::{DomainEntry, Usage};
 use crate::store::table::{Lifetime, Owner};
 use crate::store::tables::{Record, RecordName};
-use estafette_types::{AccountId, Domain, DomainId, LocalPart};
+use estafette_types::{AccountId, Address, Domain, DomainId, LocalPart};
+
+/// The most former names that a domain remembers.
+const FORMER_NAMES_MAX: usize = 16;
 
 impl Draft<'_> {
     pub(crate) fn rename_domain(&mut self, id: DomainId, name: &Domain) -> Result<Reply, Refusal> {
@@ -36,7 +39,11 @@ impl Draft<'_> {
             }
         }
         self.audit.changed("name", Some(old), Some(name));
-        self.put(HostedDomain { name: name.clone(), ..HostedDomain::clone(&entry.record) });
+        let mut former_names = entry.record.former_names.clone();
+        former_names.retain(|(former, _)| former != name);
+        former_names.push((old.clone(), self.time_ms));
+        former_names.drain(..former_names.len().saturating_sub(FORMER_NAMES_MAX));
+        self.put(HostedDomain { name: name.clone(), former_names, ..HostedDomain::clone(&entry.record) });
         self.put(Record::DomainAlias(old.clone(), id));
         // Send-as grants are stored under the domain's own name.
         let is_old = |(pattern, grant): (&SenderPattern, &Grant)| {
@@ -95,7 +102,8 @@ impl Draft<'_> {
             Some(at(local, &to.record)),
         );
         self.put(account);
-        let alias = self.leave_aliases(old, from)?;
+        let alias =
+            self.leave_aliases(old, from, &Address { local: local.clone(), domain: to.record.name.clone() })?;
         // A catch-all can name only an account of its own plan.
         for entry in directory.customer_entries(customer).filter(|_| leaves_plan) {
             if entry.record.catch_all == Some(CatchAll::Account(id)) {
@@ -137,8 +145,24 @@ impl Draft<'_> {
         }
     }
 
+    /// The destinations of the alias that replaces an address, such that its Bcc list stays in effect.
+    /// The list of the primary address moves to the `new` one, and applies only to mail for that address.
+    fn destinations_left(&self, account: &Account, local: &LocalPart, new: &Address) -> Vec<Destination> {
+        let bcc = self.directory.user_rules(account.id).and_then(|rules| rules.bcc.get(&local.folded()));
+        if bcc.is_some() && account.addresses.first().is_some_and(|primary| primary.local == *local) {
+            return vec![Destination::Address(new.clone())];
+        }
+        let allowed = bcc.into_iter().flatten().filter(|to| self.directory.may_forward_to(account, to));
+        [Destination::Account(account.id)].into_iter().chain(allowed.cloned()).collect()
+    }
+
     /// Turns the enabled addresses of an account that leaves a domain into aliases. Returns the first.
-    fn leave_aliases(&mut self, account: &Account, from: &DomainEntry) -> Result<Option<CatchAll>, Refusal> {
+    fn leave_aliases(
+        &mut self,
+        account: &Account,
+        from: &DomainEntry,
+        new: &Address,
+    ) -> Result<Option<CatchAll>, Refusal> {
         let (domain, mut first, mut added) = (from.record.id, None, Usage::default());
         for AccountAddress { local, enabled } in &account.addresses {
             let mut alias = match self.directory.holder_in(from, local).alias {
@@ -156,8 +180,10 @@ impl Draft<'_> {
                 }
             };
             alias.options.deliver_locally = false;
-            if *enabled && !alias.destinations.contains(&Destination::Account(account.id)) {
-                alias.destinations.push(Destination::Account(account.id));
+            for to in self.destinations_left(account, local, new).into_iter().filter(|_| *enabled) {
+                if !alias.destinations.contains(&to) {
+                    alias.destinations.push(to);
+                }
             }
             first = first.or(Some(CatchAll::Alias(alias.id)).filter(|_| *enabled));
             self.put(alias);

@@ -65,7 +65,7 @@ impl Draft<'_> {
         if let Some(cluster) = self.directory.cluster() {
             return if cluster.id == new.id { Ok(Reply::Node(new.node)) } else { Err(Refusal::IsCluster) };
         }
-        let authority = new.authority_certificate.len().max(new.authority_key.as_bytes().len());
+        let authority = new.authority_certificate.len().max(new.authority_key.secret_len());
         if authority > AUTHORITY_MAX {
             return Err(Refusal::TooMany { field: "authority".to_owned(), max: AUTHORITY_MAX as u64 });
         }
@@ -89,7 +89,7 @@ impl Draft<'_> {
         address: &str,
         zone: &str,
     ) -> Result<Reply, Refusal> {
-        check_address(address)?;
+        check_node_address(address)?;
         check_text("zone", zone, true)?;
         self.audit.object = node_name(id);
         self.audit.set("address", address);
@@ -221,7 +221,7 @@ impl Draft<'_> {
         let mut node = self.directory.need_node(id)?.clone();
         match change {
             NodeChange::Address(address) => {
-                check_address(address)?;
+                check_node_address(address)?;
                 self.audit.changed("address", Some(&node.address), Some(address));
                 node.address.clone_from(address);
             }
@@ -267,7 +267,10 @@ fn node_name(id: NodeId) -> String {
 }
 
 /// Accepts `host:port`, where the host is a name, an IPv4 address or a bracketed IPv6 address.
-fn check_address(address: &str) -> Result<(), Refusal> {
+///
+/// # Errors
+/// [`Refusal::InvalidNodeAddress`].
+pub fn check_node_address(address: &str) -> Result<(), Refusal> {
     let bad_char = |c: char| c.is_whitespace() || c.is_control();
     let is_host = |host: &str| match host.strip_prefix('[') {
         Some(rest) => rest.strip_suffix(']').is_some_and(|ip| ip.parse::<Ipv6Addr>().is_ok()),

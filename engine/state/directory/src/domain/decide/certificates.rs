@@ -36,7 +36,7 @@ impl Draft<'_> {
             }
             CertificateChange::SetAccount { authority, credentials } => {
                 check_text("ACME directory", authority, false)?;
-                check_range("size of the account", credentials.expose().len() as u64, 1, PEM_MAX_BYTES)?;
+                check_range("size of the account", credentials.secret_len() as u64, 1, PEM_MAX_BYTES)?;
                 self.audit.object.clone_from(authority);
                 self.put(Record::AcmeAccount(authority.clone(), credentials.clone()));
             }
@@ -56,7 +56,7 @@ impl Draft<'_> {
     fn store_certificate(&mut self, names: &[String], new: &StoredCertificate) -> Result<(), Refusal> {
         check_range("number of host names", names.len() as u64, 1, NAMES_MAX)?;
         check_range("size of the chain", new.chain.len() as u64, 1, PEM_MAX_BYTES)?;
-        check_range("size of the key", new.key.expose().len() as u64, 1, PEM_MAX_BYTES)?;
+        check_range("size of the key", new.key.secret_len() as u64, 1, PEM_MAX_BYTES)?;
         self.audit.object = names.first().cloned().unwrap_or_default();
         self.audit.set("names", names.join(", "));
         self.audit.set("issuer", &new.issuer);

@@ -27,7 +27,7 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "default-quota".to_owned() });
         }
         let id = self.next_domain()?;
-        let mut prefix = self.prefix_for(new)?;
+        let mut prefix = self.prefix_for(&new.name, new.prefix.as_ref())?;
         prefix.domain = Some(id);
         let mut domain = HostedDomain {
             id,
@@ -45,6 +45,7 @@ impl Draft<'_> {
             created_by: self.actor.clone(),
             manager_host: None,
             address_book: true,
+            former_names: Vec::new(),
             session_epoch: 0,
         };
         let (administrator, made) = match &new.administrator {
@@ -126,10 +127,11 @@ impl Draft<'_> {
         Ok(account)
     }
 
-    fn prefix_for(&self, new: &NewDomain) -> Result<Prefix, Refusal> {
+    pub(crate) fn prefix_for(&self, domain: &Domain, asked: Option<&String>) -> Result<Prefix, Refusal> {
         let existing = |name: &str| self.directory.prefixes.get(name);
-        let fresh = |name: &str| Prefix { name: name.to_owned(), next_number: 1, domain: None };
-        if let Some(asked) = &new.prefix {
+        let next_number = self.counters.first_number.unwrap_or(1);
+        let fresh = |name: &str| Prefix { name: name.to_owned(), next_number, domain: None };
+        if let Some(asked) = asked {
             if !is_prefix(asked) {
                 return Err(Refusal::InvalidPrefix);
             }
@@ -141,7 +143,7 @@ impl Draft<'_> {
                 None => Ok(fresh(asked)),
             };
         }
-        let base = derive_prefix(&new.name);
+        let base = derive_prefix(domain);
         for turn in 0..=self.directory.prefixes.len() as u64 {
             let name = format!("{base}{}", letters(turn));
             if existing(&name).is_none() {

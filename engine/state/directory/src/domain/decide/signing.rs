@@ -122,7 +122,7 @@ impl Draft<'_> {
                 for secret in secrets.iter().chain(&before.secrets) {
                     check_range(
                         "the length of a secret",
-                        secret.as_bytes().len() as u64,
+                        secret.secret_len() as u64,
                         1,
                         SRS_SECRET_MAX_BYTES,
                     )?;

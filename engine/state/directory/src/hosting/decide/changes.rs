@@ -3,10 +3,7 @@
 use crate::cluster::ClusterOptions;
 use crate::command::{Removed, Reply};
 use crate::decide::{DAY_MS, Draft, check_range};
-use crate::hosting::{
-    DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Place, Reference, in_account, in_alias,
-    in_user_rules,
-};
+use crate::hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange, Place, Reference};
 use crate::model::{Account, CatchAll, HostedDomain};
 use crate::refusal::Refusal;
 use crate::store::image::Image;
@@ -27,9 +24,10 @@ impl Draft<'_> {
                 self.hand_over(*account, *successor, *purge)
             }
             HostingChange::DeleteDomain(id) => self.set_domain_aside(*id),
-            HostingChange::RestoreAccount(id) => self.restore_account(*id),
-            HostingChange::RestoreDomain { domain, plan } => self.restore_domain(*domain, *plan),
-            HostingChange::RestoreRecords { owner, records } => self.restore_records(*owner, records),
+            HostingChange::RestoreAccount(id) => self.restore_account(*id, None),
+            HostingChange::RestoreDomain { domain, plan } => self.restore_domain(*domain, *plan, None),
+            HostingChange::Install { run, step } => self.install(*run, step),
+            HostingChange::AwaitData { accounts, awaits } => Ok(self.await_data(accounts, *awaits)),
             HostingChange::PurgeAccount(id) => {
                 let deleted = self.directory.deleted_account(*id).filter(|deleted| !deleted.with_domain);
                 let deleted = deleted.ok_or(Refusal::UnknownAccount)?;
@@ -85,7 +83,12 @@ impl Draft<'_> {
     }
 
     fn note(&self) -> DeletionNote {
-        DeletionNote { time_ms: self.time_ms, by: self.actor.clone(), by_operator: self.by_operator }
+        DeletionNote {
+            time_ms: self.time_ms,
+            by: self.actor.clone(),
+            by_operator: self.by_operator,
+            staged_by: None,
+        }
     }
 
     pub(super) fn set_account_aside(
@@ -128,49 +131,33 @@ impl Draft<'_> {
         successor: Option<AccountId>,
     ) {
         let directory = self.directory;
-        let goes = |id: AccountId| accounts.contains(&id);
-        let referrers: BTreeSet<&Referrer> =
-            accounts.iter().filter_map(|id| directory.referrers.get(id)).flatten().collect();
-        let mut found = Vec::new();
-        for referrer in referrers {
-            let more = match *referrer {
-                Referrer::Account(id) | Referrer::UserRules(id) if goes(id) => None,
-                Referrer::Redirects(_) => None,
-                Referrer::Account(id) => directory.account(id).map(|account| in_account(account, &goes)),
-                Referrer::UserRules(id) => {
-                    directory.user_rules(id).map(|rules| in_user_rules(id, rules, &goes))
+        let goes = |holder: Owner| match holder {
+            Owner::Account(id) => accounts.contains(&id),
+            _ => Some(holder) == domain.map(Owner::Domain),
+        };
+        let (mut found, mut emptied) = (Vec::new(), BTreeSet::new());
+        for (id, reference) in directory.places_of(accounts) {
+            let successor = match &reference.place {
+                place if goes(place.holder()) => continue,
+                Place::Alias { alias, .. } => directory.successor_in(Referrer::Alias(alias.id), successor),
+                Place::Member { group: of }
+                | Place::Forward { from: of, .. }
+                | Place::Bcc { of, .. }
+                | Place::AutoReplyRule { of, .. } => {
+                    directory.successor_in(Referrer::Account(*of), successor)
                 }
-                Referrer::Alias(id) => {
-                    let alias = directory.alias(id).filter(|alias| Some(alias.domain) != domain);
-                    alias.map(|alias| in_alias(alias, &goes))
-                }
+                Place::CatchAll { to: CatchAll::Alias(alias), .. } if !emptied.contains(alias) => continue,
+                Place::CatchAll { .. } => successor,
+                Place::Administrator { .. } | Place::Delegate { .. } => None,
+                // The other places last until the purge.
+                _ => continue,
             };
-            let successor = directory.successor_in(*referrer, successor);
-            found.extend(
-                more.into_iter().flatten().map(|(id, reference)| (id, reference.taken_by(successor))),
-            );
-        }
-        let emptied = found.iter().filter_map(|(id, reference)| match &reference.place {
-            Place::Alias { alias, emptied: true } => Some((*id, alias.domain, CatchAll::Alias(alias.id))),
-            _ => None,
-        });
-        let emptied = emptied
-            .filter(|(_, domain, to)| directory.domain(*domain).is_some_and(|d| d.catch_all == Some(*to)));
-        let mut caught: Vec<_> = emptied.collect();
-        let home = accounts.first().and_then(|id| directory.domain(directory.account(*id)?.domain?));
-        for entry in home.into_iter().flat_map(|home| directory.customer_entries(home.customer)) {
-            if let Some(to @ CatchAll::Account(id)) = entry.record.catch_all
-                && goes(id)
-                && Some(entry.record.id) != domain
-            {
-                caught.push((id, entry.record.id, to));
+            let reference = reference.taken_by(successor);
+            if let Place::Alias { alias, emptied: true } = &reference.place {
+                emptied.insert(alias.id);
             }
+            found.push((id, reference));
         }
-        found.extend(
-            caught
-                .into_iter()
-                .map(|(id, domain, to)| (id, Reference::new(id, Place::CatchAll { domain, to }, successor))),
-        );
         self.put_references(found);
     }
 
@@ -187,7 +174,7 @@ impl Draft<'_> {
         }
     }
 
-    fn purge_account(&mut self, deleted: &DeletedAccount) -> Vec<Removed> {
+    pub(crate) fn purge_account(&mut self, deleted: &DeletedAccount) -> Vec<Removed> {
         let account = deleted.account.id;
         self.purge(Owner::Account(account));
         let shards = [deleted.account.shard].into_iter().chain(deleted.moving_to.map(Some));

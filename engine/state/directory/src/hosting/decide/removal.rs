@@ -128,6 +128,10 @@ impl<'a> Draft<'a> {
 
     /// Removes the records that outlast the detachment of their owner.
     pub(crate) fn purge(&mut self, owner: Owner) {
+        // A customer is purged without being detached first.
+        if let Owner::Customer(_) = owner {
+            self.put_tombstone(owner, None, Default::default());
+        }
         self.remove_owned(owner, |lifetime, restore| !is_detached(lifetime, restore));
     }
 
@@ -151,6 +155,10 @@ impl<'a> Draft<'a> {
 
     /// Refuses if a remaining domain would lose its administrator.
     fn check_administrators(&self, deletion: &Deletion, customer: CustomerId) -> Result<(), Refusal> {
+        // All domains of an erased customer go, and they may administer each other.
+        if self.directory.is_erased(Owner::Customer(customer)) {
+            return Ok(());
+        }
         let staying = self
             .directory
             .customer_entries(customer)
@@ -165,6 +173,7 @@ impl<'a> Draft<'a> {
     /// Removes references to the deleted objects, then the objects. Emptied aliases are deleted
     /// too.
     fn delete_all(&mut self, deletion: &mut Deletion) -> Result<(), Refusal> {
+        self.put_tombstones(&deletion.accounts, deletion.domain);
         let disposables = deletion.accounts.iter().flat_map(|id| self.directory.disposables_of(*id));
         deletion.aliases.extend(disposables.map(|(alias, _)| alias.id));
         let referrers: BTreeSet<Referrer> = deletion

@@ -1,30 +1,43 @@
-//! Restores deleted accounts and domains.
+//! Restores deleted accounts and domains, and those that the restore `run` has staged from a backup.
 //!
 //! The world has moved on meanwhile, so names and plan limits are checked as for new objects, and
-//! destinations that no longer exist are taken out.
+//! destinations that no longer exist are taken out. A restore from a backup has checked the plan itself.
 
 use crate::command::Reply;
 use crate::customer::Customer;
 use crate::decide::{Draft, at};
-use crate::hosting::{DeletedAccount, Place, Reference, in_account, in_alias};
-use crate::model::{Alias, AliasOptions, CatchAll, HostedDomain, PlanId, Prefix};
+use crate::hosting::{DeletedAccount, Place, Reference, in_account, in_alias, in_user_rules};
+use crate::model::{Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, HostedDomain, PlanId, Prefix};
 use crate::refusal::Refusal;
 use crate::store::image::Image;
-use crate::store::indexes::Usage;
+use crate::store::indexes::{DomainEntry, Usage};
 use crate::store::references::{References, Without};
-use crate::store::table::{Owner, Restore};
-use crate::store::tables::{Record, RecordName};
-use estafette_types::{AccountId, DomainId};
+use crate::store::table::Owner;
+use crate::store::tables::{Directory, Record, RecordName};
+use estafette_types::{AccountId, DomainId, LocalPart};
 use std::collections::BTreeSet;
 
-fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
+pub(crate) fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
     image.records().ok_or_else(|| Refusal::InvalidText { field: "records".to_owned() })
 }
 
+impl Directory {
+    /// The alias that the deletion of an account has made for one of its default addresses.
+    pub(crate) fn stand_in(&self, id: AccountId, entry: &DomainEntry, local: &LocalPart) -> Option<AliasId> {
+        let alias = self.alias(self.holder_in(entry, local).alias?)?;
+        let is_unchanged = alias.is_default()
+            && alias.created_ms == self.tombstones.get(&Owner::Account(id))?.deleted_ms
+            && alias.options == AliasOptions::default()
+            && entry.record.catch_all != Some(CatchAll::Alias(alias.id));
+        is_unchanged.then_some(alias.id)
+    }
+}
+
 impl Draft<'_> {
-    pub(crate) fn restore_account(&mut self, id: AccountId) -> Result<Reply, Refusal> {
+    pub(crate) fn restore_account(&mut self, id: AccountId, run: Option<u64>) -> Result<Reply, Refusal> {
         let directory = self.directory;
-        let deleted = directory.deleted_account(id).ok_or(Refusal::UnknownAccount)?;
+        let deleted = directory.deleted_account(id).filter(|one| one.note.staged_by == run);
+        let deleted = deleted.ok_or(Refusal::UnknownAccount)?;
         let account = &deleted.account;
         self.audit.object = account.username.to_string();
         if directory.account_named(&account.username).is_some() {
@@ -33,21 +46,15 @@ impl Draft<'_> {
         if let Some(domain) = account.domain {
             let entry = directory.need_domain(domain)?;
             for address in &account.addresses {
-                let holder = self.directory.holder_in(entry, &address.local);
-                // The deletion itself made an alias if the account had a default address.
-                let stand_in = holder.alias.and_then(|id| directory.alias(id)).filter(|alias| {
-                    alias.is_default()
-                        && alias.created_ms == deleted.note.time_ms
-                        && alias.options == AliasOptions::default()
-                        && entry.record.catch_all != Some(CatchAll::Alias(alias.id))
-                });
-                match stand_in {
-                    Some(alias) => self.remove(RecordName::Alias(alias.id)),
+                match directory.stand_in(id, entry, &address.local) {
+                    Some(alias) => self.remove(RecordName::Alias(alias)),
                     None => self.check_free(entry, &address.local)?,
                 }
                 self.audit.set("address", at(&address.local, &entry.record));
             }
-            self.check_growth(domain, Usage::default(), Usage::of_account(account))?;
+            if run.is_none() {
+                self.check_growth(domain, Usage::default(), Usage::of_account(account))?;
+            }
         }
         let waiting = self.put_back(deleted, &|other| other != id && directory.account(other).is_none())?;
         self.put_references(waiting);
@@ -67,7 +74,15 @@ impl Draft<'_> {
         self.put(restored);
         self.put_without(records(&deleted.set_aside)?, is_absent);
         self.remove(RecordName::DeletedAccount(account.id));
-        Ok(in_account(account, is_absent))
+        self.close_tombstone(Owner::Account(account.id), deleted.note.staged_by.is_some());
+        let mut rules = self.user_rules(account.id);
+        let mut waiting = in_user_rules(account.id, &rules, is_absent);
+        if !waiting.is_empty() {
+            rules.translate(&Without(is_absent));
+            self.put_user_rules(account.id, rules)?;
+        }
+        waiting.extend(in_account(account, is_absent));
+        Ok(waiting)
     }
 
     /// Writes records without their references to absent accounts.
@@ -87,23 +102,15 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Accepts only records of `owner` in the tables that are copied from a backup.
-    pub(crate) fn restore_records(&mut self, owner: Owner, image: &Image) -> Result<Reply, Refusal> {
+    pub(crate) fn restore_domain(
+        &mut self,
+        id: DomainId,
+        plan: Option<PlanId>,
+        run: Option<u64>,
+    ) -> Result<Reply, Refusal> {
         let directory = self.directory;
-        self.name_in_audit(owner)?;
-        let allowed = directory.names_of(owner, |_, restore| restore == Restore::Copied);
-        let mut missing = Vec::new();
-        for record in records(image)? {
-            let name = record.name().filter(|name| allowed.contains(name)).ok_or(Refusal::NotAllowed)?;
-            missing.extend((!directory.has_record(&name)).then_some(record));
-        }
-        self.put_without(missing, &|id| directory.need_mailbox(id).is_err());
-        Ok(Reply::Done)
-    }
-
-    pub(crate) fn restore_domain(&mut self, id: DomainId, plan: Option<PlanId>) -> Result<Reply, Refusal> {
-        let directory = self.directory;
-        let deleted = directory.deleted_domain(id).ok_or(Refusal::UnknownDomain)?;
+        let deleted = directory.deleted_domain(id).filter(|one| one.note.staged_by == run);
+        let deleted = deleted.ok_or(Refusal::UnknownDomain)?;
         let accounts = directory.deleted_accounts_of(id).filter(|one| one.with_domain);
         let accounts: Vec<&DeletedAccount> = accounts.map(AsRef::as_ref).collect();
         let set_aside = records(&deleted.set_aside)?;
@@ -115,7 +122,8 @@ impl Draft<'_> {
             None => directory.need_customer(domain.customer)?.clone(),
         };
         domain.administrator = self.restored_administrator(&domain, &own)?;
-        self.check_room(&customer, &domain, &set_aside, &accounts)?;
+        directory.need_plan(&customer)?;
+        self.check_room(run.is_none().then_some(&customer), &domain, &set_aside, &accounts)?;
         let mut waiting = Vec::new();
         let (mut aliases, mut others) = (Vec::new(), Vec::new());
         for record in set_aside {
@@ -142,7 +150,9 @@ impl Draft<'_> {
         self.audit.object = domain.name.to_string();
         self.audit.set("accounts", accounts.len());
         self.take_prefix(&domain)?;
-        self.put(domain);
+        self.put(domain.clone());
+        self.close_tombstone(Owner::Domain(id), run.is_some());
+        self.add_default_aliases(&domain, &accounts, &aliases)?;
         self.remove(RecordName::DeletedDomain(id));
         self.put_without(others, &is_absent);
         for account in accounts {
@@ -151,6 +161,22 @@ impl Draft<'_> {
         aliases.into_iter().for_each(|alias| self.put(alias));
         self.put_references(waiting);
         Ok(Reply::Done)
+    }
+
+    /// Creates the default addresses that belonged to an account which does not return with its domain.
+    fn add_default_aliases(
+        &mut self,
+        domain: &HostedDomain,
+        accounts: &[&DeletedAccount],
+        aliases: &[Alias],
+    ) -> Result<(), Refusal> {
+        let addresses = accounts.iter().flat_map(|one| &one.account.addresses).map(|address| &address.local);
+        let held: BTreeSet<String> =
+            addresses.chain(aliases.iter().map(|one| &one.local)).map(LocalPart::folded).collect();
+        let missing = DEFAULT_ADDRESSES.into_iter().filter(|name| !held.contains(*name));
+        missing
+            .flat_map(LocalPart::parse)
+            .try_for_each(|name| self.put_default_alias(domain.id, name, domain.administrator))
     }
 
     /// The administrator of a deleted domain, or a successor if it was deleted or has left the customer.
@@ -170,10 +196,10 @@ impl Draft<'_> {
         successor.or(own.first().copied()).ok_or(Refusal::UnknownAccount)
     }
 
-    /// Checks that the names of a deleted domain are free, and that its plan has room for it.
+    /// Checks that the names of a deleted domain are free, and that `customer` has room for it.
     fn check_room(
         &self,
-        customer: &Customer,
+        customer: Option<&Customer>,
         domain: &HostedDomain,
         set_aside: &[Record],
         accounts: &[&DeletedAccount],
@@ -195,7 +221,7 @@ impl Draft<'_> {
         }
         let administrator =
             accounts.iter().map(|one| &one.account).find(|one| one.id == domain.administrator);
-        self.check_room_for_domain(customer, asked, administrator)
+        customer.map_or(Ok(()), |customer| self.check_room_for_domain(customer, asked, administrator))
     }
 
     fn take_prefix(&mut self, domain: &HostedDomain) -> Result<(), Refusal> {

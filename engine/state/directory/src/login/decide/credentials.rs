@@ -92,7 +92,8 @@ impl Draft<'_> {
         match edit {
             CredentialEdit::EnableSecondFactor { secret, recovery_codes } => {
                 let recovery_codes = recovery_codes.clone();
-                let factor = SecondFactor { secret: *secret, created_ms: self.time_ms, recovery_codes };
+                let factor =
+                    SecondFactor { secret: secret.clone(), created_ms: self.time_ms, recovery_codes };
                 if all.second_factor.replace(factor).is_some() {
                     return Err(CredentialRefusal::SecondFactorExists.into());
                 }

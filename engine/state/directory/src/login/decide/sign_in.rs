@@ -162,9 +162,9 @@ impl Draft<'_> {
                     events.promoted.extend(administrator.map(|account| account.id));
                 }
                 Write::Put(Record::DomainAccess(id, new)) => self.appointments(*id, new, &mut events),
-                Write::Put(Record::Credentials(id, new)) => {
-                    let stamp = new.second_factor.as_ref().map(|factor| (factor.secret, factor.created_ms));
-                    if stamp != directory.second_factor(*id).map(|factor| (factor.secret, factor.created_ms))
+                Write::Put(Record::Credentials(id, new)) if directory.account(*id).is_some() => {
+                    let stamp = new.second_factor.as_ref().map(|factor| (&factor.secret, factor.created_ms));
+                    if stamp != directory.second_factor(*id).map(|factor| (&factor.secret, factor.created_ms))
                     {
                         events.signed_out.insert(*id);
                         events.unlinked.insert(*id);
@@ -221,6 +221,14 @@ impl Draft<'_> {
         let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
         self.revoke_single_use_links(&events);
         let mut changed: BTreeMap<AccountId, SignInRecord> = BTreeMap::new();
+        // An account that returns has no links, because the other passwords may have changed meanwhile.
+        for write in &self.writes {
+            if let Write::Put(Record::SignIn(id, record)) = write
+                && directory.account(*id).is_none()
+            {
+                changed.insert(*id, SignInRecord { links: Vec::new(), ..record.clone() });
+            }
+        }
         for (holder, link) in events.unlinked.iter().flat_map(|to| directory.links_to(*to)) {
             let record = changed.entry(holder).or_insert_with(|| self.sign_in_record(holder));
             record.links.retain(|other| other.to != link.to);

@@ -152,7 +152,7 @@ impl Draft<'_> {
     }
 
     /// Ends the powers of the accounts that the pending writes delete, in the domains that stay.
-    /// Undoing the deletion does not bring them back.
+    /// They wait as references until the deletion is undone.
     pub(crate) fn end_powers(&mut self) {
         let (mut accounts, mut domains) = (BTreeSet::new(), BTreeSet::new());
         for write in &self.writes {

@@ -270,10 +270,11 @@ function Scheduled({
       <ul>
         {scheduled
           .slice(0, SCHEDULED_SHOWN)
-          .map(({ send_ms, recipients, recipient_count }, index) => (
+          .map(({ send_ms, recipients, recipient_count, held }, index) => (
             <li key={index}>
               <Time value={new Date(send_ms)} /> · {recipients.join(', ')}{' '}
               {more(recipient_count - recipients.length)}
+              {held && <> · {t('limits-restored')}</>}
             </li>
           ))}
         {count > SCHEDULED_SHOWN && <li>{more(count - SCHEDULED_SHOWN)}</li>}

@@ -160,6 +160,10 @@ function Summary({ list }: { list: Schemas['BackupList'] }) {
               t('backups-last-verified'),
               <Time relative value={verified && new Date(verified.time_ms)} />,
             ],
+            [
+              t('backups-current'),
+              <Time relative value={list.current_ms ? new Date(list.current_ms) : null} />,
+            ],
             [t('backups-next'), <Time value={list.next_ms ? new Date(list.next_ms) : null} />],
           ]}
         />

@@ -12,6 +12,7 @@ backups-encryption = Encryption
 backups-encrypted = On (age)
 backups-unencrypted = Off
 backups-last-verified = Newest verified backup
+backups-current = Last continuous backup
 backups-next = Next scheduled backup
 backups-time = Date
 backups-messages = Messages
@@ -34,6 +35,16 @@ backups-kind-scheduled = Nightly backup
 backups-kind-verify = Verification
 backups-kind-prune = Deletion
 backups-kind-restore = Restore
+backups-kind-export = Export of an image
+backups-kind-import = Import of an image
+backups-result-export = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}; { $size } written
+backups-result-import = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}
 backups-result-create = { $messages ->
     [one] { $messages } message
    *[other] { $messages } messages
@@ -48,7 +59,9 @@ backups-result-verify = { $messages ->
 }
 backups-result-prune = Backups deleted: { $removed }; data deleted: { $size }
 backups-result-restore = Messages restored: { $messages }; already there: { $present }
-backups-more-problems = Further problems: { $count }
+backups-dry-run = This was a dry run. Nothing was changed.
+backups-created = Accounts, domains, customers and plans brought back: { $count }
+backups-more-problems = Further problems and notes: { $count }
 backups-state-queued = Waiting
 backups-state-running = Running
 backups-state-done = Done
@@ -78,7 +91,7 @@ backups-older = Show older messages
 backups-place = Destination
 backups-place-beside = A separate folder
 backups-place-original = The original folders
-backups-place-original-help = Messages that are still there are skipped. For a whole account, missing contacts and events return too.
+backups-place-original-help = Messages that are still in any folder are skipped, and those in the Trash move back. For a whole account, missing contacts and events return too.
 backups-new-folder = Name of the folder
 backups-default-folder = Restored { $day }
 

@@ -12,6 +12,7 @@ backups-encryption = Chiffrement
 backups-encrypted = Activé (age)
 backups-unencrypted = Désactivé
 backups-last-verified = Dernière sauvegarde vérifiée
+backups-current = Dernière sauvegarde continue
 backups-next = Prochaine sauvegarde planifiée
 backups-time = Date
 backups-messages = Messages
@@ -34,6 +35,16 @@ backups-kind-scheduled = Sauvegarde nocturne
 backups-kind-verify = Vérification
 backups-kind-prune = Suppression
 backups-kind-restore = Restauration
+backups-kind-export = Export d’une image
+backups-kind-import = Import d’une image
+backups-result-export = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+} ; { $size } écrits
+backups-result-import = { $messages ->
+    [one] { $messages } message
+   *[other] { $messages } messages
+}
 backups-result-create = { $messages ->
     [one] { $messages } message
    *[other] { $messages } messages
@@ -48,7 +59,9 @@ backups-result-verify = { $messages ->
 }
 backups-result-prune = Sauvegardes supprimées : { $removed } ; données supprimées : { $size }
 backups-result-restore = Messages restaurés : { $messages } ; déjà présents : { $present }
-backups-more-problems = Autres problèmes : { $count }
+backups-dry-run = Il s’agissait d’une simulation. Rien n’a été modifié.
+backups-created = Comptes, domaines, clients et offres rétablis : { $count }
+backups-more-problems = Autres problèmes et remarques : { $count }
 backups-state-queued = En attente
 backups-state-running = En cours
 backups-state-done = Terminée
@@ -78,7 +91,7 @@ backups-older = Afficher les messages plus anciens
 backups-place = Destination
 backups-place-beside = Un dossier à part
 backups-place-original = Les dossiers d’origine
-backups-place-original-help = Les messages qui s’y trouvent encore sont ignorés. Pour un compte entier, les contacts et événements manquants reviennent aussi.
+backups-place-original-help = Les messages encore présents dans un dossier sont ignorés, et ceux de la corbeille reprennent leur place. Pour un compte entier, les contacts et événements manquants reviennent aussi.
 backups-new-folder = Nom du dossier
 backups-default-folder = Restauré { $day }
 

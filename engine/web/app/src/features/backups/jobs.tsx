@@ -29,7 +29,8 @@ export function State({ state }: { state: keyof typeof TONES }) {
 
 function Outcome({ job: { kind, state, error, result } }: { job: Job }) {
   const [t, f] = [useT(), useFormat()];
-  const more = result.problem_count - result.problems.length;
+  const more =
+    result.problem_count + result.left_out_count - result.problems.length - result.left_out.length;
   const values = {
     messages: result.messages,
     present: result.present,
@@ -42,7 +43,11 @@ function Outcome({ job: { kind, state, error, result } }: { job: Job }) {
         <span>{t(`backups-result-${kind}`, values)}</span>
       )}
       {error && <strong lang="en">{error}</strong>}
-      {result.problems.map(({ object, reason }, index) => (
+      {result.dry_run && <strong>{t('backups-dry-run')}</strong>}
+      {result.created_count > 0 && (
+        <span>{t('backups-created', { count: result.created_count })}</span>
+      )}
+      {[...result.problems, ...result.left_out].map(({ object, reason }, index) => (
         <span key={index} className="muted" lang="en">
           {object}: {reason}
         </span>

@@ -17,7 +17,13 @@ import { Play, Trash2, Unplug, Waves } from 'lucide-react';
 
 type Node = Pick<Schemas['ClusterNode'], 'id' | 'state' | 'zone' | 'address' | 'safe_to_stop'>;
 
-const TONES: Record<string, Tone> = { active: 'success', leaving: 'info', unreachable: 'warning' };
+const TONES: Record<string, Tone> = {
+  active: 'success',
+  leaving: 'info',
+  unreachable: 'warning',
+  rebuilding: 'warning',
+  behind: 'warning',
+};
 
 export function Nodes({ cluster }: { cluster: Schemas['ClusterStatus'] }) {
   const [t, f] = [useT(), useFormat()];

@@ -7,7 +7,7 @@ import { Check, CheckCheck, CircleAlert, Clock, type LucideIcon } from 'lucide-r
 import { useEffect, useState } from 'react';
 import './delivery.css';
 import { compose } from './requests';
-import { cancelSubmission, type RecipientStatus, type Submission } from './submission';
+import { cancelSubmission, isRestored, type RecipientStatus, type Submission } from './submission';
 
 /** The queue's progress is not pushed, so it is polled, less and less often, while someone waits. */
 const POLL_MS = { min: 1000, max: 30_000 };
@@ -112,7 +112,11 @@ export function DeliveryStatus({ emailId }: { emailId: string }) {
     );
     return (
       <div className="delivery">
-        <Alert action={action}>{t('delivery-held', { time: f.dateTime(submission.sendAt) })}</Alert>
+        <Alert action={action}>
+          {isRestored(submission)
+            ? t('delivery-restored')
+            : t('delivery-held', { time: f.dateTime(submission.sendAt) })}
+        </Alert>
       </div>
     );
   }

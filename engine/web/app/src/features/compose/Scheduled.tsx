@@ -8,7 +8,7 @@ import { CalendarClock } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import './delivery.css';
 import { compose } from './requests';
-import { cancelSubmission } from './submission';
+import { cancelSubmission, isRestored, type Submission } from './submission';
 
 const LISTED_MAX = 100;
 /** A hold of at most this many seconds is the time for undoing, and not a schedule. */
@@ -18,12 +18,13 @@ interface Held {
   id: string;
   emailId: string;
   sendAt: string;
+  deliveryStatus: Submission['deliveryStatus'];
   envelope: { mailFrom: { parameters?: { HOLDFOR?: string } | null }; rcptTo: { email: string }[] };
 }
 
 async function readHeld() {
   const query = { filter: { undoStatus: 'pending' }, sort: [{ property: 'sentAt' }] };
-  const properties = ['emailId', 'sendAt', 'envelope'];
+  const properties = ['emailId', 'sendAt', 'envelope', 'deliveryStatus'];
   const emailIds = ref(1, 'EmailSubmission/get', '/list/*/emailId');
   const results = await request([
     ['EmailSubmission/query', { ...query, limit: LISTED_MAX }],
@@ -34,7 +35,9 @@ async function readHeld() {
   return results
     .get<GetResponse<Held>>(1)
     .list.filter(
-      ({ envelope }) => !(Number(envelope.mailFrom.parameters?.HOLDFOR) <= UNDO_MAX_SECONDS),
+      (held) =>
+        isRestored(held) ||
+        !(Number(held.envelope.mailFrom.parameters?.HOLDFOR) <= UNDO_MAX_SECONDS),
     )
     .map((held) => ({ ...held, email: emails.find(({ id }) => id === held.emailId) }))
     .sort((a, b) => Date.parse(a.sendAt) - Date.parse(b.sendAt));
@@ -73,7 +76,11 @@ export function Scheduled() {
             <CalendarClock aria-hidden />
             <div>
               <strong>{name}</strong>
-              <span>{t('delivery-scheduled-for', { time: f.dateTime(entry.sendAt) })}</span>
+              <span>
+                {isRestored(entry)
+                  ? t('delivery-restored')
+                  : t('delivery-scheduled-for', { time: f.dateTime(entry.sendAt) })}
+              </span>
             </div>
             <Button
               small

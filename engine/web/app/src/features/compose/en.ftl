@@ -127,6 +127,7 @@ compose-unconfirmed-body = The message may have been sent. Trying again is safe:
 delivery-title = Delivery
 delivery-summary = Delivered to { $done } of { $count } recipients
 delivery-held = This message will be sent on { $time }, even if you delete it.
+delivery-restored = Held after a restore from a backup, because it may have been sent already. To send it yourself, cancel it first.
 delivery-scheduled = Scheduled messages
 delivery-scheduled-for = Will be sent on { $time }
 delivery-cancel-named = Cancel the sending of { $name }

@@ -131,6 +131,7 @@ delivery-summary =
        *[other] Distribué à { $done } destinataires sur { $count }
     }
 delivery-held = Ce message sera envoyé le { $time }, même si vous le supprimez.
+delivery-restored = Retenu après une restauration, car il a peut-être déjà été envoyé. Pour l’envoyer vous-même, annulez-le d’abord.
 delivery-scheduled = Messages programmés
 delivery-scheduled-for = Sera envoyé le { $time }
 delivery-cancel-named = Annuler l’envoi de { $name }

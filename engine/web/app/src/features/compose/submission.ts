@@ -23,6 +23,10 @@ export interface Submission {
   deliveryStatus: Record<string, RecipientStatus> | null;
 }
 
+/** Whether a pending submission has returned from a backup, and waits for an operator. */
+export const isRestored = ({ deliveryStatus }: Pick<Submission, 'deliveryStatus'>) =>
+  Object.values(deliveryStatus ?? {}).some(({ smtpReply }) => smtpReply.startsWith('451 4.3.2'));
+
 /** Whether a request may succeed if it is made again. */
 export const isTransient = (error: unknown) =>
   error instanceof JmapError

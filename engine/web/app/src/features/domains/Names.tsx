@@ -2,6 +2,7 @@ import { allPages, api, call, type Schemas } from '@/api';
 import { path, useAccess } from '@/app';
 import { useT } from '@/i18n';
 import { Card, Form, Link, Loaded, Muted, Stack, Table, TextField, confirm, useForm } from '@/ui';
+import { toast } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { deleteDomain } from './actions';
 import { DeletedDomains } from './deletedLists';
@@ -26,7 +27,9 @@ export function DomainAliases({ domain }: { domain: Schemas['Domain'] }) {
         danger: true,
       })
     ) {
-      await call(api.DELETE('/domains/{domain}/aliases/{alias}', at(name)));
+      const removed = await call(api.DELETE('/domains/{domain}/aliases/{alias}', at(name)));
+      const lists = removed.still_named_by.join(', ');
+      if (lists) toast(t('domains-alias-still-named', { name, lists }), { tone: 'danger' });
     }
   };
   return (

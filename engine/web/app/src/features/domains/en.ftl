@@ -82,6 +82,7 @@ domains-aliases-ask = The operator adds and removes domain aliases.
 domains-alias-new = New domain alias
 domains-alias-remove = Remove { $name }?
 domains-alias-remove-body = Mail to this name is refused from now on, and its DKIM keys are lost.
+domains-alias-still-named = These addresses still pass mail to { $name }, which is no longer hosted here: { $lists }
 domains-subdomains-help = A subdomain has accounts and aliases of its own, and shares this domain’s plan.
 domains-subdomain-new = New subdomain
 domains-left = { $count ->
@@ -129,6 +130,7 @@ limits-new-recipients-per-day = New recipients per day
 limits-forwarded-recipients-per-hour = Forwarded recipients per hour
 limits-forwarded-recipients-per-day = Forwarded recipients per day
 limits-customer-help = They apply to all domains of the customer together. An empty field keeps the inherited limit.
+limits-restored = held after a restore
 limits-scheduled = Messages scheduled for later: { $count }
 
 deleted-help = Deleted accounts and domains keep their mail and settings for a while, and can be restored.

@@ -82,6 +82,7 @@ domains-aliases-ask = C’est l’opérateur qui ajoute et retire les alias de d
 domains-alias-new = Nouvel alias de domaine
 domains-alias-remove = Retirer { $name } ?
 domains-alias-remove-body = Le courrier adressé à ce nom sera refusé, et ses clés DKIM seront perdues.
+domains-alias-still-named = Ces adresses transmettent encore du courrier à { $name }, qui n’est plus hébergé ici : { $lists }
 domains-subdomains-help = Un sous-domaine a ses propres comptes et alias, et partage l’offre de ce domaine.
 domains-subdomain-new = Nouveau sous-domaine
 domains-left = { $count ->
@@ -129,6 +130,7 @@ limits-new-recipients-per-day = Nouveaux destinataires par jour
 limits-forwarded-recipients-per-hour = Destinataires de transferts par heure
 limits-forwarded-recipients-per-day = Destinataires de transferts par jour
 limits-customer-help = Elles s’appliquent à l’ensemble des domaines du client. Un champ vide garde la limite héritée.
+limits-restored = retenu après une restauration
 limits-scheduled = Messages programmés : { $count }
 
 deleted-help = Les comptes et domaines supprimés gardent un temps leur courrier et leurs réglages, et peuvent être restaurés.

@@ -5,6 +5,7 @@ import { Alert, Button, Card, confirm, DateField, Form, Loaded, Page, Tabs } fro
 import { toast, useForm } from '@/ui';
 import { Eraser } from 'lucide-react';
 import { clockTime, momentOf } from '../compose/times';
+import { Documents } from './Documents';
 import { Messages } from './Messages';
 
 type History = Schemas['MailHistory'];
@@ -27,6 +28,7 @@ export default function Restore() {
                 tabs={[
                   { id: 'deleted', label: t('past-deleted'), content: <Deleted {...history} /> },
                   { id: 'moment', label: t('past-moment'), content: <Moment {...history} /> },
+                  { id: 'documents', label: t('past-documents'), content: <Documents /> },
                 ]}
               />
               <Erase {...history} />

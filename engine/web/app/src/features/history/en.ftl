@@ -1,4 +1,4 @@
-past-help = Bring back deleted mail, or look at your mailbox as it was at an earlier time. Only you can see this.
+past-help = Bring back deleted mail, contacts and events, or look at your mailbox as it was at an earlier time. Only you can see this.
 past-off = This server does not keep deleted mail.
 past-deleted = Deleted mail
 past-deleted-none = No deleted mail
@@ -66,5 +66,20 @@ past-kept-help = Deleted mail is kept for { $time } and does not count towards y
 }
 past-erase-all = Erase the history
 past-erase-all-title = Erase the history?
-past-erase-all-body = All deleted mail ({ $size }) and all earlier states of your mailbox will be lost. The mail in your folders stays. This cannot be undone.
+past-erase-all-body = All deleted mail ({ $size }) and all earlier states of your mailbox, contacts and events will be lost. The mail in your folders stays. This cannot be undone.
 past-erased-all = The history is erased.
+past-documents = Contacts and events
+past-documents-none = No earlier contacts or events
+past-documents-none-help = The earlier version appears here when a contact or an event is changed or deleted.
+past-documents-help = Restoring replaces the present version, which then appears in this list. A copy goes to the address book or calendar “Restored”. Attendees get no mail.
+past-documents-search = Search names and titles
+past-documents-kind = Type
+past-documents-contact = Contact
+past-documents-event = Event
+past-documents-until = Changed or deleted
+past-documents-copy = Restore a copy
+past-documents-restored = { $count ->
+    [0] Nothing was missing.
+    [one] { $count } entry is restored.
+   *[other] { $count } entries are restored.
+}

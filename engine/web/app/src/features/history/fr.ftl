@@ -1,4 +1,4 @@
-past-help = Récupérez du courrier supprimé, ou consultez votre boîte telle qu’elle était à un moment passé. Personne d’autre n’y a accès.
+past-help = Récupérez du courrier, des contacts et des événements supprimés, ou consultez votre boîte telle qu’elle était à un moment passé. Personne d’autre n’y a accès.
 past-off = Ce serveur ne conserve pas le courrier supprimé.
 past-deleted = Courrier supprimé
 past-deleted-none = Aucun courrier supprimé
@@ -66,5 +66,20 @@ past-kept-help = Le courrier supprimé est conservé { $time } et ne compte pas 
 }
 past-erase-all = Effacer l’historique
 past-erase-all-title = Effacer l’historique ?
-past-erase-all-body = Tout le courrier supprimé ({ $size }) et tous les états antérieurs de votre boîte seront perdus. Le courrier de vos dossiers reste en place. Cette action est irréversible.
+past-erase-all-body = Tout le courrier supprimé ({ $size }) et tous les états antérieurs de votre boîte, de vos contacts et de vos événements seront perdus. Le courrier de vos dossiers reste en place. Cette action est irréversible.
 past-erased-all = L’historique est effacé.
+past-documents = Contacts et événements
+past-documents-none = Aucun contact ni événement antérieur
+past-documents-none-help = La version précédente apparaît ici lorsqu’un contact ou un événement est modifié ou supprimé.
+past-documents-help = La restauration remplace la version actuelle, qui apparaît alors dans cette liste. Une copie va dans le carnet d’adresses ou l’agenda « Restored ». Les participants ne reçoivent aucun message.
+past-documents-search = Chercher un nom ou un titre
+past-documents-kind = Type
+past-documents-contact = Contact
+past-documents-event = Événement
+past-documents-until = Modifié ou supprimé
+past-documents-copy = Restaurer une copie
+past-documents-restored = { $count ->
+    [0] Il ne manquait rien.
+    [one] { $count } élément est restauré.
+   *[other] { $count } éléments sont restaurés.
+}

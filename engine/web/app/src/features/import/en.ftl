@@ -47,7 +47,7 @@ mail-import-tested = The login works: { $count ->
     }.
 mail-import-start = Start
 mail-export = Export
-mail-export-help = Downloads all mail, contacts and calendars as one tar archive. Most mail programs read mbox files; Maildir suits another server.
+mail-export-help = Downloads all mail, contacts, calendars and settings as one tar archive. Your own export also has the deleted mail that can still be restored. Most mail programs read mbox files; Maildir suits another server.
 mail-export-mbox = mbox files
 mail-export-eml = EML files
 mail-export-maildir = Maildir

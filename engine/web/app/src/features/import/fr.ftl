@@ -47,7 +47,7 @@ mail-import-tested = La connexion fonctionne : { $count ->
     }.
 mail-import-start = Démarrer
 mail-export = Exporter
-mail-export-help = Télécharge tout le courrier, les contacts et les agendas dans une archive tar. La plupart des logiciels de messagerie lisent les fichiers mbox ; Maildir convient à un autre serveur.
+mail-export-help = Télécharge tout le courrier, les contacts, les agendas et les réglages dans une archive tar. Votre propre export contient aussi le courrier supprimé qui peut encore être restauré. La plupart des logiciels de messagerie lisent les fichiers mbox ; Maildir convient à un autre serveur.
 mail-export-mbox = Fichiers mbox
 mail-export-eml = Fichiers EML
 mail-export-maildir = Maildir

@@ -4,16 +4,16 @@
 //! Messages are fetched in batches that are bounded by count and size. Only the requested byte
 //! ranges are read, and a section larger than a batch is streamed with backpressure. `\Seen` is set
 //! for each batch before that batch is sent. A FETCH of nothing but FLAGS, UID and MODSEQ asks the
-//! backend only for these.
+//! backend only for these. A damaged message is skipped, and named in the tagged response.
 
 mod render;
 pub(in crate::session) mod source;
 
 use self::render::Piece;
 use self::source::Source;
-use super::super::core::{Core, Next, Outcome, refused, uid_numbers};
+use super::super::core::{Core, Next, Outcome, damage_outcome, refused, uid_numbers};
 use super::super::flags::{Flags, SystemFlags};
-use super::super::request::{BlobKey, Changed, FetchItems, Message, Request, Response};
+use super::super::request::{BlobKey, Changed, Failure, FetchItems, Message, Request, Response};
 use super::super::share::{Share, id_suffix};
 use super::super::sync::Then;
 use super::Pending;
@@ -90,6 +90,10 @@ pub(crate) struct Fetching {
     missing: bool,
     /// A part could not be decoded.
     undecodable: bool,
+    /// The messages that could not be read.
+    damaged: UidSet,
+    /// Whether messages are requested one by one, to find the damaged one of a batch.
+    is_isolating: bool,
     /// The result of the SELECT, if this is its resynchronization.
     selecting: Option<Outcome>,
 }
@@ -209,6 +213,8 @@ fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outco
         outstanding: Outstanding::Nothing,
         missing: false,
         undecodable: false,
+        damaged: UidSet::new(),
+        is_isolating: false,
         selecting,
     });
     let Some(since) = what.changed_since.filter(|_| what.vanished) else { return fetching.resume(core) };
@@ -236,7 +242,9 @@ impl Fetching {
         if !self.ready.is_empty() {
             return self.request_parts(core);
         }
-        let batch = if self.plan.is_flags_only {
+        let batch = if self.is_isolating {
+            1
+        } else if self.plan.is_flags_only {
             core.config.changes_batch
         } else {
             core.config.fetch_batch_messages
@@ -302,10 +310,31 @@ impl Fetching {
                 }
                 Next::Drain(Pending::Fetch(self))
             }
+            (Outstanding::Messages(requested), Response::Failed(Failure::Damaged)) => {
+                if self.must_isolate(&requested) {
+                    self.rest = requested.union(&self.rest);
+                }
+                self.resume(core)
+            }
+            (Outstanding::Parts(group), Response::Failed(Failure::Damaged)) => {
+                if self.must_isolate(&group.iter().map(|(ready, _)| ready.message.uid).collect()) {
+                    group.into_iter().rev().for_each(|(ready, _)| self.ready.push_front(ready));
+                }
+                self.resume(core)
+            }
             // The length of the literal was already sent, so the response cannot be completed.
             (Outstanding::Stream { .. }, _) => Next::Abort,
             (_, other) => self.fail(core, &other),
         }
+    }
+
+    /// Notes that one of `uids` is damaged, and returns whether they must be requested again.
+    fn must_isolate(&mut self, uids: &UidSet) -> bool {
+        self.is_isolating = uids.len() > 1;
+        if !self.is_isolating {
+            self.damaged = self.damaged.union(uids);
+        }
+        self.is_isolating
     }
 
     fn fail(self, core: &mut Core, response: &Response) -> Next {
@@ -373,7 +402,7 @@ impl Fetching {
             let read: u64 = needed.iter().map(|range| range.end - range.start).sum();
             let size = read.saturating_add(source::bytes_in_memory(message));
             let first = group.is_empty();
-            if !first && size.saturating_add(bytes) > self.plan.budget_bytes {
+            if !first && (self.is_isolating || size.saturating_add(bytes) > self.plan.budget_bytes) {
                 break;
             }
             bytes = size.saturating_add(bytes);
@@ -427,6 +456,8 @@ impl Fetching {
     fn complete(self, core: &mut Core) -> Next {
         let outcome = if let Some(outcome) = self.selecting {
             outcome
+        } else if !self.damaged.is_empty() {
+            damage_outcome(self.damaged)
         } else if self.undecodable {
             Outcome::no(
                 Some(Code::UnknownCte),

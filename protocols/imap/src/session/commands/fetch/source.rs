@@ -182,7 +182,13 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
             Some((Located::Raw(_), _)) if matches!(attribute, FetchAttribute::BinarySize(_)) => continue,
             Some((Located::Raw(range), partial)) => {
                 let range = clip(&range, partial);
-                if range.end - range.start > plan.budget_bytes { continue } else { range }
+                match range.end - range.start > plan.budget_bytes {
+                    false => range,
+                    // The backend has checked a message whose body was requested.
+                    true if plan.items.body => continue,
+                    // Known damage must show before the literal begins.
+                    true => range.start..range.start + 1,
+                }
             }
             Some((Located::Fields(range, ..) | Located::Decoded(range, _), _)) => range,
             _ => continue,

@@ -4,6 +4,7 @@
 //! then show them the restored mail. The control socket may do everything, since its user can read
 //! the data directory.
 
+mod documents;
 mod list;
 mod restore;
 
@@ -36,6 +37,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(show))
         .routes(routes!(erase))
+        .merge(documents::routes())
         .merge(list::routes())
         .merge(restore::routes())
 }
@@ -126,6 +128,19 @@ impl Selection {
     fn mailbox_of(&self, message: &PastMessage) -> PastMailbox {
         let known = self.history.mailboxes().get(&message.mailbox).cloned();
         known.unwrap_or_else(|| PastMailbox { name: MailboxName::inbox(), current: None })
+    }
+
+    /// Like [`Selection::named`], but only a message that has been restored may be gone.
+    fn all_named(&self, ids: &[String]) -> Result<Vec<PastMessage>, ApiError> {
+        let found = self.named(ids)?;
+        for position in ids.iter().filter_map(|id| id.parse::<u64>().ok()) {
+            if found.binary_search_by_key(&position, |message| message.position).is_err()
+                && (self.is_moment || !self.history.was_restored(position)?)
+            {
+                return Err(ApiError::UnknownMessage);
+            }
+        }
+        Ok(found)
     }
 
     /// Reads messages by their IDs, in the order of their positions. Those that are gone are skipped.

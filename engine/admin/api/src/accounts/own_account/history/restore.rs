@@ -45,7 +45,7 @@ fn plan(
     let into = input.into.as_deref().map(MailboxName::parse).transpose()?;
     let mut selection = scope.open(store, input.at_ms, input.deleted_since_ms)?;
     let HistoryPage { messages, next } = match &input.messages {
-        Some(ids) => HistoryPage { messages: selection.named(ids)?, next: None },
+        Some(ids) => HistoryPage { messages: selection.all_named(ids)?, next: None },
         None => {
             selection = selection.narrow(input.mailbox.as_deref(), input.drafts)?;
             let (first, last) = selection.positions.clone().into_inner();

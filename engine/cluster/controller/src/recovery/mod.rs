@@ -1,16 +1,24 @@
 //! Turns the survivor of a cluster that has lost its quorum for good into a standalone node
 //! (decision 075).
 //!
-//! The steps are [`inspect`], [`begin`], [`replay`] and [`finish`]. The node cannot start between the
-//! second and the end of the last, and all of them can be repeated.
+//! The steps are [`inspect`], [`begin`], [`replay`], [`gaps`] and [`finish`]. The caller fills the gaps
+//! from a backup. The node cannot start between the second step and the end of the last, and the whole
+//! sequence can be repeated.
 //!
 //! Invariants:
 //! - The node gives up the cluster's ID and CA, so no former member can connect to it or to a cluster
 //!   that it founds.
 //! - No UID, ModSeq or account ID that the lost end of a log may have assigned is assigned again.
+//! - An account whose data was not found is marked as awaiting it, and never looks empty.
+
+mod survivors;
+
+pub use survivors::Survivor;
 
 use crate::Error;
-use estafette_directory::{Actor, At, Change, Command, Directory, Origin, StoreRows, TransactionRows};
+use estafette_directory::{
+    Actor, At, Change, Command, Directory, Origin, Owner, StoreRows, TransactionRows, awaits_data_row,
+};
 use estafette_mailbox::backup::{Reopening, reopen};
 use estafette_mailbox::{AccountRef, AccountState, read};
 use estafette_mailstore::{DEFERRED_PREFIX, MailStore};
@@ -20,8 +28,9 @@ use estafette_raft::recovery::{self, Replica};
 use estafette_storage::{Family, Store, now_ms, prefix_range};
 use estafette_types::{AccountId, ShardId};
 use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{TcpStream, ToSocketAddrs};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How long a former member may take to accept a connection.
@@ -36,15 +45,82 @@ pub struct RecoveryPlan {
     pub former_nodes: Vec<FormerMember>,
     /// The number of voters of the control group, as far as this node knows.
     pub voters: usize,
-    /// The time of the last change of the directory that this node has, in ms since 1970.
+    /// The time of the last change of the directory that a survivor has, in ms since 1970.
     pub directory_ms: u64,
     /// All shards.
     pub shards: Vec<ShardPlan>,
     /// The messages whose content this node had yet to fetch.
     pub missing_messages: usize,
+    /// The ID and the time of the backup that supplies the shards without a survivor.
+    pub backup: Option<(String, u64)>,
+    /// The best replica of each group among the survivors.
+    #[serde(skip)]
+    replicas: Vec<Replica>,
 }
 
 impl RecoveryPlan {
+    /// Lets a backup supply the shards that the survivors lack or have in an older state. `positions` has
+    /// its term and applied index for each group.
+    ///
+    /// # Errors
+    /// [`Error::Recovery`] if even its directory is newer. All nodes have that group, so all survivors
+    /// fell behind before the backup, and a recovery would drop accounts and undo erasures.
+    pub fn use_backup(
+        &mut self,
+        id: String,
+        time_ms: u64,
+        positions: &BTreeMap<GroupId, (u64, u64)>,
+    ) -> Result<(), Error> {
+        let is_stale = |group: GroupId| {
+            // The time matters too, because a restore starts the logs anew.
+            let earlier = self.replicas.iter().find(|one| one.group == group && one.changed_ms < time_ms);
+            let last = earlier.and_then(|one| one.last).map(|(term, _, index)| (term, index));
+            last.is_some() && last < positions.get(&group).copied()
+        };
+        if is_stale(GroupId::CONTROL) {
+            return Err(refuse(format!(
+                "the backup {id} is newer than every survivor; restore it with `estafette backup restore \
+                 --all`, add a newer --survivor, or give up its changes with an older --backup or --no-backup"
+            )));
+        }
+        for one in self.shards.iter_mut().filter(|one| is_stale(GroupId::shard(one.shard))) {
+            (one.changed_ms, one.survivor) = (None, None);
+        }
+        self.backup = self.shards.iter().any(|one| one.survivor.is_none()).then_some((id, time_ms));
+        Ok(())
+    }
+
+    /// Describes the plan for the operator. `time` formats a time in ms since 1970.
+    pub fn describe(&self, time: fn(u64) -> String) -> Vec<String> {
+        let mut lines = vec![
+            "Changes after these times (UTC) are lost if only other nodes have them:".to_owned(),
+            format!("  domains, accounts and passwords: {}", time(self.directory_ms)),
+        ];
+        lines.extend(self.shards.iter().map(|one| {
+            let state = match (one.changed_ms.zip(one.survivor.as_ref()), &self.backup) {
+                (None, None) => {
+                    "ON NO SURVIVOR, its accounts await a restore and its queue is lost".to_owned()
+                }
+                (None, Some((id, time_ms))) => format!("{}, from the backup {id}", time(*time_ms)),
+                (Some((0, _)), _) => "no change known".to_owned(),
+                (Some((time_ms, data)), _) => format!("{}, from {}", time(time_ms), data.display()),
+            };
+            format!("  shard {} (accounts: {}): {state}", one.shard, one.accounts)
+        }));
+        if self.missing_messages > 0 {
+            lines.push(format!(
+                "The content of {} messages has not reached this node.",
+                self.missing_messages
+            ));
+        }
+        lines.push("These nodes are shut out. Never start them again with their present data:".to_owned());
+        lines.extend(self.former_nodes.iter().map(|one| {
+            let warning = if one.is_listening { ", WHICH STILL ACCEPTS CONNECTIONS" } else { "" };
+            format!("  node {} at {}{warning}", one.node, one.address)
+        }));
+        lines
+    }
+
     /// Checks that the old cluster has stopped, as far as this node can tell.
     ///
     /// # Errors
@@ -81,8 +157,10 @@ pub struct ShardPlan {
     pub shard: u32,
     /// The number of its accounts.
     pub accounts: u64,
-    /// The time of its last change that this node has, in ms since 1970; `None` without a replica.
+    /// The time of its last change that a survivor has, in ms since 1970; `None` if no replica is used.
     pub changed_ms: Option<u64>,
+    /// The data directory of that survivor.
+    pub survivor: Option<PathBuf>,
 }
 
 fn refuse(reason: impl Into<String>) -> Error {
@@ -102,25 +180,24 @@ fn is_listening(address: &str) -> bool {
     addresses.any(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok())
 }
 
-/// Says what a recovery from this data directory would keep. It changes nothing, and blocks.
+/// Says what a recovery of `node` with the data of `others` would keep. It changes nothing, and blocks.
 ///
 /// # Errors
-/// [`Error::Recovery`] if the node is standalone, was removed, or lacks the directory.
-pub fn inspect(data: &Path, store: &Store) -> Result<RecoveryPlan, Error> {
+/// [`Error::Recovery`] if the node is standalone or was removed, if another survivor belongs to
+/// another cluster, or if none has the directory.
+pub fn inspect(node: &Survivor, others: &[Survivor]) -> Result<RecoveryPlan, Error> {
+    let Survivor { data, store } = node;
     let own = NodeIdentity::read_even_recovering(data)?.map(|identity| identity.node);
     if estafette_node::was_removed(data) || (own.is_none() && !estafette_node::is_recovering(data)) {
         return Err(refuse("this node is not a member of a cluster"));
     }
-    let replicas = recovery::replicas(store)?;
-    if let Some(Replica { group, .. }) = replicas.iter().find(|replica| replica.is_installing) {
-        return Err(refuse(format!(
-            "a snapshot of {group} is half installed; start the server once, and stop it again"
-        )));
+    let best = survivors::best(node, others)?;
+    let unknown = || refuse("this node never received the directory; name another with --survivor");
+    let (control, holder) = best.get(&GroupId::CONTROL).ok_or_else(unknown)?;
+    let directory = Directory::load(&StoreRows(&holder.store)).map_err(failed)?;
+    if directory.shards().is_empty() {
+        return Err(unknown());
     }
-    let directory = Directory::load(&StoreRows(store)).map_err(failed)?;
-    let directory_ms = changed_ms(&replicas, GroupId::CONTROL).filter(|_| !directory.shards().is_empty());
-    let directory_ms =
-        directory_ms.ok_or_else(|| refuse("this node never received the directory; use another"))?;
     let former_nodes = directory.nodes().filter(|node| Some(node.id) != own).map(|node| FormerMember {
         node: node.id.0,
         address: node.address.clone(),
@@ -129,25 +206,30 @@ pub fn inspect(data: &Path, store: &Store) -> Result<RecoveryPlan, Error> {
     let shards = directory.shards().iter().map(|shard| ShardPlan {
         shard: shard.0,
         accounts: directory.shard_load(*shard),
-        changed_ms: changed_ms(&replicas, GroupId::shard(shard.0)),
+        changed_ms: best.get(&GroupId::shard(shard.0)).map(|(replica, _)| replica.changed_ms),
+        survivor: best.get(&GroupId::shard(shard.0)).map(|(_, holder)| holder.data.clone()),
     });
     let missing_messages = store.missing(None, MISSING_MAX).map_err(failed)?.len();
     Ok(RecoveryPlan {
         former_nodes: former_nodes.collect(),
-        voters: replicas.iter().find(|one| one.group == GroupId::CONTROL).map_or(0, |one| one.voters),
-        directory_ms,
+        voters: control.voters,
+        directory_ms: control.changed_ms,
+        backup: None,
+        replicas: best.values().map(|(replica, _)| *replica).collect(),
         shards: shards.collect(),
         missing_messages,
     })
 }
 
-/// Takes the node out of its cluster, and makes it the only voter of its groups. This call blocks.
+/// Takes the node out of its cluster, gives it the best replica of each group, and makes it the only
+/// voter. This call blocks.
 ///
 /// # Errors
 /// If the data directory cannot be written.
-pub fn begin(data: &Path, store: &Store) -> Result<(), Error> {
-    estafette_node::begin_recovery(data)?;
-    Ok(recovery::make_sole_member(store, FIRST_NODE)?)
+pub fn begin(node: &Survivor, others: &[Survivor], plan: &RecoveryPlan) -> Result<(), Error> {
+    estafette_node::begin_recovery(&node.data)?;
+    survivors::gather(node, others, &plan.shards)?;
+    Ok(recovery::make_sole_member(&node.store, FIRST_NODE)?)
 }
 
 /// Applies the rest of each shard's log, which may hold acknowledged mail, and then stops all groups.
@@ -172,23 +254,60 @@ pub async fn replay(mail: &MailStore) -> Result<(), Error> {
     result
 }
 
-/// Removes the cluster from the directory, and moves the UIDs of all accounts past those that may have
-/// been lost. Returns the number of accounts whose mail is not on this node. This call blocks.
+/// Lists the shards that no survivor had, and those of their accounts of which no other shard has a copy.
+///
+/// # Errors
+/// If the store cannot be read.
+pub fn gaps(store: &Store) -> Result<(Vec<ShardId>, Vec<AccountRef>), Error> {
+    let directory = Directory::load(&StoreRows(store)).map_err(failed)?;
+    let (shards, mut accounts) = (lost_shards(&directory, &recovery::replicas(store)?), Vec::new());
+    for account in
+        directory.kept_accounts().filter(|account| !directory.is_erased(Owner::Account(account.id)))
+    {
+        let Some(shard) = account.shard.filter(|shard| shards.contains(shard)) else { continue };
+        let at = AccountRef { shard, account: account.id };
+        if !best_shard(store, directory.shards(), at)?.1 {
+            accounts.push(at);
+        }
+    }
+    Ok((shards, accounts))
+}
+
+fn lost_shards(directory: &Directory, replicas: &[Replica]) -> Vec<ShardId> {
+    let shards = directory.shards().iter().copied();
+    shards.filter(|shard| changed_ms(replicas, GroupId::shard(shard.0)).is_none()).collect()
+}
+
+/// Removes the cluster from the directory, and moves all IDs past those that may have been lost. A backup
+/// of the time `backup_ms` has supplied the accounts `filled`. Returns the names of the accounts that await
+/// their data. This call blocks.
 ///
 /// # Errors
 /// If the data directory cannot be read or written.
-pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64, Error> {
+pub fn finish(
+    data: &Path,
+    store: &Store,
+    filled: &BTreeSet<AccountId>,
+    backup_ms: u64,
+    new_uid_validity: bool,
+) -> Result<Vec<String>, Error> {
     let load = || Directory::load(&StoreRows(store)).map_err(failed);
     let mut tx = store.transaction();
     load()?.dissolve_cluster(&mut TransactionRows(&mut tx)).map_err(failed)?;
     // They may say that a recipient has a message which is lost now.
     tx.delete_range(Family::SharedState, prefix_range(&[DEFERRED_PREFIX]));
     store.apply(tx).map_err(failed)?;
-    let (mut directory, replicas, mut lost) = (load()?, recovery::replicas(store)?, 0);
-    let deleted = directory.deleted_accounts().map(|deleted| deleted.account.id);
-    for account in directory.account_ids(AccountId(0)).chain(deleted).collect::<Vec<_>>() {
-        let kept = directory.peek_account(account).or_else(|| directory.kept_account(account).cloned());
-        let Some(home) = kept.and_then(|account| account.shard) else { continue };
+    let (replicas, mut tx) = (recovery::replicas(store)?, store.transaction());
+    let age_ms =
+        changed_ms(&replicas, GroupId::CONTROL).map_or(0, |time_ms| now_ms().saturating_sub(time_ms));
+    load()?.advance_ids(age_ms, &mut TransactionRows(&mut tx)).map_err(failed)?;
+    store.apply(tx).map_err(failed)?;
+    restart_erasures(&load()?, store)?;
+    let (mut directory, mut awaiting) = (load()?, Vec::new());
+    let accounts = directory.kept_accounts().filter_map(|account| {
+        Some((account.id, account.shard?, account.created_ms, directory.address_or_username(&account)))
+    });
+    for (account, home, created_ms, name) in accounts.collect::<Vec<_>>() {
         let (shard, is_complete) =
             best_shard(store, directory.shards(), AccountRef { shard: home, account })?;
         let (changed_ms, mut tx) = (changed_ms(&replicas, GroupId::shard(shard.0)), store.transaction());
@@ -199,18 +318,43 @@ pub fn finish(data: &Path, store: &Store, new_uid_validity: bool) -> Result<u64,
             // It is refused for a deleted account, which stays where it is.
             let _ = directory.apply(&at, &command, &mut TransactionRows(&mut tx)).map_err(failed)?;
         }
-        if let Some(backup_ms) = changed_ms.filter(|_| is_complete) {
-            let how = Reopening { backup_ms, now_ms: now_ms(), new_uid_validity };
-            reopen(&mut tx, AccountRef { shard, account }, how).map_err(failed)?;
+        let (at, (mark, value)) = (AccountRef { shard, account }, awaits_data_row(account));
+        // The remains of a shard move show that the account had data, which this replica never received.
+        let has_no_row =
+            |shard: &ShardId| matches!(read::account(store, AccountRef { shard: *shard, account }), Ok(None));
+        let is_unused = !is_complete && changed_ms.is_some() && directory.shards().iter().all(has_no_row);
+        if filled.contains(&account) || ((is_complete || is_unused) && !directory.awaits_data(account)) {
+            let backup_ms = changed_ms.unwrap_or(backup_ms).max(created_ms);
+            reopen(&mut tx, at, Reopening { backup_ms, now_ms: now_ms(), new_uid_validity })
+                .map_err(failed)?;
+            tx.delete(Family::Directory, mark);
+        } else {
+            tx.put(Family::Directory, mark, value);
+            awaiting.push(name);
         }
-        lost += u64::from(changed_ms.is_none() || (shard != home && !is_complete));
         store.apply(tx).map_err(failed)?;
+    }
+    // Until a shard has a log, a repeated recovery fills it anew.
+    for shard in lost_shards(&directory, &replicas) {
+        recovery::start_log(store, GroupId::shard(shard.0), FIRST_NODE, backup_ms)?;
     }
     recovery::purge_logs(store)?;
     // The files describe the logs as they were.
     let _ = std::fs::remove_dir_all(data.join("snapshots"));
     estafette_node::end_recovery(data)?;
-    Ok(lost)
+    Ok(awaiting)
+}
+
+/// Restarts the erasures that some node has yet to finish, because a shard may come from that node.
+fn restart_erasures(directory: &Directory, store: &Store) -> Result<(), Error> {
+    let Some(since_ms) = directory.unfinished_erasures().map(|one| one.requested_ms).min() else {
+        return Ok(());
+    };
+    let mut tx = store.transaction();
+    for (key, value) in directory.restarted_erasures(since_ms) {
+        tx.put(Family::Directory, key, value);
+    }
+    store.apply(tx).map_err(failed)
 }
 
 /// Chooses the shard of an account, and says whether it has all rows of the account. After an
@@ -284,7 +428,9 @@ mod tests {
             voters: 5,
             directory_ms: 0,
             shards: Vec::new(),
+            replicas: Vec::new(),
             missing_messages: 0,
+            backup: None,
         };
         assert!(plan(2).check_quorum_is_lost().is_ok());
         assert!(plan(3).check_quorum_is_lost().is_err());
@@ -299,8 +445,8 @@ mod tests {
         keys.iter().for_each(|key| tx.put(Family::SharedState, key, [1]));
         store.apply(tx).unwrap();
         std::fs::create_dir(data.path().join("cluster")).unwrap();
-        begin(data.path(), &store).unwrap();
-        assert_eq!(finish(data.path(), &store, false).unwrap(), 0);
+        estafette_node::begin_recovery(data.path()).unwrap();
+        assert!(finish(data.path(), &store, &BTreeSet::new(), 0, false).unwrap().is_empty());
         let is_kept = |key: [u8; 2]| store.read(Family::SharedState, &key).unwrap().is_some();
         assert_eq!(keys.map(is_kept), [false, true]);
     }

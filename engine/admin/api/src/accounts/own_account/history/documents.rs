@@ -1,0 +1,132 @@
+//! Lists and restores overwritten and deleted contacts and events. A restore can be repeated.
+
+use super::{IDS_MAX, Scope, cursor, messages};
+use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_dav_server::history::{is_contact, restoring_edits, title};
+use estafette_mailbox::{AccountView, Action, PastDocument, Refusal};
+use estafette_storage::now_ms;
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa_axum::router::OpenApiRouter;
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(restore))
+}
+
+fn page(
+    view: &AccountView,
+    scope: Scope,
+    query: &wire::PastDocumentQuery,
+) -> Result<wire::Page<wire::PastDocument>, ApiError> {
+    let since_ms = now_ms().saturating_sub(scope.retention_ms).max(query.since_ms.unwrap_or(0));
+    let (limit, search) = (query.limit.unwrap_or(IDS_MAX).clamp(1, IDS_MAX), query.search.to_lowercase());
+    let all = view.past_documents(cursor(query.after.as_deref())?.unwrap_or(u64::MAX), usize::MAX)?;
+    let mut items = Vec::new();
+    for (id, until_ms, past) in all {
+        if until_ms < since_ms || past.name.is_empty() {
+            continue;
+        }
+        if items.len() == limit {
+            return Ok(wire::Page::with_next(items, Some(id.to_string())));
+        }
+        let content = view.past_document_content(id, &past)?.unwrap_or_default();
+        let title = title(&past, &content).unwrap_or_else(|| past.name.clone());
+        if title.to_lowercase().contains(&search) {
+            items.push(wire::PastDocument {
+                id: id.to_string(),
+                kind: if is_contact(&past) { wire::DocumentKind::Contact } else { wire::DocumentKind::Event },
+                collection: past.collection.split_once('/').unwrap_or_default().1.to_owned(),
+                title,
+                until_ms,
+                deleted: view.document_with_key(&past.collection, &past.document.key)?.is_none(),
+            });
+        }
+    }
+    Ok(wire::Page::with_next(items, None))
+}
+
+/// Lists the earlier versions of contacts and events, the latest first. Only the owner may do this.
+#[utoipa::path(
+    get, path = "/accounts/{account}/mail-history/documents", operation_id = "list_past_documents", tag = "mailboxes",
+    params(wire::PastDocumentQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::PastDocument>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::PastDocumentQuery>,
+) -> Result<Json<wire::Page<wire::PastDocument>>, ApiError> {
+    let scope = Scope::of(&api, caller, &name).await?;
+    messages::scan(&api, scope.at, move |mail| page(&mail.account_view(scope.at)?, scope, &query))
+        .await
+        .map(Json)
+}
+
+fn unknown(id: impl std::fmt::Display) -> Coded {
+    let message = format!("the history has no contact or event with the ID {id}; list it again");
+    Coded::invalid("documents", "unknown-version", message)
+}
+
+/// Finds the oldest named version of each object. They are restored in the order in which they expire.
+fn named(view: &AccountView, scope: Scope, ids: &[String]) -> Result<BTreeMap<u64, PastDocument>, ApiError> {
+    if ids.len() > IDS_MAX {
+        return Err(Refusal::TooMuch.into());
+    }
+    let (mut found, mut objects) = (BTreeMap::new(), BTreeSet::new());
+    let kept_ms = now_ms().saturating_sub(scope.retention_ms);
+    for text in ids {
+        let wanted: u64 = text.parse().map_err(|_| unknown(text))?;
+        match view.past_documents(wanted, 1)?.pop() {
+            Some((id, until_ms, past)) if id == wanted && until_ms >= kept_ms && !past.name.is_empty() => {
+                found.insert(id, past);
+            }
+            _ => return Err(unknown(wanted).into()),
+        }
+    }
+    found.retain(|_, past| objects.insert((past.collection.clone(), past.document.key)));
+    Ok(found)
+}
+
+/// Brings back earlier versions of contacts and events, and creates their collections if necessary. A
+/// version that is replaced enters the history. Attendees get no mail. Only the owner may do this. If
+/// the quota is reached, what was restored stays.
+#[utoipa::path(
+    post, path = "/accounts/{account}/mail-history/restore-documents", operation_id = "restore_past_documents",
+    tag = "mailboxes", request_body = wire::DocumentRestore,
+    responses((status = 200, description = "Success.", body = wire::DocumentsRestored)),
+)]
+async fn restore(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::DocumentRestore>,
+) -> Result<Json<wire::DocumentsRestored>, ApiError> {
+    let (scope, beside) = (Scope::of(&api, caller, &name).await?, input.beside);
+    let (at, mut restored) = (scope.at, 0);
+    if !api.mail.accepts_mail() {
+        return Err(estafette_mailstore::Error::DiskFull.into());
+    }
+    let versions =
+        messages::scan(&api, at, move |mail| named(&mail.account_view(at)?, scope, &input.documents));
+    for (id, past) in versions.await? {
+        let edits = messages::scan(&api, at, move |mail| {
+            let view = mail.account_view(at)?;
+            let content = view.past_document_content(id, &past)?.ok_or_else(|| unknown(id))?;
+            Ok(restoring_edits(&view, &past, content, beside)?)
+        });
+        let edits = edits.await?;
+        if !edits.is_empty() {
+            messages::execute(&api, at, Action::Documents { edits, quota: api.mail.quota(at.account) })
+                .await?;
+            restored += 1;
+        }
+    }
+    Ok(Json(wire::DocumentsRestored { restored }))
+}

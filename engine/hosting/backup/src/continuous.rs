@@ -1,0 +1,146 @@
+//! The continuous backup (decision 100): frequent passes, each of which saves what has changed.
+//!
+//! Passes have a cache of their own, so that they run beside all jobs. They take turns with a prune.
+//! A pass lists the packs only after a failure, or if the repository shows the work of another job.
+//!
+//! Invariant: a process deletes only its own continuous backups, and only after writing newer ones. The
+//! last ones before a disaster therefore outlive a mistaken restore.
+
+use crate::create::{Base, Occasion, save};
+use crate::repository::{BACKUPS, Stamp};
+use crate::run::Run;
+use crate::schedule::require_own;
+use crate::{Backups, Error};
+use estafette_api_types as wire;
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
+use estafette_storage::now_ms;
+use parking_lot::MutexGuard;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+/// The number of its backups that a process keeps. A reader may just have listed the last but one.
+const KEPT: usize = 2;
+const CACHE_SUFFIX: &str = "-continuous";
+
+/// The state between two passes.
+#[derive(Default)]
+pub(crate) struct Passes {
+    run: Option<Run>,
+    base: Base,
+    /// The state of the repository with which the cache agrees; `None` after a failure.
+    stamp: Option<Stamp>,
+    /// The manifests that this process has written, oldest first.
+    written: VecDeque<String>,
+}
+
+impl Backups {
+    /// Waits for a running pass, and closes its cache. No pass starts while the result is held, and the
+    /// next backups read all rows.
+    pub(crate) fn pause(&self) -> MutexGuard<'_, Passes> {
+        *self.base.lock() = Base::default();
+        let mut passes = self.turn.lock();
+        passes.close();
+        passes
+    }
+}
+
+pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
+    let interval = backups.environment.settings.interval.get();
+    if !interval.is_zero() {
+        set_current(backups, 0);
+        jobs.add(Job::every("backup-continuous", interval), backups, run);
+    }
+}
+
+fn set_current(backups: &Backups, time_ms: u64) {
+    backups.current_ms.store(time_ms, Ordering::Relaxed);
+    metrics::gauge!("estafette_backup_continuous_timestamp_seconds").set(time_ms as f64 / 1000.0);
+}
+
+async fn run(backups: Arc<Backups>) -> JobResult {
+    let peers = backups.live.mail.peers();
+    if backups.node_for(&wire::BackupLocation::default()).await != peers.id() {
+        return Ok(NotDue);
+    }
+    // A node that is cut off takes itself for the home node.
+    peers.directory_barrier().await?;
+    tokio::task::spawn_blocking(move || backups.turn.lock().pass(&backups)).await??;
+    Ok(Done)
+}
+
+impl Passes {
+    fn close(&mut self) {
+        (self.run, self.base, self.stamp) = Default::default();
+    }
+
+    fn pass(&mut self, backups: &Backups) -> Result<(), Error> {
+        let (began, time_ms) = (Instant::now(), now_ms());
+        if self.run.as_ref().is_some_and(|run| !run.cache.store.dir().exists()) {
+            self.close();
+        }
+        self.save(backups).inspect_err(|error| {
+            // Opening the cache again discards it if it is damaged.
+            if matches!(error, Error::Storage(_) | Error::File { .. }) {
+                self.close();
+            }
+        })?;
+        metrics::gauge!("estafette_backup_continuous_duration_seconds").set(began.elapsed().as_secs_f64());
+        set_current(backups, time_ms);
+        self.base.lost.first().map_or(Ok(()), |(part, _)| {
+            let advice = "`estafette backup create` names them";
+            Err(Error::Problems(format!(
+                "the backup was saved, but lacks unreadable messages of {part}; {advice}"
+            )))
+        })
+    }
+
+    fn save(&mut self, backups: &Backups) -> Result<(), Error> {
+        let (known, open) =
+            (self.stamp.take(), || backups.environment.open(&wire::BackupLocation::default()));
+        let run = match &mut self.run {
+            Some(run) if known.is_some() => run,
+            Some(run) => {
+                // The operator may have corrected a key or a secret.
+                run.repository = Arc::new(open()?);
+                run
+            }
+            absent => absent.insert(Run::open(open()?, &backups.caches, CACHE_SUFFIX, &Arc::default())?),
+        };
+        let _lock = run.repository.lock(&run.owner, false)?;
+        let mut stamp = run.repository.stamp()?;
+        let object = |base: &Base| format!("{BACKUPS}/{}", base.manifest.id);
+        if !stamp.contains_key(&object(&self.base)) {
+            self.base = Base::default();
+            run.repository.check_key()?;
+            require_own(run, &backups.live)?;
+        }
+        stamp.retain(|name, _| !self.written.contains(name));
+        if known.as_ref() != Some(&stamp) || self.base.manifest.id.is_empty() {
+            let before = run.cache.known.clone();
+            run.cache.sync(&run.repository)?;
+            // A pruned pack is forgotten, whereas a missing or corrupt one stays known.
+            if before
+                .iter()
+                .any(|(pack, was_usable)| *was_usable && run.cache.known.get(pack) == Some(&false))
+            {
+                self.base = Base::default();
+            }
+            if known.is_some() {
+                // The other backups report these messages for as long as they exist.
+                self.base.lost.clear();
+            }
+        }
+        self.base = save(run, &backups.live, Occasion::Continuous, &self.base, BTreeSet::new())?;
+        if self.written.back() != Some(&object(&self.base)) {
+            self.written.push_back(object(&self.base));
+        }
+        while let Some(oldest) = self.written.front().filter(|_| self.written.len() > KEPT) {
+            run.repository.delete(oldest)?;
+            self.written.pop_front();
+        }
+        self.stamp = Some(stamp);
+        Ok(())
+    }
+}

@@ -1,0 +1,81 @@
+//! Supplies a recovery with the shards that no survivor holds, or only in an older state.
+//!
+//! The survivors' directory decides which accounts exist and where, so an account that has moved since
+//! the backup arrives in its present shard, and one that was purged does not return.
+
+use crate::Error;
+use crate::format::Part;
+use crate::rebuild::{remove, write_blobs, write_rows};
+use crate::run::Run;
+use crate::walk::Walk;
+use estafette_directory::{Directory, StoreRows};
+use estafette_mailbox::{AccountRef, backup};
+use estafette_mailstore::ShardMachine;
+use estafette_raft::Machine;
+use estafette_storage::Store;
+use estafette_types::{AccountId, ShardId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The data that a recovery lacks.
+pub struct Refill<'a> {
+    /// The store, on which no Raft group is open.
+    pub store: &'a Store,
+    /// The shards, which have no rows.
+    pub shards: &'a [ShardId],
+    /// The accounts that these shards should hold.
+    pub accounts: &'a [AccountRef],
+}
+
+impl Refill<'_> {
+    /// Returns the accounts that are now as they were in the backup, where some may have had no rows.
+    pub(crate) fn run(&self, run: &mut Run, id: &str) -> Result<BTreeSet<AccountId>, Error> {
+        let manifest = run.select(Some(id))?;
+        let (all, mut walk) = (run.parts(&manifest)?, Walk::new(run));
+        write_rows(&mut walk, all.get(..1).unwrap_or_default(), &run.cache.store)?;
+        if !walk.broken.is_empty() {
+            return Err(Error::Problems(
+                "the directory in this backup is damaged; choose another".to_owned(),
+            ));
+        }
+        let then = Directory::load(&StoreRows(&run.cache.store))?;
+        let known = self.accounts.iter().map(|at| at.account);
+        let mut filled: BTreeSet<_> =
+            known.filter(|id| then.is_kept(*id) && !then.awaits_data(*id)).collect();
+        let (parts, mut walk) = (self.select(all), Walk::new(run));
+        write_rows(&mut walk, &parts, self.store)?;
+        write_blobs(&mut walk, self.store)?;
+        walk.report(&parts);
+        for (number, part) in (0..).zip(&parts) {
+            let account = part.account.map(|(id, _)| AccountId(id));
+            if walk.broken.contains(&number) {
+                remove(self.store, part)?;
+                run.problem(&part.name, "cannot be restored");
+                account.inspect(|id| _ = filled.remove(id));
+            } else {
+                filled.extend(account);
+            }
+        }
+        for shard in self.shards {
+            run.progress.lock().held_queued +=
+                estafette_queue::backup::hold_all(self.store, *shard, manifest.time_ms)?;
+        }
+        let mut tx = self.store.transaction();
+        for (key, value) in Directory::load(&StoreRows(self.store))?.restarted_erasures(manifest.time_ms) {
+            tx.put(estafette_storage::Family::Directory, key, value);
+        }
+        self.store.apply(tx)?;
+        Ok(filled)
+    }
+
+    fn select(&self, parts: Vec<Part>) -> Vec<Part> {
+        let homes: BTreeMap<u64, AccountRef> = self.accounts.iter().map(|at| (at.account.0, *at)).collect();
+        let ranges = |shard: &ShardId| ShardMachine::new(*shard, Arc::default(), Arc::default()).ranges();
+        let ranges: Vec<_> = self.shards.iter().flat_map(ranges).collect();
+        let place = |part: Part| match part.account {
+            Some((id, _)) => Some(Part { range: backup::account_range(*homes.get(&id)?), ..part }),
+            None => ranges.contains(&(part.family()?, part.range.clone())).then_some(part),
+        };
+        parts.into_iter().filter_map(place).collect()
+    }
+}

@@ -1,0 +1,143 @@
+//! Removes deleted data from the files of the store (decision 102).
+//!
+//! RocksDB keeps a deleted value in the write-ahead log until a flush, and in SST and blob files until
+//! a compaction that no older snapshot restrains. Its MANIFEST keeps the first and last key of every
+//! former SST file.
+//!
+//! Invariant: [`Store::wipe`] succeeds only after the files that could hold such data are unlinked.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use rocksdb::WriteBatch;
+
+use crate::batch::Batch;
+use crate::compaction::BlobFiles;
+use crate::error::Error;
+use crate::family::Family;
+use crate::store::{Store, now_ms};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The longest wait for readers to release their snapshots and files.
+const READER_WAIT: Duration = Duration::from_secs(60);
+/// The number of blobs that one round of garbage collection examines. Commits wait for a round.
+const GC_BLOBS_MAX: usize = 500;
+/// The size of the key that fills the MANIFEST. No row of the internal column family has this key.
+const FILLER_BYTES: usize = 64 * 1024;
+/// The most flushes of that key, which suffice for a store of a million files.
+const FILLERS_MAX: usize = 10_000;
+
+/// Sleeps until `is_done`. The error has the text `reason`.
+fn wait(stop: &AtomicBool, reason: &'static str, is_done: impl Fn() -> bool) -> Result<(), Error> {
+    let start = Instant::now();
+    while !is_done() {
+        if stop.load(Ordering::Relaxed) || start.elapsed() > READER_WAIT {
+            return Err(Error::NotWiped { reason });
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}
+
+impl Store {
+    /// Removes from all files the rows that were deleted before the call, and the blobs that were
+    /// unreferenced by then. `grace` replaces the grace period of these blobs. The call blocks, and may
+    /// rewrite the whole store. Setting `stop` makes it fail soon.
+    ///
+    /// # Errors
+    /// [`Error::NotWiped`] if data may remain, and the errors of [`Store::compact_all`].
+    pub fn wipe(&self, grace: Duration, stop: &AtomicBool) -> Result<(), Error> {
+        let (start, until_ms) = (Instant::now(), now_ms());
+        // An older snapshot, such as that of a backup, may still lead a reader to these blobs.
+        self.wait_for_snapshots(stop)?;
+        wait(stop, "the node is stopping", || start.elapsed() >= grace)?;
+        while self.collect_until(until_ms, GC_BLOBS_MAX)?.more {
+            if stop.load(Ordering::Relaxed) {
+                return Err(Error::Closed);
+            }
+        }
+        if self.database().verification().damaged_count() > 0 {
+            return Err(Error::NotWiped { reason: "a corrupt blob must be repaired first" });
+        }
+        let mut old = self.files("log")?;
+        self.wait_for_snapshots(stop)?;
+        self.flush()?;
+        old.extend(self.files("sst")?);
+        let blob_files = self.files("blob")?;
+        self.compact_all(stop)?;
+        if BlobFiles::of(self.database()).garbage_bytes > 0 {
+            old.extend(blob_files);
+        }
+        let reason = "old files are in use, or there is too little free space to rewrite them";
+        wait(stop, reason, || !old.iter().any(|file| file.exists()))
+    }
+
+    /// Waits for the commits that are queued, and then for the release of all existing snapshots.
+    fn wait_for_snapshots(&self, stop: &AtomicBool) -> Result<(), Error> {
+        self.commit_and_wait(Batch::new())?;
+        let database = self.database();
+        let sequence = database.db().latest_sequence_number();
+        wait(stop, "a backup, an export or another long read is in progress", || {
+            // The property is 0 if there is no snapshot.
+            !(1..sequence).contains(&database.number(Family::Row, "rocksdb.oldest-snapshot-sequence"))
+        })
+    }
+
+    /// Lists the files of the database that have this extension.
+    pub(crate) fn files(&self, extension: &str) -> Result<Vec<PathBuf>, Error> {
+        let folder = self.dir().join("db");
+        let listed = std::fs::read_dir(&folder).and_then(|all| all.map(|file| Ok(file?.path())).collect());
+        let mut files: Vec<PathBuf> = listed.map_err(|error| Error::io(&folder, error))?;
+        files.retain(|file| file.extension().is_some_and(|found| found == extension));
+        Ok(files)
+    }
+
+    /// Makes RocksDB replace its MANIFEST. It does so only at a size limit, so this adds and drops SST
+    /// files with a long key until the limit is reached.
+    pub(crate) fn renew_manifest(&self, stop: &AtomicBool) -> Result<(), Error> {
+        let (database, path) = (self.database(), self.dir().join("db/CURRENT"));
+        let current = || std::fs::read(&path).map_err(|error| Error::io(&path, error));
+        let (old, filler) = (current()?, vec![u8::MAX; FILLER_BYTES]);
+        for _ in (0..FILLERS_MAX).take_while(|_| !stop.load(Ordering::Relaxed)) {
+            let mut batch = WriteBatch::default();
+            batch.delete_cf(database.internal(), &filler);
+            self.shared().write_unsynced(batch)?;
+            database.compact_internal();
+            if current()? != old {
+                return self.flush();
+            }
+        }
+        Err(Error::NotWiped { reason: "the MANIFEST was not replaced" })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deleted_key_leaves_all_files_once_no_snapshot_sees_it() {
+        const KEY: &[u8] = b"a-private-name";
+        let dir = tempfile::tempdir().unwrap();
+        let settings = crate::Settings { min_free_bytes: 0, ..Default::default() };
+        let store = Store::open(dir.path(), settings).unwrap();
+        let holders = || {
+            let files = std::fs::read_dir(dir.path().join("db")).unwrap().map(|file| file.unwrap().path());
+            files.flat_map(std::fs::read).filter(|bytes| memchr::memmem::find(bytes, KEY).is_some()).count()
+        };
+        let (mut put, mut delete) = (Batch::new(), Batch::new());
+        put.put(Family::Row, KEY, []);
+        delete.delete(Family::Row, KEY);
+        store.apply_batch(put).unwrap();
+        store.flush().unwrap();
+        let view = store.view();
+        store.apply_batch(delete).unwrap();
+        assert!(holders() >= 3, "the log, an SST file and the MANIFEST");
+        let error = store.wipe(Duration::ZERO, &AtomicBool::new(true)).unwrap_err();
+        assert!(error.to_string().contains("long read"), "{error}");
+        drop(view);
+        store.wipe(Duration::ZERO, &AtomicBool::new(false)).unwrap();
+        assert_eq!(holders(), 0);
+    }
+}

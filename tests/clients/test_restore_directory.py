@@ -1,0 +1,234 @@
+"""Tests the return of purged accounts, domains and customers: their settings, credentials, grants and restrictions."""
+
+import imaplib
+import json
+
+import pytest
+
+import mail
+from backups import Repository, append, contents, message
+from nodes import Node
+from tenants import Tenant, call, console, home
+from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer
+from test_user_rules import rules
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = Node(tmp_path_factory.mktemp("restore"), shards=2, demo=False).start()
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def tenant(node):
+    return Tenant(node)
+
+
+@pytest.fixture
+def backup(node, tmp_path):
+    repository = Repository(tmp_path)
+    return lambda *arguments, **options: repository(node, *arguments, **options)
+
+
+def run(node, *lines):
+    return [node.command(*line.split()).stdout for line in lines]
+
+
+def purge(node, kind, name):
+    node.command(kind, "delete", name, "--confirm", name, "--purge")
+
+
+def logs_in(node, account):
+    try:
+        mail.imap(node, account).logout()
+    except imaplib.IMAP4.error:
+        return False
+    return True
+
+
+def reply_to(node, address):
+    with mail.lmtp(node) as client:
+        client.ehlo()
+        client.mail("a@elsewhere.test")
+        return client.rcpt(address)[0]
+
+
+def app_password(node, account, name):
+    return account | {"password": console(node, "POST", f"{home(account)}/app-passwords", {"name": name})["password"]}
+
+
+def reasons(entries):
+    return "\n".join(f"{one['object']}: {one['reason']}" for one in entries)
+
+
+def entangle(node, tenant):
+    """Gives Ann grants and places in the records of others. Returns a function that shows them."""
+    ann, bob, name = tenant.ann["address"], tenant.bob["address"], tenant.name
+    for one, other in (ann, bob), (bob, ann):
+        run(node, f"account acl set {one} {other} lr", f"account send-as add {one} {other}", f"account bcc {one} {other}")
+    run(node, f"alias create sales@{name} {ann}", f"account disposable create {ann} shoes",
+        f"domain delegate set {name} {ann} --rights log", f"sender limit {ann} --recipients-per-day 77")
+    console(node, "PATCH", f"/accounts/{ann}/permissions", {"forward_outside": False})
+    paths = [f"/accounts/{who}/{part}" for who in (ann, bob) for part in ("send-as", "permissions", "disposable-aliases")]
+    paths += [f"/domains/{name}/delegates", f"/aliases/sales@{name}", f"/senders/{ann}"]
+    return lambda: [*(console(node, "GET", path) for path in paths), *run(node, f"account acl list {ann}", f"account acl list {bob}"),
+                    *(console(node, "GET", f"/accounts/{who}")[field] for who in (ann, bob) for field in ("id", "addresses"))]
+
+
+@pytest.mark.parametrize("way", ["backup", "undo"])
+def test_an_account_returns_with_its_credentials_grants_and_places(node, tenant, backup, way):
+    ann, look = tenant.ann, entangle(node, tenant)
+    phone = app_password(node, ann, "phone")
+    script = bearer(node, json.loads(node.command("token", "create", ann["username"], "script", "--json").stdout)["secret"])
+    codes, before = add_second_factor(Browser(node).sign_in(ann), ann), look()
+    backup("create")
+    node.command("account", "delete", ann["username"], "--confirm", ann["username"], *["--purge"] * (way == "backup"))
+    assert script("GET", "/me") == 401
+    if way == "backup":
+        result = backup("restore", "--account", ann["address"])
+        assert (result["created"], result["left_out"]) == ([f"account {ann['address']}"], [])
+    else:
+        node.command("deleted", "restore", "account", ann["address"])
+    assert look() == before
+    assert logs_in(node, phone) and not logs_in(node, ann) and script("GET", "/me") == 200
+    Browser(node).sign_in(ann, "second-factor-due").do("POST", "/session/second-factor", {"code": codes[0]})
+
+
+def test_later_revocations_and_restrictions_stay(node, tenant, backup):
+    ann, bob, cy, name = tenant.ann, tenant.bob, tenant.create("cy"), tenant.name
+    entangle(node, tenant)
+    lost, kept = (app_password(node, ann, one) for one in ("lost", "kept"))
+    run(node, f"domain alias add {name} old-{name}")
+    backup("create")
+    run(node, f"account app-password revoke {ann['address']} 1", f"account acl remove {bob['address']} {ann['address']}",
+        f"domain alias remove {name} old-{name}", f"account disable {tenant.admin['username']}")
+    console(node, "DELETE", f"/domains/{name}/delegates/{ann['username']}")
+    console(node, "PUT", f"/senders/{ann['username']}/hold", {})
+    console(node, "PUT", f"{home(bob)}/password", {"password": NEW_PASSWORD})
+    console(node, "PATCH", f"{home(bob)}/permissions", {"forward_outside": False})
+    add_second_factor(Browser(node).sign_in(cy), cy)
+    run(node, f"domain suspend {name}")
+    look = lambda: [console(node, "GET", f"{home(bob)}/permissions"), console(node, "GET", f"/domains/{name}/delegates"),
+                    console(node, "GET", home(tenant.admin))["imposed"], run(node, f"account acl list {bob['address']}")]
+    before = look()
+    purge(node, "domain", name)
+    notes = reasons(backup("restore", "--domain", name)["left_out"])
+    for words in "app password 'lost'", f"{bob['address']}: the password", "second factor", "held", "suspended", f"old-{name}":
+        assert words in notes
+    assert look() == before and not logs_in(node, kept)
+    run(node, f"domain resume {name}")
+    assert [logs_in(node, who) for who in (ann, kept, lost, bob, cy)] == [True, True, False, False, False]
+    assert console(node, "GET", f"/senders/{ann['username']}")["hold"] and reply_to(node, f"ann@old-{name}") >= 500
+
+
+def test_a_customer_returns_with_its_keys_names_and_restrictions(node, tenant, backup):
+    name, second, look = tenant.name, f"second-{tenant.name}", entangle(node, tenant)
+    run(node, f"domain alias add {name} also-{name}", f"domain create {second} --customer {name}", f"domain suspend {second}")
+    console(node, "PUT", f"/domains/{name}/catch-all", {"to": tenant.bob["address"]})
+    console(node, "PUT", f"/senders/{tenant.ann['username']}/hold", {"reason": "too much"})
+    keys = lambda: [console(node, "GET", f"/domains/{one}/dkim")["items"] for one in (name, f"also-{name}")]
+    before = look(), keys()
+    backup("create")
+    for one in second, name:
+        purge(node, "domain", one)
+    planned = backup("restore", "--customer", name, "--dry-run")
+    assert node.command("customer", "show", name, check=False).returncode != 0
+    assert backup("restore", "--customer", name)["created"] == planned["created"] and f"domain {second}" in planned["created"]
+    assert (look(), keys()) == before and all(before[1])
+    assert [reply_to(node, to) // 100 for to in (f"ann@also-{name}", f"anybody@{name}", f"webmaster@{second}")] == [2, 2, 4]
+    assert call(node, tenant.admin, "POST", f"{home(tenant.admin)}/storage/backups/restore", {"customer": name})[0] == 403
+
+
+def test_a_purged_colleague_returns_only_on_request(node, tenant, backup):
+    bob, domain = tenant.bob, ("restore", "--domain", tenant.name)
+    append(node, bob, "INBOX", message("one"))
+    backup("create")
+    purge(node, "account", bob["username"])
+    assert [one["object"] for one in backup(*domain)["left_out"]] == [bob["address"]]
+    purge(node, "domain", tenant.name)
+    assert [one["object"] for one in backup(*domain)["left_out"]] == [bob["address"]]
+    planned = backup(*domain, "--with-purged", "--dry-run")
+    assert (planned["created"], planned["messages"]) == ([f"account {bob['address']}"], 1) and not logs_in(node, bob)
+    backup(*domain, "--with-purged")
+    assert len(contents(node, bob)["INBOX"]) == 1
+
+
+def test_names_that_others_hold_are_reported_and_not_taken(node, tenant, backup):
+    name, stranger = tenant.name, Tenant(node)
+    run(node, f"domain alias add {name} also-{name}", f"account address add {tenant.ann['address']} anna@{name}")
+    backup("create")
+    purge(node, "domain", name)
+    run(node, f"domain alias add {stranger.name} also-{name}")
+    assert f"also-{name}" in reasons(backup("restore", "--domain", name, code="damaged")["problems"])
+    assert console(node, "GET", f"/accounts/ann@also-{name}")["username"] == stranger.ann["username"]
+    purge(node, "account", tenant.ann["username"])
+    anna = tenant.create("anna")
+    assert "anna@" in reasons(backup("restore", "--account", tenant.ann["address"], code="damaged")["problems"])
+    assert logs_in(node, tenant.ann) and logs_in(node, anna | {"username": anna["address"]})
+
+
+def test_a_restore_is_repeatable_and_finds_a_renamed_domain(node, tenant, backup):
+    name, new = tenant.name, f"new-{tenant.name}"
+    run(node, f"account create team@{name} --no-password", f"account send-as add {tenant.ann['address']} @{name}",
+        f"account send-as add {tenant.bob['address']} {tenant.ann['address']}")
+    append(node, tenant.ann, "INBOX", message("one"))
+    backup("create")
+    purge(node, "domain", name)
+    assert [backup("restore", "--domain", name)["created_count"] for _ in range(2)] == [6, 0]
+    run(node, f"domain rename {name} {new}")
+    assert backup("restore", "--domain", new)["present"] == 1
+    grants = lambda: run(node, f"account send-as list ann@{new}", f"account send-as list bob@{new}")
+    before = grants()
+    purge(node, "account", tenant.ann["username"])
+    assert backup("restore", "--account", f"ann@{new}", "--beside", "Back")["messages"] == 1
+    assert list(contents(node, tenant.ann | {"username": f"ann@{new}"})) == ["INBOX"] and grants() == before
+
+
+def test_a_moved_account_keeps_the_bcc_of_each_address(node, tenant):
+    ann, name, cy = tenant.ann, tenant.name, tenant.create("cy")
+    run(node, f"domain create second-{name} --customer {name}", f"account address add {ann['address']} anna@{name}",
+        f"account bcc {ann['address']} {tenant.bob['address']}", f"account bcc anna@{name} {cy['address']}",
+        f"account move {ann['address']} annie@second-{name}")
+    with mail.lmtp(node) as client:
+        for to in f"annie@second-{name}", ann["address"], f"anna@{name}":
+            client.sendmail("a@elsewhere.test", [to], message(to))
+    subjects = lambda who: b"".join(body for body, *_ in contents(node, who).get("INBOX", [])).decode()
+    mail.wait_for(lambda: f"Subject: anna@{name}" in subjects(cy), "the copy of the second address")
+    assert "Subject: annie@" in subjects(tenant.bob) and "Subject: ann@" in subjects(tenant.bob)
+    assert subjects(cy).count("Subject:") == 1
+
+
+def test_a_removed_forward_of_an_auto_reply_stays_removed(node, tenant, backup):
+    ann, path = tenant.ann, f"{home(tenant.ann)}/auto-replies"
+    for name in "thief", "deputy":
+        console(node, "PUT", f"{path}/{name}", {"text": "Away", "forward_to": f"{name}@far.test"})
+    assert rules(node, ann, 'redirect "thief@far.test";')[0] == 200
+    backup("create")
+    console(node, "PUT", f"{path}/thief", {"text": "Away"})
+    assert rules(node, ann, "keep;")[0] == 200
+    purge(node, "account", ann["username"])
+    notes = reasons(backup("restore", "--account", ann["address"])["left_out"])
+    shown = json.dumps(console(node, "GET", path))
+    assert "deputy@" in shown and "thief@" not in shown and "thief@" in notes and "Sieve script" in notes
+
+
+def test_a_customer_returns_with_its_last_plan(node, tenant, backup):
+    run(node, f"customer change {tenant.name} --extra-mailboxes 50")
+    backup("create")
+    run(node, "plan create reduced --mailboxes 5", f"customer change {tenant.name} --plan reduced --extra-mailboxes 0")
+    before = run(node, f"customer show {tenant.name}")
+    purge(node, "domain", tenant.name)
+    backup("restore", "--domain", tenant.name)
+    assert run(node, f"customer show {tenant.name}") == before
+
+
+def test_a_subdomain_that_is_left_out_is_named(node, tenant, backup, tmp_path):
+    name, below = tenant.name, f"sub.{tenant.name}"
+    run(node, f"domain create {below} --subdomain-of {name}")
+    backup("create")
+    [exported] = run(node, f"backup export --domain {name} {tmp_path}/image --no-encryption")
+    for one in below, name:
+        purge(node, "domain", one)
+    assert f"{below}: it is a subdomain" in reasons(backup("restore", "--domain", name)["left_out"])
+    assert "it is a subdomain" in exported
