@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { axe, changeView, overflow, screenshot, useSite, type Page } from './harness';
-import { append, imap, message } from './webmail';
+import { append, imap, message, newUser, openMail, openMessage } from './webmail';
 
 const repository = mkdtempSync(join(tmpdir(), 'backups-'));
 const site = useSite({ settings: { backup: { repository, encrypt: false, time: '' } } });
@@ -13,7 +13,7 @@ afterAll(() => rmSync(repository, { recursive: true }));
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 async function choose(page: Page, action: string) {
-  await page.getByRole('button', { name: 'Actions for' }).click();
+  await page.getByRole('button', { name: 'Actions for' }).first().click();
   await page.getByRole('menuitem', { name: action }).click();
 }
 
@@ -65,4 +65,38 @@ test('the operator backs up, verifies and restores, and an owner picks one messa
   const restored = await site.messages(ann);
   expect(restored).toHaveLength(1);
   expect(JSON.stringify(restored)).toContain('Offer');
+}, 120_000);
+
+test('a purged account returns after a dry run, and its scheduled message is held', async () => {
+  const user = await newUser(site);
+  const before = await openMail(site, user);
+  await button(before, 'New message').first().click();
+  await before.locator('[name=to]').fill(user.address);
+  await before.locator('[name=subject]').fill('For tomorrow');
+  await button(before, 'Send later').click();
+  await before.getByRole('menuitem', { name: /Tomorrow morning/ }).click();
+  await before.locator('.composer').waitFor({ state: 'detached' });
+  await before.close();
+  await site.cli('backup', 'create');
+  await site.cli('account', 'delete', user.address, '--purge', '--confirm', user.username);
+
+  const page = await site.signIn('operator', '/operator/backups');
+  for (const [round, isDryRun] of [true, false].entries()) {
+    await expect(site.api('GET', `/accounts/${user.address}`)).rejects.toThrow();
+    await choose(page, 'Restore');
+    await page.getByLabel('All accounts of a domain').check();
+    await page.getByLabel('Domain name').fill(user.address.replace(/.*@/, ''));
+    await page.getByLabel('Also bring back').check();
+    await page.getByLabel('Dry run').setChecked(isDryRun);
+    await page.getByLabel('The original folders').check();
+    await screenshot(page, 'backups-domain');
+    await page.getByRole('dialog').locator('[type=submit]').click();
+    await page.getByText('brought back: 1').nth(round).waitFor();
+  }
+  await screenshot(page, 'backups-purged');
+  const after = await openMail(site, user);
+  await after.getByRole('link', { name: 'Sent' }).first().click();
+  await openMessage(after, 'For tomorrow');
+  await after.getByText('Held after a restore').nth(1).waitFor();
+  await screenshot(after, 'backups-held');
 }, 120_000);

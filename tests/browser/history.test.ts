@@ -2,6 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { inspect, start } from './dav';
 import { axe, screenshot, useSite } from './harness';
 import { append, imap, message, newUser } from './webmail';
 
@@ -59,4 +60,19 @@ test('a deleted folder is viewed as it was, and comes back without what was eras
   await press(page, 'Erase the history');
   await press(page, 'Erase for good');
   await page.getByText('The history is erased.').waitFor();
+});
+
+test('an overwritten contact comes back', async () => {
+  const { login, page, put, stored } = await start(site, 'addressbooks', '/webmail');
+  for (const name of ['Front desk', 'Overwritten']) {
+    await put('a.vcf', `BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:${name}\r\nEND:VCARD\r\n`);
+  }
+  await page.goto(new URL(`/accounts/${login.username}/restore`, page.url()).href);
+  await page.getByRole('tab', { name: 'Contacts and events' }).click();
+  await page.getByRole('row', { name: /Front desk/ }).waitFor();
+  await inspect(page, 'history-documents');
+  await page.getByRole('button', { name: 'Actions for Front desk' }).click();
+  await page.getByRole('menuitem', { name: 'Restore', exact: true }).click();
+  await page.getByText('1 entry is restored.').waitFor();
+  expect(await stored()).toContain('FN:Front desk');
 });

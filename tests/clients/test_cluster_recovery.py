@@ -199,7 +199,7 @@ def stale(tmp_path_factory):
         deliver(other, kept, message("only in the backup"))
         repository(other, "create")
         other.command("erase", "account", erased["address"], "--confirm", erased["address"], "--no-wait", check=False)
-        wait_for(lambda: console(other, "GET", "/erasures")["items"][0]["cleared_ms"], "the erasure of the rows", 60)
+        wait_for(lambda: not console(other, "GET", "/erasures")["items"][0]["pending_groups"], "the erasure of the rows", 60)
     finally:
         first.stop()
         cluster.kill()

@@ -5,6 +5,7 @@ import { useFormat, useT } from '@/i18n';
 import {
   Alert,
   Button,
+  Checkbox,
   Dialog,
   Form,
   Muted,
@@ -58,20 +59,24 @@ export function RestoreDialog(props: { backup: Backup; own?: string; onClose: ()
   const [busy, setBusy] = useState(false);
   const form = useForm({
     initial: {
-      scope: 'account' as 'account' | 'domain',
+      scope: 'account' as 'account' | 'domain' | 'customer',
+      withPurged: false,
+      dryRun: false,
       name: '',
       folder: '',
       place: 'beside' as 'beside' | 'original',
       beside: t('backups-default-folder', { day: new Date(backup.time_ms).toJSON().slice(0, 10) }),
     },
     guard: false,
-    submit: ({ scope, name, folder, place, beside }) =>
+    submit: ({ scope, name, folder, place, beside, withPurged, dryRun }) =>
       send.restore({
         backup: backup.id,
         ...(own ? {} : { [scope]: name.trim() }),
         folder: folder || null,
         uids: selected.map((message) => message.uid),
         beside: place === 'beside' ? beside : null,
+        with_purged: withPurged && scope !== 'account',
+        dry_run: dryRun,
       }),
     success: t('backups-started'),
     onDone: onClose,
@@ -127,6 +132,7 @@ export function RestoreDialog(props: { backup: Backup; own?: string; onClose: ()
               options={[
                 { value: 'account', label: t('backups-scope-account') },
                 { value: 'domain', label: t('backups-scope-domain') },
+                { value: 'customer', label: t('backups-scope-customer') },
               ]}
             />
             <TextField
@@ -136,6 +142,10 @@ export function RestoreDialog(props: { backup: Backup; own?: string; onClose: ()
               required
               mono
             />
+            {scope !== 'account' && (
+              <Checkbox {...form.field('withPurged')} label={t('backups-with-purged')} />
+            )}
+            <Checkbox {...form.field('dryRun')} label={t('backups-try')} />
           </>
         )}
         {scope === 'account' && !listing && (

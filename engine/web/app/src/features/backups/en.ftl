@@ -70,7 +70,7 @@ backups-state-unverified = Not verified
 backups-state-verified = Verified
 backups-state-damaged = Damaged
 backups-restore-from = Restore from { $time }
-backups-restore-help = A restore only adds mail. Nothing is deleted or replaced.
+backups-restore-help = A restore only adds what is missing. Nothing is deleted or replaced.
 backups-restore-selected = { $count ->
     [one] Restore { $count } message
    *[other] Restore { $count } messages
@@ -78,6 +78,10 @@ backups-restore-selected = { $count ->
 backups-scope = What to restore
 backups-scope-account = An account, or a part of it
 backups-scope-domain = All accounts of a domain
+backups-scope-customer = All domains of a customer
+backups-with-purged = Also bring back the accounts that were purged one by one
+backups-try = Dry run: only report what would be restored
+backups-name-customer = Name of the customer
 backups-name-account = Address or username
 backups-name-domain = Domain name
 backups-choose = Choose a folder or messages

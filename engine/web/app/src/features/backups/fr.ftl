@@ -70,7 +70,7 @@ backups-state-unverified = Non vérifiée
 backups-state-verified = Vérifiée
 backups-state-damaged = Endommagée
 backups-restore-from = Restaurer depuis le { $time }
-backups-restore-help = Une restauration ne fait qu’ajouter du courrier. Rien n’est supprimé ni remplacé.
+backups-restore-help = Une restauration ne fait qu’ajouter ce qui manque. Rien n’est supprimé ni remplacé.
 backups-restore-selected = { $count ->
     [one] Restaurer { $count } message
    *[other] Restaurer { $count } messages
@@ -78,6 +78,10 @@ backups-restore-selected = { $count ->
 backups-scope = À restaurer
 backups-scope-account = Un compte, en tout ou en partie
 backups-scope-domain = Tous les comptes d’un domaine
+backups-scope-customer = Tous les domaines d’un client
+backups-with-purged = Rétablir aussi les comptes purgés un par un
+backups-try = Simuler la restauration, sans rien modifier
+backups-name-customer = Nom du client
 backups-name-account = Adresse ou identifiant
 backups-name-domain = Nom de domaine
 backups-choose = Choisir un dossier ou des messages
