@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import mail
 from api import metrics
-from backups import append, expunge, flip, folders, message, next_pass, scanned
+from backups import append, expunge, flip, folders, message, next_pass, program, scanned
 from clustered import deliver
 from mail import wait_for
 from tenants import Tenant, console
@@ -176,3 +176,27 @@ def test_the_queue_returns_held_until_an_operator_releases_it(start, repository)
     wait_for(lambda: to in reached(relay), "the delivery")
     assert "only in the queue" in str(relay.messages)
     relay.close()
+
+
+def test_passes_fail_until_every_unreadable_message_is_saved(start, repository):
+    node, messages = start(), [message(number, 4000) for number in range(130)]
+    ann = Tenant(node).ann
+    append(node, ann, "INBOX", *messages)
+    repository(node, "create")
+    node.stop()
+    shutil.rmtree(node.data)
+    flip(max(repository.objects("packs"), key=lambda path: path.stat().st_size))
+    program("backup", "restore", "--all", "--allow-missing", *repository.options, "--data", node.data)
+    shutil.rmtree(repository.path)
+    node.config_file.write_text(node.config_file.read_text() + frequent(repository))
+    failures = lambda: metrics(node).get('estafette_job_consecutive_failures{name="backup-continuous"}', 0)
+    next_pass(start(node))
+    repository(node, "create", code="damaged")
+    append(node, ann, "Again", *messages[:-1])
+    next_pass(node)
+    next_pass(node)
+    assert failures() > 0
+    append(node, ann, "Again", messages[-1])
+    next_pass(node)
+    wait_for(lambda: failures() == 0, "a complete pass")
+    repository(node, "verify", "--backup", "latest")

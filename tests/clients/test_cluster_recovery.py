@@ -15,7 +15,7 @@ import pytest
 
 import clustered
 import mail
-from backups import Repository, append, folders, message, next_pass, outcome, scanned
+from backups import Repository, append, flip, folders, message, next_pass, outcome, program, scanned
 from clustered import deliver, group_of
 from jmap import Jmap
 from mail import wait_for
@@ -222,3 +222,38 @@ def test_a_stale_survivor_yields_to_a_newer_backup_and_undoes_no_erasure(stale, 
     finally:
         node.stop()
     node.command("check")
+
+
+def test_a_damaged_backup_replaces_no_replica(stale, tmp_path):
+    node, damaged = Node(tmp_path, demo=False, number=1, shards=1), tmp_path / "repository"
+    copy(stale.first.data, node.data)
+    copy(stale.repository.path, damaged)
+    plan = lambda: outcome(node.command("cluster", "recover", "--config", node.config_file, "--dry-run", "--json"))["shards"]
+    before = plan()
+    for pack in stale.repository.objects("packs"):
+        flip(damaged / "packs" / pack.name)
+        refused = recover(node, "--survivor", stale.other.data, "--repository", damaged, "--key-file", stale.repository.key, code="damaged")
+        assert "nothing was changed" in refused["error"] and plan() == before
+        flip(damaged / "packs" / pack.name)
+
+
+def test_an_empty_repository_matters_only_if_a_shard_is_missing(lost, node, tmp_path):
+    shutil.rmtree(tmp_path / "repository")
+    assert "--no-backup" in recover(node, code="failed")["error"]
+    assert recover(node, *(word for one in lost.others for word in ("--survivor", one.data)))["awaiting_data"] == []
+
+
+def test_a_recovery_reports_messages_without_content(tmp_path):
+    repository, node = Repository(tmp_path), Node(tmp_path, demo=False, number=1, shards=1).start()
+    try:
+        append(node, Tenant(node).ann, "INBOX", message("lost", 300_000))
+        repository(node, "create")
+        node.stop()
+        shutil.rmtree(node.data)
+        flip(max(repository.objects("packs"), key=lambda path: path.stat().st_size))
+        program("backup", "restore", "--all", "--allow-missing", *repository.options, "--data", node.data)
+        node.start().command("cluster", "init")
+    finally:
+        node.stop()
+    result = recover(node, code="data-missing")
+    assert (result["messages_without_content"], result["awaiting_data"]) == (1, [])

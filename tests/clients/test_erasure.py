@@ -206,6 +206,30 @@ def test_the_other_recipients_of_a_queue_entry_get_their_mail(start):
         assert [recipients for _, recipients, _ in relay.messages] == [to[1:]]
 
 
+def propose_recovery(node, account, address):
+    assert call(node, account, "PUT", f"{home(account)}/recovery-address", {"address": address})[0] == 200
+
+
+def test_only_an_erasure_stops_the_notices_to_a_recovery_address(start):
+    with contextlib.closing(Relay()) as relay:
+        node = start(settings(relay.port))
+        tenant, to = Tenant(node), ["zqrecovery@far.test", "held@far.test", "purged@far.test"]
+        erased, words = tenant.create("zqaddress"), ["zqaddress", "zqrecovery", "zqsent"]
+        propose_recovery(node, erased, "zqsent@far.test")
+        wait_for(lambda: relay.messages and not queued(node), "the first notice")
+        relay.answers.update({address: ["451 4.3.0 later"] * 1000 for address in to})
+        for account, address in zip([erased, tenant.ann, tenant.bob], to):
+            propose_recovery(node, account, address)
+        run(node, "sender", "hold", tenant.ann["address"])
+        delete(node, "account", tenant.bob["username"], "--purge")
+        assert set(search(node, words)) == set(words)
+        erase(node, "account", erased["address"])
+        assert search(node, words) == {}
+        relay.answers.clear()
+        wait_for(lambda: not queued(node), "the other notices")
+        assert sorted(recipients[0] for _, recipients, _ in relay.messages[1:]) == to[1:]
+
+
 def test_backups_are_reported_and_bring_nothing_back(start, tmp_path):
     repository = tmp_path / "repository"
     node = start(no_relay() + f'[backup]\nrepository = "{repository}"\nencrypt = false\ntime = ""\ninterval = "0s"\n')

@@ -220,3 +220,28 @@ def test_a_repeated_import_skips_the_accounts_that_were_removed_since(old, new, 
     image(old, "export", "--domain", tenant.name, tmp_path / "second")
     done = image(new, "import", tmp_path / "second")
     assert done["created"] == [f"account {late}"] and {ann, bob} <= {one["object"] for one in done["left_out"]}
+
+
+def test_an_import_keeps_the_suspension_of_a_parent(old, new, tmp_path):
+    tenant = Tenant(old)
+    image(old, "export", "--customer", tenant.name, tmp_path / "first")
+    image(new, "import", tmp_path / "first")
+    late, second = tenant.create("late")["address"], f"second-{tenant.name}"
+    cli(old, "domain", "create", second, "--customer", tenant.name)
+    old.command("customer", "suspend", tenant.name)
+    image(old, "export", "--customer", tenant.name, tmp_path / "second")
+    notes = image(new, "import", tmp_path / "second")["left_out"]
+    assert {one["object"] for one in notes if "suspended" in one["reason"]} == {tenant.name, second, late}
+    assert [console(new, "GET", f"/domains/{name}")["suspended"] for name in (tenant.name, second)] == [False, True]
+    account = console(new, "GET", f"/accounts/{late}")
+    assert account["disabled"] and account["imposed"]
+
+
+def test_a_repeated_import_follows_a_changed_address(old, new, tmp_path):
+    tenant = Tenant(old)
+    image(old, "export", "--domain", tenant.name, tmp_path / "image")
+    image(new, "import", tmp_path / "image")
+    cli(new, "account", "address", "add", tenant.ann["username"], f"anna@{tenant.name}")
+    cli(new, "account", "change", tenant.ann["username"], "--primary", "anna")
+    cli(new, "account", "address", "remove", tenant.ann["username"], tenant.ann["address"])
+    assert image(new, "import", tmp_path / "image")["created"] == []

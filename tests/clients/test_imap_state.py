@@ -10,7 +10,9 @@ import mail
 from api import metrics
 from conftest import Server
 from imap_talk import Talk
+from nodes import Node
 from tenants import console
+from test_jobs import with_failpoints
 
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 RECENT = b"\\Recent"
@@ -254,3 +256,13 @@ def test_retr_sets_seen(server, account):
 def test_retr_sets_no_flag_if_so_configured(new_server):
     node = new_server(config="[pop3]\nmark_seen = false\n", shards=1)
     assert seen_after_pop3(node, node.accounts[1]) == []
+
+
+def test_noop_reports_an_expunge_whose_notification_is_late(tmp_path):
+    with with_failpoints(Node(tmp_path, accounts=1), {"notify": "return"}, prefix="shard") as node:
+        with mail.imap(node, node.accounts[0]) as writer, Talk(node, node.accounts[0]) as reader:
+            writer.append("INBOX", r"(\Deleted)", None, TEXT)
+            reader.ok("SELECT INBOX")
+            writer.select("INBOX")
+            writer.close()
+            assert b"* 1 EXPUNGE" in reader.ok("NOOP")

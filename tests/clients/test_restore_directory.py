@@ -232,3 +232,31 @@ def test_a_subdomain_that_is_left_out_is_named(node, tenant, backup, tmp_path):
         purge(node, "domain", one)
     assert f"{below}: it is a subdomain" in reasons(backup("restore", "--domain", name)["left_out"])
     assert "it is a subdomain" in exported
+
+
+@pytest.mark.parametrize("catcher", ["bob", "sales"])
+def test_removed_members_destinations_and_catch_all_stay_removed(node, tenant, backup, catcher):
+    name, ann, bob = tenant.name, tenant.ann["address"], tenant.bob["address"]
+    run(node, f"account members {ann} --add {bob},left@far.test,kept@far.test",
+        f"alias create sales@{name} {bob} gone@far.test kept@far.test", f"domain catch-all {name} {catcher}@{name}")
+    backup("create")
+    run(node, f"account members {ann} --remove {bob},left@far.test", f"domain catch-all {name} --none")
+    console(node, "PATCH", f"/aliases/sales@{name}", {"destinations": ["kept@far.test"]})
+    purge(node, "domain", name)
+    notes = reasons(backup("restore", "--domain", name)["left_out"])
+    for words in f"membership of {bob}", "left@far.test", f"sales@{name} for {bob}", "gone@far.test", "catch-all":
+        assert words in notes
+    assert run(node, f"account members {ann}") == ["kept@far.test\n"] and reply_to(node, f"anybody@{name}") >= 500
+    assert console(node, "GET", f"/aliases/sales@{name}")["destinations"] == ["kept@far.test"]
+
+
+def test_a_changed_script_that_redirects_returns_inactive(node, tenant, backup):
+    for who in tenant.ann, tenant.bob:
+        assert rules(node, who, f'redirect "{tenant.admin["address"]}";')[0] == 200
+    backup("create")
+    run(node, f"account sieve-script deactivate {tenant.ann['address']}")
+    look = lambda: run(node, *(f"account sieve-script list {who['address']}" for who in (tenant.ann, tenant.bob)))
+    before = look()
+    purge(node, "domain", tenant.name)
+    assert reasons(backup("restore", "--domain", tenant.name)["left_out"]).count("returns inactive") == 1
+    assert look() == before

@@ -431,6 +431,7 @@ impl Client {
             dsn_envelope_id: None,
             submitter: None,
             generated: false,
+            about: None,
             clearance: cleared.clearance,
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };

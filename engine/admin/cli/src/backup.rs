@@ -383,17 +383,19 @@ fn job(context: &Context, path: &str, request: &impl Serialize) -> Result<Backup
 /// Reports the end of `estafette cluster recover`.
 ///
 /// # Errors
-/// Fails if the backup was damaged, or accounts are `awaiting` their data.
+/// Fails if the backup was damaged, accounts are `awaiting` their data, or messages lack their content.
 pub fn print_recovery(
     context: &Context,
     plan: &impl Serialize,
     restored: &wire::BackupResult,
     awaiting: &[String],
+    missing_messages: usize,
 ) -> Result<(), CliError> {
     let result = serde_json::json!({
         "found": plan,
         "accounts_without_mail": awaiting.len(),
         "awaiting_data": awaiting,
+        "messages_without_content": missing_messages,
         "held_queued": restored.held_queued,
         "problems": restored.problems,
     });
@@ -405,7 +407,11 @@ pub fn print_recovery(
     print_held(context, restored)?;
     restored.problems.iter().try_for_each(|one| output.line(&format!("{}: {}", one.object, one.reason)))?;
     awaiting.iter().try_for_each(|name| output.line(&format!("{name}: awaits its data")))?;
-    if awaiting.is_empty() && restored.problem_count == 0 {
+    if missing_messages > 0 {
+        output.line(&format!(
+            "messages whose content is on no survivor: {missing_messages}; `estafette check` names them"
+        ))?;
+    } else if awaiting.is_empty() && restored.problem_count == 0 {
         return Ok(());
     }
     let message = "the node is recovered, but data is missing; start the node, and use `estafette backup restore` \

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The recipients of a queue entry that an erasure cancels: all if the message is a member's own, and
-/// otherwise the copies for members and those that members forward.
+/// otherwise the copies for members, those that members forward, and notices to their remote addresses.
 fn erased_recipients(erasure: &Erasure, names: &ErasedNames, entry: &Entry) -> Vec<u32> {
     let is_member = |id: AccountId| erasure.members.contains_key(&Owner::Account(id));
     let is_sender = matches!(&entry.reverse_path, ReversePath::Address(from) if names.has(&from.to_string()));
@@ -25,7 +25,10 @@ fn erased_recipients(erasure: &Erasure, names: &ErasedNames, entry: &Entry) -> V
         })
     };
     let all = (0..).zip(&entry.recipients);
-    let erased = all.filter(|(index, to)| is_own || to.local.is_some_and(is_member) || is_forwarded(index));
+    let erased = all.filter(|(index, to)| {
+        let owner = to.local.or(entry.control.about.filter(|_| !to.forwarded));
+        is_own || owner.is_some_and(is_member) || is_forwarded(index)
+    });
     erased.map(|(index, _)| index).collect()
 }
 
@@ -85,12 +88,13 @@ impl MailStore {
         Ok(())
     }
 
-    /// The authors and forwarders of the mail in the queue of a local shard.
+    /// The authors and forwarders of the mail in the queue of a local shard, and the accounts that its
+    /// notices concern.
     pub(crate) async fn queued_senders(&self, shard: ShardId) -> Result<BTreeSet<AccountId>, Error> {
         let (mut senders, mut page) = (BTreeSet::new(), self.queue_page(shard, None).await?);
         while let Some(&(last, _)) = page.last() {
             for (_, entry) in page {
-                senders.extend(entry.author());
+                senders.extend(entry.author().into_iter().chain(entry.control.about));
                 senders.extend(entry.control.forwarders.into_values().flat_map(|hops| hops.accounts));
             }
             page = self.queue_page(shard, Some(last)).await?;

@@ -51,6 +51,8 @@ pub struct NewQueueEntry {
     pub submitter: Option<AccountId>,
     /// Whether this server wrote the message, which entitles it to a DKIM signature.
     pub generated: bool,
+    /// The account that the message concerns, if it is a notice.
+    pub about: Option<AccountId>,
     /// The proof that the remote recipients have passed the check of outgoing mail.
     pub clearance: Clearance,
 }
@@ -115,7 +117,7 @@ impl NewQueueEntry {
         let forwarders = remote
             .filter_map(|(index, to)| Some((index, self.clearance.recipients.get(&to.address)?.clone()?)))
             .collect();
-        let (generated, author) = (self.generated, self.clearance.author);
+        let (generated, author, about) = (self.generated, self.clearance.author, self.about);
         let hold = self.clearance.is_held.then(|| Hold { reason: ACCOUNT_HOLD.to_owned(), since_ms: 0 });
         Entry {
             message: self.message,
@@ -134,7 +136,14 @@ impl NewQueueEntry {
             delay_dsn_sent: false,
             recipients,
             local_actions: BTreeMap::new(),
-            control: estafette_queue::Control { hold, generated, author, forwarders, ..Default::default() },
+            control: estafette_queue::Control {
+                hold,
+                generated,
+                author,
+                forwarders,
+                about,
+                ..Default::default()
+            },
         }
     }
 }

@@ -202,6 +202,7 @@ impl Machine for ShardMachine {
     }
 
     fn written(&mut self) {
+        fail::fail_point!("shard::notify", |_| self.notifications.clear());
         self.quarantines.note(self.shard, &self.notifications);
         self.watchers.wake(&mut self.notifications);
         self.wakeup.publish(self.shard, &self.queue_notices);

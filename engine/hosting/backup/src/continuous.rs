@@ -127,10 +127,6 @@ impl Passes {
             {
                 self.base = Base::default();
             }
-            if known.is_some() {
-                // The other backups report these messages for as long as they exist.
-                self.base.lost.clear();
-            }
         }
         self.base = save(run, &backups.live, Occasion::Continuous, &self.base, BTreeSet::new())?;
         if self.written.back() != Some(&object(&self.base)) {

@@ -68,7 +68,7 @@ struct Saved {
 #[derive(Clone, Default)]
 pub(crate) struct Base {
     pub(crate) manifest: Manifest,
-    /// The blobs that the next backup tries again.
+    /// Unreadable blobs. The next backup reads all rows of their parts again.
     pub(crate) lost: Lost,
     cursors: BTreeMap<Group, Cursor>,
     catalogue: Arc<Catalogue>,
@@ -180,6 +180,7 @@ pub(crate) fn save(
     manifest.positions = groups.iter().map(|(group, followed)| (id(*group), followed.applied)).collect();
     let cursors = groups.iter().map(|(group, followed)| (*group, followed.cursor)).collect();
     let is_changed = groups.iter().flat_map(|(_, one)| &one.ranges).any(|range| !range.changes.is_empty());
+    let is_changed = is_changed || !base.lost.is_empty();
     if !is_changed && occasion == Occasion::Continuous {
         return Ok(Base { cursors, ..base.clone() });
     }
@@ -191,11 +192,9 @@ pub(crate) fn save(
     saver.earlier = earlier;
     if is_changed {
         let parts = Arc::make_mut(&mut parts);
+        altered.extend(forget_incomplete(&base.lost, &catalogue, parts));
         for (group, followed) in groups {
             let from = &followed.snapshot;
-            for (part, blob) in base.lost.iter().filter(|_| group.is_none()) {
-                saver.blobs(from, part, &[blob.0])?;
-            }
             Update { saver: &mut saver, catalogue: &catalogue, parts, from }
                 .group(group, &followed, &altered)?;
         }
@@ -210,6 +209,25 @@ pub(crate) fn save(
         saver.manifest = Manifest { accounts, messages, bytes, parts, ..saver.manifest };
     }
     Ok(Base { manifest: saver.manifest.clone(), lost: saver.write_manifest()?, cursors, catalogue, parts })
+}
+
+/// Removes the parts that lack blobs, so that they are read again. Returns their accounts.
+fn forget_incomplete(
+    lost: &Lost,
+    catalogue: &Catalogue,
+    parts: &mut BTreeMap<Slot, Saved>,
+) -> Vec<AccountRef> {
+    let (names, mut accounts) = (BTreeSet::from_iter(lost.iter().map(|(name, _)| name)), Vec::new());
+    parts.retain(|slot, saved| match slot {
+        _ if !names.contains(&saved.part.name) => true,
+        Slot::Account(at) if catalogue.owners.get(at).is_some_and(|owner| owner.awaits_data) => true,
+        Slot::Account(at) => {
+            accounts.push(*at);
+            false
+        }
+        Slot::Range(..) => false,
+    });
+    accounts
 }
 
 /// Brings the parts in line with a changed directory. Returns the accounts that are new or differ.
@@ -277,7 +295,7 @@ impl<'a> Update<'a, '_> {
                         .try_for_each(|at| self.account(at, changes))?;
                     continue;
                 }
-                _ if changes.is_empty() => continue,
+                _ if changes.is_empty() && self.parts.contains_key(&Slot::Range(group, number)) => continue,
                 (Some(shard), Family::Queue) => format!("the queue of shard {shard}"),
                 (Some(shard), _) => format!("the records of shard {shard}"),
                 (None, Family::Directory) => "the directory".to_owned(),

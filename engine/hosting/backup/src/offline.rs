@@ -1,6 +1,7 @@
 //! The commands that work without a server. None of them writes to the repository.
 
 use crate::format::LogPosition;
+use crate::refill::verify_shards;
 use crate::repository::{Environment, LATEST};
 use crate::run::{Progress, Run, require_format};
 use crate::verify::{Depth, verify};
@@ -9,7 +10,7 @@ use estafette_api_types as wire;
 use estafette_directory::DataKey;
 use estafette_egress::Net;
 use estafette_raft::GroupId;
-use estafette_types::AccountId;
+use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
@@ -80,6 +81,26 @@ impl Offline {
         match manifest.data_key == *key {
             true => Ok((manifest.id, manifest.time_ms, manifest.positions)),
             false => Err(Error::Invalid(format!("the backup {} belongs to another cluster", manifest.id))),
+        }
+    }
+
+    /// Checks that a backup can supply `shards` completely, with a temporary index in `data`.
+    ///
+    /// # Errors
+    /// [`Error::Problems`] if these shards or the directory are damaged; others if the repository fails.
+    pub fn verify_shards(
+        &self,
+        location: &wire::BackupLocation,
+        backup: &str,
+        data: &Path,
+        shards: &[ShardId],
+    ) -> Result<(), Error> {
+        match self.run(location, data, &Progress::default(), |run| verify_shards(run, backup, shards)) {
+            Err(error) if error.is_damage() => Err(Error::Problems(format!(
+                "the backup cannot replace an older replica, and nothing was changed: {error}; \
+                 choose another --backup, or use --no-backup"
+            ))),
+            result => result,
         }
     }
 

@@ -142,7 +142,7 @@ fn reopen(run: &Run, store: &Store, how: Reopening) -> Result<(), Error> {
 }
 
 /// The shard in which the blobs of a part are counted. The keys of mailboxes and queues begin with it.
-fn scope(part: &Part) -> Option<u32> {
+pub(crate) fn scope(part: &Part) -> Option<u32> {
     part.range.start.first_chunk().copied().map(u32::from_be_bytes)
 }
 

@@ -4,15 +4,16 @@
 //! the backup arrives in its present shard, and one that was purged does not return.
 
 use crate::Error;
-use crate::format::Part;
-use crate::rebuild::{remove, write_blobs, write_rows};
+use crate::format::{Node, Part};
+use crate::rebuild::{remove, scope, write_blobs, write_rows};
 use crate::run::Run;
+use crate::source::Keys;
 use crate::walk::Walk;
 use estafette_directory::{Directory, StoreRows};
 use estafette_mailbox::{AccountRef, backup};
 use estafette_mailstore::ShardMachine;
 use estafette_raft::Machine;
-use estafette_storage::Store;
+use estafette_storage::{Family, Store};
 use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,7 +63,7 @@ impl Refill<'_> {
         }
         let mut tx = self.store.transaction();
         for (key, value) in Directory::load(&StoreRows(self.store))?.restarted_erasures(manifest.time_ms) {
-            tx.put(estafette_storage::Family::Directory, key, value);
+            tx.put(Family::Directory, key, value);
         }
         self.store.apply(tx)?;
         Ok(filled)
@@ -70,12 +71,38 @@ impl Refill<'_> {
 
     fn select(&self, parts: Vec<Part>) -> Vec<Part> {
         let homes: BTreeMap<u64, AccountRef> = self.accounts.iter().map(|at| (at.account.0, *at)).collect();
-        let ranges = |shard: &ShardId| ShardMachine::new(*shard, Arc::default(), Arc::default()).ranges();
-        let ranges: Vec<_> = self.shards.iter().flat_map(ranges).collect();
+        let ranges = ranges(self.shards);
         let place = |part: Part| match part.account {
             Some((id, _)) => Some(Part { range: backup::account_range(*homes.get(&id)?), ..part }),
             None => ranges.contains(&(part.family()?, part.range.clone())).then_some(part),
         };
         parts.into_iter().filter_map(place).collect()
+    }
+}
+
+fn ranges(shards: &[ShardId]) -> Vec<(Family, Keys)> {
+    let of = |shard: &ShardId| ShardMachine::new(*shard, Arc::default(), Arc::default()).ranges();
+    shards.iter().flat_map(of).collect()
+}
+
+/// Reads the directory of a backup, and all rows and blobs of `shards`. Fails at any damage.
+pub(crate) fn verify_shards(run: &mut Run, id: &str, shards: &[ShardId]) -> Result<(), Error> {
+    let (manifest, ranges) = (run.select(Some(id))?, ranges(shards));
+    let (parts, mut walk) = (run.parts(&manifest)?, Walk::new(run));
+    let is_wanted = |part: &Part| match part.account {
+        Some(_) => scope(part).is_some_and(|shard| shards.contains(&ShardId(shard))),
+        None => part.family().is_some_and(|family| ranges.contains(&(family, part.range.clone()))),
+    };
+    for (number, part) in (0..).zip(&parts).filter(|(number, part)| *number == 0 || is_wanted(part)) {
+        walk.want_tree(number, &part.root)?;
+    }
+    walk.nodes(|walk, part, _, node| {
+        let Node::Rows(rows) = node else { return Ok(()) };
+        rows.iter().filter_map(|row| row.blob).try_for_each(|id| walk.want_blob(part, &id))
+    })?;
+    walk.blobs(|_, _| Ok(()))?;
+    match walk.faults.is_empty() && walk.broken.is_empty() {
+        true => Ok(()),
+        false => Err(Error::corrupt(id, "it lacks rows or messages, which `estafette backup verify` names")),
     }
 }

@@ -23,10 +23,10 @@ const CHUNK_MAX_BYTES: usize = 64 * 1024;
 /// The average number of IDs in a list, and its limit.
 const LIST_IDS: u8 = 32;
 const LIST_IDS_MAX: usize = 1024;
-/// The number of unreadable blobs that are remembered for the result.
+/// The number of unreadable blobs after which only the first of each part is remembered.
 const LOST_MAX: usize = 100;
 
-/// Blobs that no node has intact, each with the name of its part.
+/// Blobs that no node has intact, each with the name of its part. Every part that lacks a blob is named.
 pub(crate) type Lost = Vec<(String, BlobHash)>;
 
 /// A chunk or a list. It covers the keys after those of its predecessor.
@@ -223,7 +223,8 @@ impl<'a> Saver<'a> {
         let lost = from.blobs(wanted, |id, pieces| self.writer.add(id, false, pieces))?;
         self.progress.lock().written_bytes = self.repository.written_bytes();
         for one in lost.iter().map(|hash| (part.to_owned(), *hash)) {
-            if self.lost.len() < LOST_MAX && !self.lost.contains(&one) {
+            let is_first = self.lost.last().is_none_or(|(last, _)| last != part);
+            if is_first || (self.lost.len() < LOST_MAX && !self.lost.contains(&one)) {
                 self.lost.push(one);
             }
         }

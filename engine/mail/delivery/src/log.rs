@@ -37,6 +37,8 @@ pub struct LogDetails {
     pub cause: Option<QueueId>,
     /// The account on whose behalf a message was generated.
     pub author: Option<AccountId>,
+    /// The account that a notice concerns. It owns a remote recipient, such as its recovery address.
+    pub about: Option<AccountId>,
     /// In envelope order. Missing ones take the default.
     pub recipients: Vec<RecipientDetails>,
 }
@@ -185,7 +187,7 @@ impl Acceptor {
         plan: &Plan,
         addressees: &[(usize, AccountId)],
     ) -> Description {
-        let LogDetails { received, cause, author, recipients } = std::mem::take(&mut incoming.log);
+        let LogDetails { received, cause, author, about, recipients } = std::mem::take(&mut incoming.log);
         let (id, time_ms) = (QueueId(id.0), now_ms());
         let arrival_ms = if received.is_some() { id.time_ms() } else { time_ms };
         let mut message = received.unwrap_or_else(|| {
@@ -212,10 +214,13 @@ impl Acceptor {
                 details.next().unwrap_or(RecipientDetails { position, ..RecipientDetails::default() });
             let (disposition, event) =
                 (details.disposition.clone(), Event::new(time_ms, Status::Discarded, ""));
-            let first = direct(&directory, &message, Some(&recipient.path), details, event);
+            let mut first = direct(&directory, &message, Some(&recipient.path), details, event);
+            if let Some(account) = about.filter(|_| first.counter.is_none()) {
+                first.owner = party_of(&directory, account);
+            }
             builder.expand(owner, first, disposition, copies, &mut entries);
         }
-        Description { id, arrival_ms, message, entries }
+        Description { id, arrival_ms, message, about, entries }
     }
 }
 
@@ -415,6 +420,8 @@ pub(crate) struct Description {
     id: QueueId,
     arrival_ms: u64,
     message: Message,
+    /// The account that a notice concerns.
+    pub(crate) about: Option<AccountId>,
     /// Each with the index of its envelope recipient.
     entries: Vec<(usize, Recipient)>,
 }

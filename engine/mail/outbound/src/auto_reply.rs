@@ -152,6 +152,7 @@ impl Job<'_> {
             dsn_envelope_id: None,
             submitter: entry.submitter,
             generated: false,
+            about: None,
             clearance: Clearance::default(),
         };
         let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));

@@ -4,9 +4,10 @@ use super::{CommandError, backup, block_on};
 use crate::config::Config;
 use crate::node::StartError;
 use clap::Args;
-use estafette_backup::Refill;
+use estafette_backup::{Error::NotFound, Refill};
 use estafette_cli::output::{print_json, timestamp};
 use estafette_cli::{Context, RepositoryArguments};
+use estafette_controller::Error::Recovery;
 use estafette_controller::recovery::{self, Survivor};
 use estafette_node::MeshNetwork;
 use estafette_reactor::Descriptors;
@@ -59,14 +60,17 @@ impl RecoverArguments {
         store.set_waiting(false);
         let key = config.secrets.data_key(data).map_err(StartError::from)?;
         let mut plan = recovery::inspect(&node, &others)?;
-        let is_named =
-            self.backup.is_some() || location.repository.is_some() || !config.backup.repository.is_empty();
-        if is_named && !self.no_backup {
-            let found = backup::open(&config)?.find(&location, self.backup.as_deref(), &key);
-            let advise =
-                |error| estafette_controller::Error::Recovery(format!("{error}; or use --no-backup"));
-            let (id, time_ms, positions) = found.map_err(advise)?;
-            plan.use_backup(id, time_ms, &positions)?;
+        let is_named = self.backup.is_some() || location.repository.is_some();
+        if (is_named || !config.backup.repository.is_empty()) && !self.no_backup {
+            let backups = backup::open(&config)?;
+            match backups.find(&location, self.backup.as_deref(), &key) {
+                Ok((id, time_ms, positions)) => plan.use_backup(id, time_ms, &positions)?,
+                Err(NotFound(_)) if !is_named && plan.missing_shards().is_empty() => {}
+                Err(error) => return Err(Recovery(format!("{error}; or use --no-backup")).into()),
+            }
+            if let Some(id) = plan.replacing_backup() {
+                backups.verify_shards(&location, id, data, &plan.missing_shards()).map_err(backup::failed)?;
+            }
         }
         if !context.output.is_json() {
             plan.describe(timestamp).iter().try_for_each(|line| context.output.line(line))?;
@@ -99,6 +103,7 @@ impl RecoverArguments {
             backup_ms = *time_ms;
         }
         let awaiting = recovery::finish(data, store, &filled, backup_ms, self.new_uidvalidity)?;
-        Ok(estafette_cli::print_recovery(context, &plan, &restored, &awaiting)?)
+        let missing = recovery::missing_messages(store)?;
+        Ok(estafette_cli::print_recovery(context, &plan, &restored, &awaiting, missing)?)
     }
 }

@@ -31,6 +31,8 @@ pub struct Control {
     #[n(8)] pub author: Option<AccountId>,
     /// The forwarders of the remote recipients that the sender did not name.
     #[cbor(n(9), default)] pub forwarders: BTreeMap<u32, Forwarders>,
+    /// The account that a notice concerns. Its erasure cancels the notice; its hold or purge does not.
+    #[n(10)] pub about: Option<AccountId>,
 }
 
 /// The account or the domain against whose limits a forwarded recipient counts.

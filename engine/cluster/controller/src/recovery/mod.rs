@@ -90,6 +90,19 @@ impl RecoveryPlan {
         Ok(())
     }
 
+    /// Lists the shards that no survivor supplies.
+    pub fn missing_shards(&self) -> Vec<ShardId> {
+        self.shards.iter().filter(|one| one.survivor.is_none()).map(|one| ShardId(one.shard)).collect()
+    }
+
+    /// Returns the ID of the backup if it replaces a stale replica. The caller must then verify it before
+    /// [`begin`], which deletes that replica.
+    pub fn replacing_backup(&self) -> Option<&str> {
+        let has_replica = |shard: &ShardId| changed_ms(&self.replicas, GroupId::shard(shard.0)).is_some();
+        let (id, _) = self.backup.as_ref()?;
+        self.missing_shards().iter().any(has_replica).then_some(id)
+    }
+
     /// Describes the plan for the operator. `time` formats a time in ms since 1970.
     pub fn describe(&self, time: fn(u64) -> String) -> Vec<String> {
         let mut lines = vec![
@@ -209,7 +222,7 @@ pub fn inspect(node: &Survivor, others: &[Survivor]) -> Result<RecoveryPlan, Err
         changed_ms: best.get(&GroupId::shard(shard.0)).map(|(replica, _)| replica.changed_ms),
         survivor: best.get(&GroupId::shard(shard.0)).map(|(_, holder)| holder.data.clone()),
     });
-    let missing_messages = store.missing(None, MISSING_MAX).map_err(failed)?.len();
+    let missing_messages = missing_messages(store)?;
     Ok(RecoveryPlan {
         former_nodes: former_nodes.collect(),
         voters: control.voters,
@@ -219,6 +232,14 @@ pub fn inspect(node: &Survivor, others: &[Survivor]) -> Result<RecoveryPlan, Err
         shards: shards.collect(),
         missing_messages,
     })
+}
+
+/// Counts the messages whose content the store lacks, up to a limit. After [`finish`], no survivor has it.
+///
+/// # Errors
+/// If the store cannot be read.
+pub fn missing_messages(store: &Store) -> Result<usize, Error> {
+    Ok(store.missing(None, MISSING_MAX).map_err(failed)?.len())
 }
 
 /// Takes the node out of its cluster, gives it the best replica of each group, and makes it the only

@@ -203,6 +203,22 @@ impl AccountSession {
         }
     }
 
+    /// Passes a read barrier, after which [`AccountSession::changes`] covers everything that the session
+    /// has read. Rows become visible just before their notification arrives.
+    ///
+    /// # Errors
+    /// As [`AccountSession::read_barrier`]; [`Error::Mailbox`].
+    #[crate::boxed]
+    pub async fn catch_up(&mut self) -> Result<(), Error> {
+        self.read_barrier().await?;
+        let Some(selected) = &self.selected else { return Ok(()) };
+        let at = self.mailbox(selected.mailbox);
+        if let Some(row) = read::mailbox(&self.mail.store, at)? {
+            selected.notifier.advance(row.highest_modseq, at.shard);
+        }
+        Ok(())
+    }
+
     /// The changes of the selected mailbox after `since`, for a client that knows the messages `known`.
     /// About `limit` flag changes are returned at most.
     ///

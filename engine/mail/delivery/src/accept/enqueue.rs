@@ -126,6 +126,7 @@ impl Job<'_> {
             // These two entitle the message to a signature, which must not cover the edits of others.
             submitter: job.submitter.filter(|_| job.edits.is_by_submitter(version)),
             generated: job.options.generated && version.is_none(),
+            about: job.log.about,
             clearance,
         }
     }

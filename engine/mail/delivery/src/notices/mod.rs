@@ -41,7 +41,7 @@ pub enum Error {
 pub struct Notice {
     /// The recipient.
     pub to: Address,
-    /// The account whose preferred language is used.
+    /// The account whose preferred language is used, and whose erasure removes a notice to a remote address.
     pub about: Option<AccountId>,
     /// The domain that sends the notice, and whose language is the default.
     pub domain: Option<DomainId>,
@@ -115,7 +115,9 @@ impl Notifier {
         };
         let id = EntryId(queue_id()?);
         let mail = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
-        match self.acceptor.accept(Incoming::generated(id, shard, author, mail)).await.problem() {
+        let mut incoming = Incoming::generated(id, shard, author, mail);
+        incoming.log.about = notice.about;
+        match self.acceptor.accept(incoming).await.problem() {
             Some(problem) if problem.is_transient() => Err(Error::Deferred),
             Some(_) => Err(Error::Rejected(notice.to)),
             None => {

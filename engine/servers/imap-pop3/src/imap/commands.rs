@@ -153,7 +153,7 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
         Request::Resync { mailbox, among, since } => Box::pin(resync(session, mailbox, among, since)).await?,
         Request::Changes { mailbox, since, known, limit, linearizable } => {
             if linearizable {
-                session.read_barrier().await?;
+                session.catch_up().await?;
             }
             let estafette_mailstore::Changes { changed, keywords, vanished, arrived, through, more } =
                 session.changes(mailbox, since, known, limit).await?;

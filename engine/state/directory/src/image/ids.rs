@@ -5,7 +5,7 @@
 //! - New IDs lie above those of both directories, so an imported object is never mistaken for another
 //!   one of its image that was created in the same millisecond.
 
-use crate::model::{AliasId, Counters, Destination};
+use crate::model::{Account, AliasId, Counters, Destination};
 use crate::store::references::IdMap;
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
@@ -93,9 +93,22 @@ impl<'a> Ids<'a> {
         if !is_staged && now.kept_account(id).is_some_and(|live| live.created_ms == old.created_ms) {
             return Some(id);
         }
-        let holder = now.holder(self.domain(old.domain?)?, &old.addresses.first()?.local.folded()).account?;
+        let holder = now.holder(self.domain(old.domain?)?, &old.addresses.first()?.local.folded()).account;
         let is_imported = now.tombstone_for(self.old, Owner::Account(id)).is_none();
-        (is_imported && now.account(holder)?.created_ms == old.created_ms).then_some(holder)
+        let holder = holder.filter(|id| now.account(*id).is_some_and(|one| one.created_ms == old.created_ms));
+        holder.or_else(|| self.readdressed(old, &now)).filter(|_| is_imported)
+    }
+
+    /// The imported account whose address has changed on either side. An import may give a username to
+    /// another account, so the creation time must be unique in the domain.
+    fn readdressed(&self, old: &Account, now: &Directory) -> Option<AccountId> {
+        let (home, live) = (self.old.domain(old.domain?)?, now.account_named(&old.username)?);
+        // An image has a prefix only if it has all accounts of the domain.
+        let is_same = self.old.prefixes.contains_key(&home.prefix)
+            && live.created_ms == old.created_ms
+            && live.domain == Some(now.same_domain(self.old, home.id)?)
+            && self.old.accounts_of(home.id).all(|one| one.id == old.id || one.created_ms != old.created_ms);
+        is_same.then_some(live.id)
     }
 
     /// The live alias that is one of the backup.

@@ -175,6 +175,9 @@ impl Planner<'_> {
             self.leave_out(owner, "it was created anew, and keeps its present keys, aliases and settings");
         }
         let is_repeated = self.request.is_import && !self.ids.returns(owner);
+        if self.loses_suspension(id) {
+            self.leave_out(owner, "it is suspended in the image, but exists here and stays in service");
+        }
         let removed = if is_repeated { self.creations_of_removed() } else { BTreeSet::new() };
         for account in old.accounts_within(owner) {
             let whole = Owner::Account(account);
@@ -204,6 +207,14 @@ impl Planner<'_> {
             );
         }
         Ok(self.ids.customer(domain.customer))
+    }
+
+    /// Whether a domain is suspended in an image, but exists here and is in service.
+    pub(super) fn loses_suspension(&self, id: DomainId) -> bool {
+        self.request.is_import
+            && self.old.is_suspended(id)
+            && !self.ids.returns(Owner::Domain(id))
+            && self.ids.domain(id).is_some_and(|live| !self.now.read().is_suspended(live))
     }
 
     /// The creation times of the accounts that were erased here, or deleted on their own. Nothing else

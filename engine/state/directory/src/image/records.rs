@@ -10,6 +10,7 @@ use super::tombstone::Review;
 use super::{InstallStep, StagedAccount};
 use crate::hosting::{Place, Reference};
 use crate::model::{Account, Alias, AliasOptions, CatchAll, HostedDomain, Role};
+use crate::policy::imposed::Restriction;
 use crate::resolve::Node;
 use crate::store::image::Image;
 use crate::store::indexes::{LocalPartEntry, Usage};
@@ -37,6 +38,19 @@ fn batches<T>(items: Vec<T>, size: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     }
     all.extend((!batch.is_empty()).then_some(batch));
     all
+}
+
+/// Disables the account of an image, so that only an operator can enable it.
+fn disable(owner: Owner, records: &mut Vec<Record>) {
+    let mut imposed = BTreeSet::from([Restriction::Login]);
+    for record in records.iter_mut() {
+        match record {
+            Record::Account(_, account) => account.disabled = true,
+            Record::Restrictions(_, all) => all.append(&mut imposed),
+            _ => {}
+        }
+    }
+    records.extend((!imposed.is_empty()).then_some(Record::Restrictions(owner, imposed)));
 }
 
 impl Planner<'_> {
@@ -241,6 +255,18 @@ impl Planner<'_> {
         self.now.read().prefixes.get(&domain.prefix).is_none_or(|prefix| keeps_id && prefix.domain.is_none())
     }
 
+    /// Suspends an imported domain whose existing parent or customer is suspended only in the image.
+    fn inherit_suspension(&mut self, old: &HostedDomain, new: &mut HostedDomain) {
+        let above = old.parent.map_or(Owner::Customer(old.customer), Owner::Domain);
+        let joins = self.request.is_import && !self.ids.returns(above);
+        let is_in_service = self.now.read().suspended_with(new).is_none();
+        if let Some(name) = self.old.suspended_with(old).filter(|_| joins && is_in_service) {
+            new.suspended = true;
+            let note = format!("{name} is suspended in the image, so this domain arrives suspended");
+            self.leave_out(Owner::Domain(old.id), note);
+        }
+    }
+
     /// Stages a domain without its accounts, and returns its live ID.
     fn domain(&mut self, old: &HostedDomain) -> Result<DomainId, RestoreError> {
         let owner = Owner::Domain(old.id);
@@ -254,6 +280,7 @@ impl Planner<'_> {
             return Err(incomplete());
         }
         domain.parent.translate(&self.ids);
+        self.inherit_suspension(old, &mut domain);
         if domain.catch_all.take_if(|to| !to.translate(&self.ids)).is_some() {
             self.leave_out(owner, "its catch-all leads to an account that does not exist here");
         }
@@ -305,6 +332,10 @@ impl Planner<'_> {
             }
         }
         let mut records = self.review(owner, |review| review.records());
+        if self.loses_suspension(old.domain?) {
+            disable(owner, &mut records);
+            self.leave_out(owner, "its domain is suspended in the image, so it arrives disabled");
+        }
         records.retain_mut(|record| {
             match record {
                 Record::Account(_, account) => {

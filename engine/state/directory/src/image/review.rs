@@ -8,15 +8,16 @@
 use super::tombstone::Review;
 use crate::account::acl::{AclRecord, Grantee};
 use crate::account::owner::Disposable;
+use crate::account::scripts::{RULES_SCRIPT, ScriptLibrary};
 use crate::account::send_as::{Grant, Grants, SenderPattern};
-use crate::account::user_rules::UserRules;
+use crate::account::user_rules::{SieveScript, UserRules};
 use crate::customer::Customer;
 use crate::domain::dkim::{DkimAlgorithm, DkimKey, DkimState};
 use crate::hosting::Place;
 use crate::login::credentials::AccountCredentials;
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
-use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, PlanId, Role};
+use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, PlanId, Role};
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{DomainAccess, Permission, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending, SendingHold, SendingLimit, SendingLimits};
@@ -49,6 +50,36 @@ pub(crate) fn domain(_: &DomainId, slot: &mut Option<HostedDomain>, review: &mut
     domain.suspended = review.restricts("suspended", domain.suspended, "it was suspended");
     let latest = review.latest("administrator", Some(domain.administrator.0));
     domain.administrator = latest.map_or(domain.administrator, AccountId);
+    domain.catch_all.take_if(|to| !keeps_catch_all(domain.id, *to, review));
+}
+
+fn keeps_catch_all(domain: DomainId, to: CatchAll, review: &mut Review<'_>) -> bool {
+    let place = Place::CatchAll { domain, to };
+    match to {
+        CatchAll::Account(id) => review.keeps_place(id, &place),
+        CatchAll::Alias(id) => {
+            // The alias may have gone earlier, with the last of its accounts.
+            let list = review.directory.peek_alias(id).map(|alias| alias.destinations).unwrap_or_default();
+            let went = |to: &Destination| to.account().is_some_and(|id| review.had_place(id, &place));
+            let has_gone = !list.is_empty() && list.iter().all(went);
+            review.held(("catch-all", id), true) || has_gone || review.revoked("the catch-all")
+        }
+    }
+}
+
+/// Whether a destination stayed in an alias, or else in the owner's group.
+fn keeps_member(to: &Destination, place: &Place, review: &mut Review<'_>) -> bool {
+    if let Some(id) = to.account() {
+        return review.keeps_place(id, place);
+    }
+    let (alias, list) = match place {
+        Place::Alias { alias, .. } => (Some(alias.id), format!("the alias {}@", alias.local)),
+        _ => (None, "the group".to_owned()),
+    };
+    let name = review.directory.destination_name(to);
+    // A rename changes the name of a bound destination, but not its target.
+    let key = ("member", alias, to.target(), to.target().is_none().then_some(&name));
+    review.keeps(key, format_args!("the destination {name} of {list}"))
 }
 
 pub(crate) fn domain_alias(name: &Domain, slot: &mut Option<DomainId>, review: &mut Review<'_>) {
@@ -74,7 +105,12 @@ pub(crate) fn dkim(name: &Domain, slot: &mut Option<Vec<DkimKey>>, review: &mut 
 }
 
 pub(crate) fn alias(id: &AliasId, slot: &mut Option<Alias>, review: &mut Review<'_>) {
-    let Some(Alias { local, options, .. }) = slot else { return };
+    let Some(alias) = slot else { return };
+    let place = Place::Alias { alias: alias.clone(), emptied: false };
+    let Alias { local, options, destinations, .. } = alias;
+    destinations.retain(|to| keeps_member(to, &place, review));
+    options.everyone =
+        options.everyone && review.keeps(("everyone", id), format_args!("the alias {local}@ for everyone"));
     options.bounce = review.restricts(("bounce", id), options.bounce, format_args!("{local}@ was disabled"));
 }
 
@@ -141,6 +177,9 @@ pub(crate) fn account(&id: &AccountId, slot: &mut Option<Account>, review: &mut 
         forward.to.retain(|to| keeps_copy_to(to, &place, review));
         forward.to.is_empty()
     });
+    if let Some(group) = &mut account.group {
+        group.members.retain(|to| keeps_member(to, &Place::Member { group: id }, review));
+    }
 }
 
 pub(crate) fn user_rules(&of: &AccountId, slot: &mut Option<UserRules>, review: &mut Review<'_>) {
@@ -152,9 +191,30 @@ pub(crate) fn user_rules(&of: &AccountId, slot: &mut Option<UserRules>, review: 
         let place = Place::AutoReplyRule { of, name: name.clone() };
         rule.forward_to.take_if(|to| !keeps_copy_to(to, &place, review));
     }
-    if rules.rules.as_ref().is_some_and(|script| !review.held(("script", script.text()), true)) {
+    if rules.rules.take_if(|script| is_withdrawn(script, review)).is_some() {
+        let note = "its Sieve script may redirect and was changed after the backup, so it returns inactive";
+        review.notes.push(note.to_owned());
+    } else if rules.rules.as_ref().is_some_and(|script| !review.held(("script", script.text()), true)) {
         let note = "its Sieve script was changed or removed after the backup, but returns; review it";
         review.notes.push(note.to_owned());
+    }
+}
+
+/// Whether an active script may pass mail on, and was no longer in force at the deletion.
+fn is_withdrawn(script: &SieveScript, review: &mut Review<'_>) -> bool {
+    // The parser's list of redirects lacks computed addresses and those of included scripts.
+    let text = script.text().to_ascii_lowercase();
+    !review.held(("script", script.text()), true)
+        && ["redirect", "notify", "include"].iter().any(|command| text.contains(command))
+}
+
+/// Receives the script that [`user_rules`] takes out of service.
+pub(crate) fn library(&of: &AccountId, slot: &mut Option<ScriptLibrary>, review: &mut Review<'_>) {
+    let active = review.directory.user_rules(of).and_then(|all| all.rules.as_ref());
+    if let Some(script) = active.filter(|script| is_withdrawn(script, review)) {
+        let library = slot.get_or_insert_default();
+        let name = library.active_name.take().unwrap_or_else(|| RULES_SCRIPT.to_owned());
+        library.inactive.insert(name, script.clone());
     }
 }
 

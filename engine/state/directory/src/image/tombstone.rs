@@ -100,6 +100,11 @@ impl<'a> Review<'a> {
 
     /// Whether an account kept a place until it or the holder of the place was deleted.
     pub(super) fn keeps_place(&mut self, account: AccountId, place: &Place) -> bool {
+        self.had_place(account, place) || self.revoked(self.directory.describe(account, place))
+    }
+
+    /// [`Review::keeps_place`] without a note.
+    pub(super) fn had_place(&self, account: AccountId, place: &Place) -> bool {
         let Some((now, own)) = self.later else { return true };
         let was_absent = |end: &&Tombstone| {
             end.deleted_ms <= own.deleted_ms && end.restored_ms.is_none_or(|time| time >= own.deleted_ms)
@@ -108,10 +113,10 @@ impl<'a> Review<'a> {
         let mut absent = ends.iter().filter_map(|end| now.tombstones.get(end)).filter(was_absent);
         let fact = place_digest(account, place);
         absent.any(|end| end.facts.contains_key(&fact))
-            || self.revoked(self.directory.describe(account, place))
     }
 
-    fn revoked(&mut self, what: impl Display) -> bool {
+    /// Notes that something does not return, and returns false.
+    pub(super) fn revoked(&mut self, what: impl Display) -> bool {
         self.notes.push(format!("{what} was changed or removed after the backup, and does not return"));
         false
     }

@@ -218,7 +218,7 @@ tables! {
         }
         104 ScriptLibrary(AccountId => ScriptLibrary) in libraries: Shared<AccountId, ScriptLibrary> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None, secrets: None, review: None,
+            references: None, index: None, secrets: None, review: Some(review::library),
         }
         105 Permissions(AccountId => PermissionChoices)
         in permissions: BTreeMap<AccountId, PermissionChoices> {
