@@ -232,7 +232,7 @@ def test_an_import_keeps_the_suspension_of_a_parent(old, new, tmp_path):
     image(old, "export", "--customer", tenant.name, tmp_path / "second")
     notes = image(new, "import", tmp_path / "second")["left_out"]
     assert {one["object"] for one in notes if "suspended" in one["reason"]} == {tenant.name, second, late}
-    assert [console(new, "GET", f"/domains/{name}")["suspended"] for name in (tenant.name, second)] == [False, True]
+    assert [console(new, "GET", f"/domains/{name}")["domain"]["suspended"] for name in (tenant.name, second)] == [False, True]
     account = console(new, "GET", f"/accounts/{late}")
     assert account["disabled"] and account["imposed"]
 

@@ -252,7 +252,7 @@ def test_removed_members_destinations_and_catch_all_stay_removed(node, tenant, b
 
 def test_a_changed_script_that_redirects_returns_inactive(node, tenant, backup):
     for who in tenant.ann, tenant.bob:
-        assert rules(node, who, f'redirect "{tenant.admin["address"]}";')[0] == 200
+        assert rules(node, who, f'redirect "postmaster@{tenant.name}";')[0] == 200
     backup("create")
     run(node, f"account sieve-script deactivate {tenant.ann['address']}")
     look = lambda: run(node, *(f"account sieve-script list {who['address']}" for who in (tenant.ann, tenant.bob)))
