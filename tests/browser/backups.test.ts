@@ -8,7 +8,9 @@ import { axe, changeView, overflow, screenshot, useSite, type Page } from './har
 import { append, imap, message, newUser, openMail, openMessage } from './webmail';
 
 const repository = mkdtempSync(join(tmpdir(), 'backups-'));
-const site = useSite({ settings: { backup: { repository, encrypt: false, time: '' } } });
+const site = useSite({
+  settings: { backup: { repository, encrypt: false, time: '', interval: '0s' } },
+});
 afterAll(() => rmSync(repository, { recursive: true }));
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
@@ -93,6 +95,7 @@ test('a purged account returns after a dry run, and its scheduled message is hel
     await page.getByRole('dialog').locator('[type=submit]').click();
     await page.getByText('brought back: 1').nth(round).waitFor();
   }
+  await page.getByText('Running', { exact: true }).waitFor({ state: 'detached' });
   await screenshot(page, 'backups-purged');
   const after = await openMail(site, user);
   await after.getByRole('link', { name: 'Sent' }).first().click();

@@ -39,11 +39,11 @@ function Outcome({ job: { kind, state, error, result } }: { job: Job }) {
   };
   return (
     <Stack gap="s">
+      {result.dry_run && <strong>{t('backups-dry-run')}</strong>}
       {(state === 'running' || state === 'done' || result.messages > 0) && (
         <span>{t(`backups-result-${kind}`, values)}</span>
       )}
       {error && <strong lang="en">{error}</strong>}
-      {result.dry_run && <strong>{t('backups-dry-run')}</strong>}
       {result.created_count > 0 && (
         <span>{t('backups-created', { count: result.created_count })}</span>
       )}
