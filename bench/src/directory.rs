@@ -108,6 +108,7 @@ impl Fill {
                 contact: None,
                 default_quota_bytes: None,
                 administrator: Administrator::New(account(number)?),
+                state: estafette_directory::DomainState::Live,
             };
             if let Reply::Domain { id, .. } = writer.apply(Change::CreateDomain(new))? {
                 domains.push(id);

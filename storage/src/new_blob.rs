@@ -29,6 +29,8 @@ pub struct NewBlob {
     structure: Option<Bytes>,
     /// Whether to replace an existing copy, for repair.
     overwrite: bool,
+    /// Whether the commit puts the content into the cache of unpacked chunks.
+    cached: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -100,7 +102,14 @@ impl NewBlob {
 
     fn in_memory(hash: BlobHash, memory: Memory) -> NewBlob {
         let len = memory.pieces.iter().map(|piece| piece.len() as u64).sum();
-        NewBlob { hash, len, content: Content::Memory(Arc::new(memory)), structure: None, overwrite: false }
+        NewBlob {
+            hash,
+            len,
+            content: Content::Memory(Arc::new(memory)),
+            structure: None,
+            overwrite: false,
+            cached: true,
+        }
     }
 
     /// Refers to a stored blob. The caller must keep it referenced until the commit completes.
@@ -112,6 +121,7 @@ impl NewBlob {
             content: Content::Stored(blob.clone()),
             structure: None,
             overwrite: false,
+            cached: true,
         }
     }
 
@@ -120,7 +130,7 @@ impl NewBlob {
     #[must_use]
     pub fn absent(hash: BlobHash, len: Option<u64>) -> NewBlob {
         let content = Content::Absent { len, expected: false };
-        NewBlob { hash, len: len.unwrap_or(0), content, structure: None, overwrite: false }
+        NewBlob { hash, len: len.unwrap_or(0), content, structure: None, overwrite: false, cached: true }
     }
 
     /// Refers to an existing blob by hash. The blob may be garbage-collected before the commit, and
@@ -128,17 +138,37 @@ impl NewBlob {
     #[must_use]
     pub fn expected(blob: &Blob) -> NewBlob {
         let content = Content::Absent { len: Some(blob.len()), expected: true };
-        NewBlob { hash: blob.hash(), len: blob.len(), content, structure: None, overwrite: false }
+        NewBlob {
+            hash: blob.hash(),
+            len: blob.len(),
+            content,
+            structure: None,
+            overwrite: false,
+            cached: true,
+        }
     }
 
     pub(crate) fn spooled(hash: BlobHash, len: u64, owner: Arc<Owner>) -> NewBlob {
-        NewBlob { hash, len, content: Content::Spooled(owner), structure: None, overwrite: false }
+        NewBlob {
+            hash,
+            len,
+            content: Content::Spooled(owner),
+            structure: None,
+            overwrite: false,
+            cached: true,
+        }
     }
 
     /// Attaches a [`Family::Structure`] row, which is stored and deleted together with the blob.
     #[must_use]
     pub fn with_structure(self, row: Bytes) -> NewBlob {
         NewBlob { structure: Some(row), ..self }
+    }
+
+    /// Keeps a blob that nobody is about to read from displacing new mail in this node's cache.
+    #[must_use]
+    pub fn uncached(self) -> NewBlob {
+        NewBlob { cached: false, ..self }
     }
 
     /// Returns the hash of the blob.
@@ -244,7 +274,10 @@ impl NewBlob {
     }
 
     pub(crate) fn keep_unpacked(&self, database: &Database) {
-        let (Content::Memory(memory), ..=KEPT_MAX_BYTES) = (&self.content, self.len) else { return };
+        let (Content::Memory(memory), ..=KEPT_MAX_BYTES, true) = (&self.content, self.len, self.cached)
+        else {
+            return;
+        };
         for (number, pieces) in memory.chunks() {
             // A copy, because a piece may keep a much larger buffer alive.
             let span = Span { start: 0, bytes: pieces.concat().into() };

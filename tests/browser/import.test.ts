@@ -51,6 +51,28 @@ test('an owner downloads an export', async () => {
   expect(await (await download).failure()).toBeNull();
 });
 
+test('an owner imports an mbox file and a message, and nothing twice', async () => {
+  const page = await site.signIn('owner', `/accounts/${site.accounts[0].username}/storage`);
+  const letter = (subject: string) => `From: zoe@example.net\nSubject: ${subject}\n\ntext\n`;
+  const separator = '\nFrom zoe@example.net Sat Jan  3 01:05:34 1996\n';
+  const files = Object.entries({
+    'old.mbox': separator + letter('one') + separator + letter('two'),
+    'card.vcf': 'BEGIN:VCARD\nEND:VCARD\n',
+    'three.eml': letter('three'),
+  }).map(([name, text]) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(text) }));
+  await page.getByLabel('mbox or EML files').setInputFiles(files);
+  await page.getByLabel('Into the folder').selectOption('A new folder');
+  await page.getByLabel('Name of the new folder').fill('Letters');
+  await press(page, 'Import');
+  await page.getByText('Messages imported: 3').waitFor();
+  await page.getByText('card.vcf: This is neither').scrollIntoViewIfNeeded();
+  await page.getByRole('row', { name: /^Letters 3/ }).waitFor();
+  await axe(page);
+  await screenshot(page, 'import-files');
+  await press(page, 'Import');
+  await page.getByText('not added again: 3').waitFor();
+});
+
 test('the operator moves an account and renames its new domain', async () => {
   await site.cli('domain', 'create', 'first.test', '--plan', 'large');
   const { username } = await site.createAccount(`zoe@${site.domain}`, { quota: 1_000_000 });

@@ -41,6 +41,9 @@ class Dovecot:
                         *self.EXTENSIONS, "-keyout", "key.pem", "-out", "cert.pem"],
                        cwd=self.folder, check=True, capture_output=True)
         (self.folder / "dovecot.conf").write_text(self.settings())
+        return self.launch()
+
+    def launch(self):
         self.process = subprocess.Popen([MASTER, "-F", "-c", self.folder / "dovecot.conf"])
         mail.wait_for(self.listens, "the start of Dovecot")
         return self
@@ -90,7 +93,7 @@ passdb static {{
         logins = "".join(f"""service {name}-login {{
   chroot =
   inet_listener {name} {{
-    port = 0
+    port = {self.ports.get(name, 0)}
   }}
   inet_listener {name}s {{
     port = {self.ports[name + "s"]}

@@ -6,6 +6,7 @@ The standard output has only the names of this workspace's programs that the cal
 import contextlib
 import io
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -51,6 +52,14 @@ def install_in_cache(source, folder):
     stamp.write_text(wanted)
 
 
+def libraries(source):
+    """Returns the packages with the libraries that unpacked packages need. Of alternatives, the first is taken."""
+    command = ["apt-cache", "-o", "APT::Cache::ShowOnlyFirstOr=1", "depends", "--important", *source.unpacked.split()]
+    if subprocess.run(command, capture_output=True).returncode != 0:
+        run("apt-get", "update", "-qq")
+    return set(re.findall(r": (lib\S+)", subprocess.run(command, capture_output=True, text=True, check=True).stdout))
+
+
 def main():
     declarations = Declarations()
     with contextlib.redirect_stdout(io.StringIO()) as output:
@@ -60,6 +69,8 @@ def main():
     sources = {name: programs.SOURCES[name] for name in declarations.names}
     run("deploy/packages", "--no-services", *sorted({name for source in sources.values() for name in source.debian.split()}))
     for name, source in sources.items():
+        if source.with_libraries:
+            run("deploy/packages", "--no-services", *sorted(libraries(source)))
         install_in_cache(source, programs.folder(name))
         if source.script:
             run("bash", "-c", source.script)

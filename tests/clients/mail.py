@@ -8,7 +8,7 @@ import time
 
 WAIT_SECONDS_MAX = 20
 # Fields that delivery and the filter put before a message.
-ADDED = (rb"Return-Path|Received|Delivered-To|X-Loop-Token|Authentication-Results|X-Spam-Status|X-Spam-Flag|X-Envelope-From|X-Envelope-To"
+ADDED = (rb"Return-Path|Received|Delivered-To|X-Loop-Token|X-Relay-Token|Authentication-Results|X-Spam-Status|X-Spam-Flag|X-Envelope-From|X-Envelope-To"
          rb"|X-Client-Address|X-Client-HELO|X-Authenticated-Domain|X-Allowlist-Reason|X-Queue-ID")
 
 

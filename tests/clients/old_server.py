@@ -79,11 +79,13 @@ def state(server, account):
         found = (re.fullmatch(r'\((.*?)\) "(.)" "?(.*?)"?', line.decode()).groups() for line in lines if line)
         return {name.replace(separator, "/"): name for flags, separator, name in found if "Noselect" not in flags}
 
-    with mail.imap(server, account) as client:
+    with server.imap(account) if hasattr(server, "imap") else mail.imap(server, account) as client:
         subscribed, folders = names(ok(client.lsub())), {}
         for name, raw in names(ok(client.list())).items():
             count = int(ok(client.select(f'"{raw}"', readonly=True))[0])
-            numbers = [int(client.response(code)[1][0]) for code in ("UIDVALIDITY", "UIDNEXT")]
+            # Courier reports UIDNEXT only in STATUS.
+            asked = lambda code: re.search(rb"(\d+)\)$", ok(client.status(f'"{raw}"', f"({code})"))[0])[1]
+            numbers = [int(client.response(code)[1][0] or asked(code)) for code in ("UIDVALIDITY", "UIDNEXT")]
             parts = ok(client.fetch("1:*", "(UID FLAGS INTERNALDATE BODY.PEEK[])")) if count else []
             messages = {
                 int(re.search(rb"UID (\d+)", head)[1]):
@@ -96,7 +98,9 @@ def state(server, account):
 class Gate:
     """Relays connections to a port, and holds back the responses of each after `limit` bytes until it is opened."""
 
-    def __init__(self, port, limit):
+    def __init__(self, port, limit, before=lambda number: None):
+        """`before` is called with the number of each connection, from 0, before that is relayed."""
+        self.before = before
         self.target, self.limit, self.opened = ("127.0.0.1", port), limit, threading.Event()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.port, self.connections = self.listener.getsockname()[1], 0
@@ -106,6 +110,7 @@ class Gate:
         with contextlib.suppress(OSError):
             while True:
                 client = self.listener.accept()[0]
+                self.before(self.connections)
                 server = socket.create_connection(self.target)
                 self.connections += 1
                 for ends in ((client, server, False), (server, client, True)):

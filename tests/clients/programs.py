@@ -36,6 +36,8 @@ class Source:
     pip: str = ""
     # Debian packages that are only unpacked.
     unpacked: str = ""
+    # Whether the libraries that they depend on are installed too. Their names differ between releases.
+    with_libraries: bool = False
     # A shell command, which runs at the root of the repository.
     script: str = ""
     # A program of this workspace, which `deploy/test` builds.
@@ -50,7 +52,10 @@ SOURCES = {name: source for names, source in {
     "age": Source(conda="age=1.3.1"),
     "clamav-milter": Source("clamav-milter"),
     "clamd": Source("clamav-daemon"),
+    # Courier and Cyrus conflict with Dovecot.
+    "courier": Source(unpacked="courier-authlib courier-imap courier-pop", with_libraries=True, is_command=False),
     "curl": Source("curl"),
+    "cyrus": Source(unpacked="cyrus-common cyrus-imapd cyrus-pop3d sasl2-bin", with_libraries=True, is_command=False),
     "dav-clients": Source(pip="requirements-dav.txt", is_command=False),
     "doveadm /usr/sbin/dovecot": Source("dovecot-core"),
     "/usr/lib/dovecot/imap": Source("dovecot-imapd"),
@@ -61,6 +66,8 @@ SOURCES = {name: source for names, source in {
     "gcc": Source("gcc libc6-dev"),
     "getmail": Source("getmail6"),
     "gsasl": Source("gsasl"),
+    # Installing HAProxy or nginx would enable a service.
+    "haproxy": Source("liblua5.3-0 libopentracing-c-wrapper0", unpacked="haproxy", is_command=False),
     "helm": Source(conda="kubernetes-helm=4.2.0"),
     "interimap": Source("interimap"),
     "ip": Source("iproute2"),
@@ -76,6 +83,7 @@ SOURCES = {name: source for names, source in {
     "msmtp": Source("msmtp"),
     "neomutt": Source("neomutt"),
     "nft": Source("nftables"),
+    "nginx": Source(unpacked="nginx libnginx-mod-mail libnginx-mod-stream", is_command=False),
     "npm": Source(script=". deploy/node"),
     "nsd nsd-checkzone": Source("nsd"),
     "nsenter setpriv unshare": Source("util-linux"),

@@ -136,7 +136,7 @@ def test_one_of_several_customers_gets_only_its_share_by_importing(new_server, t
     node, folder = new_server(accounts=1, config=CONFIG), tmp_path / "Maildir"
     write(folder, "phishing", range(210))
     write(folder / ".Junk", "receipt", range(210))
-    node.command("import", "dovecot", str(folder), "--account", Tenant(node).ann["address"])
+    node.command("import", "dovecot", str(folder), "--new-uids", "--account", Tenant(node).ann["address"])
     expect(node, 25, 25)
     assert not ask(node, "GET", "/status")["classifier"]["ready"]
 

@@ -462,7 +462,7 @@ def test_an_inbox_that_dovecot_opens_between_two_passes_is_not_doubled(new, tmp_
     account = new.accounts[2]
     for uidlist in (None, "3 V77 N6\n5 :1.a\n"):
         write_maildir(tmp_path, "waiting", uidlist)
-        cli(new, "import", "dovecot", tmp_path, "--account", account["address"])
+        cli(new, "import", "dovecot", tmp_path, "--account", account["address"], "--new-uids")
     validity, _, _, messages = state(new, account)["INBOX"]
     assert (validity, list(messages)) == (77, [5])
 
@@ -482,7 +482,15 @@ def test_slow_readers_of_one_account_leave_exports_to_the_others(new):
              "the end of the abandoned exports")
 
 
-def test_the_store_is_consistent_after_all_imports(new):
+def test_the_store_is_consistent_after_all_imports(new, tmp_path):
+    # An empty folder that takes over one UIDVALIDITY after the other.
+    for validity in (91, 92):
+        source = tmp_path / str(validity)
+        for folder in (source, source / ".Empty"):
+            (folder / "cur").mkdir(parents=True)
+            (folder / "dovecot-uidlist").write_text(f"3 V{validity} N1\n")
+        cli(new, "import", "dovecot", source, "--account", new.accounts[3]["address"])
+        assert state(new, new.accounts[3])["Empty"][0] == validity
     new.stop()
     for node in new.nodes:
         done = node.command("check", check=False)

@@ -32,7 +32,7 @@ def test_a_nearly_full_mailbox_is_warned_once_in_its_language(server):
 
     deliver(full, roomy, lines=2000)
     (warning,) = mail.wait_for(lambda: warnings(full), "the warning")
-    assert "pleine" in warning["Subject"] and f"postmaster@{ours.name}" in warning["From"]
+    assert "pleine" in warning["Subject"] and "<postmaster@" in warning["From"] and ours.name not in warning["From"]
     assert f"/accounts/{full['username']}/storage" in warning.get_content()
     console(server, "PATCH", f"/accounts/{full['username']}", {"quota": 22_000})
     # A restart forgets what the node has sent, so the shard must hold back the second warning.

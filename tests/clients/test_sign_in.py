@@ -248,6 +248,7 @@ def test_a_token_stays_within_its_scope(server, tenant):
     everything = token()
     for request in [("POST", "/api-tokens", {"name": "more"}), ("PUT", path_of(tenant.ann, "/password"), {}),
                     ("POST", "/operators", {"username": "intruder"}), ("POST", "/cluster/tokens", {}),
+                    ("PUT", path_of(tenant.ann, "/login-names/intruder"), {}),
                     ("POST", "/accounts", {"address": f"boss@{tenant.name}", "role": "operator"}),
                     ("PATCH", path_of(tenant.ann), {"role": "operator"})]:
         assert everything(*request) == 403, request

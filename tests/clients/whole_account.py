@@ -76,6 +76,7 @@ def fill_settings(server, tenant, marker, folder):
     for action in ("add", "disable"):
         cli(server, "account", "address", action, ann, f"closed@{tenant.name}")
     cli(server, "sender", "limit", ann, "--messages-per-day", 700)
+    cli(server, "account", "login-name", "add", ann, f"web12p3@{tenant.name}")
     cli(server, "account", "send-as", "add", ann, f"sales@{tenant.name}")
     cli(server, "account", "disposable", "create", ann, "--note", f"{marker}-note")
     (folder / "file.txt").write_text(f"{marker}-file")

@@ -64,7 +64,7 @@ const EDGES: &[(&str, &str)] = &[
     ("controller", "api-types directory mailbox mailstore mesh node raft reactor record storage types"),
     // engine/hosting
     ("acme", "api-types directory egress node reactor types"),
-    ("auth", "directory mailbox mailstore node raft reactor record sasl storage types"),
+    ("auth", "directory egress mailbox mailstore node raft reactor record sasl storage types"),
     ("backup", "api-types directory egress mailbox mailstore message node queue raft record storage types"),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
@@ -121,11 +121,11 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme api-types auth backup controller dav-server delivery directory directory-index dmarc-tlsrpt \
-        domain-setup egress http-proxy import-export jmap-server mailbox mailstore message-log model \
+        domain-setup egress http-proxy import-export jmap-server mailbox mailfile mailstore message-log model \
         node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
         storage tickets types web",
     ),
-    ("cli", "api-types mailfile types"),
+    ("cli", "api-types mailfile sieve types"),
     // engine/main
     (
         "main",

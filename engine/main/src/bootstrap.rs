@@ -177,6 +177,7 @@ async fn create_demo_domain(
         contact: None,
         default_quota_bytes: None,
         administrator,
+        state: estafette_directory::DomainState::Live,
     };
     match services.peers.system_change(Change::CreateDomain(domain)).await? {
         Reply::Domain { id, .. } => Ok(id),

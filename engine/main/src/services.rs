@@ -138,25 +138,20 @@ pub(crate) async fn open(
     };
     let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
     let net = estafette_egress::Net::new(&config.dns, &config.egress)?;
+    auth.reach_old_servers(net.clone(), Arc::clone(&hostname));
     let public =
         estafette_domain_setup::autoconfig::Public::new(&config.public, &hostname, peers.directory().clone());
     let names = public.configured_names();
-    let message_max_bytes = config.smtp.max_message_size.bytes();
-    let usage = (shared_state.clone(), usage);
+    let importer = importer(config, data.join("import-keys"), &mail, &net, Arc::clone(&auth));
+    let (usage, group) = ((shared_state.clone(), usage), shared_state.clone());
     Ok(Services {
         certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
         notifier: estafette_delivery::notices::Notifier::new(&mail, public.hostname(), public.ports().https),
-        importer: Importer::new(&mail, net.clone(), data.join("import-keys"), message_max_bytes),
+        importer,
         public,
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
-        reports: Reports::new(
-            &config.reports,
-            &hostname,
-            Arc::clone(&mail),
-            net.clone(),
-            shared_state.clone(),
-        ),
+        reports: Reports::new(&config.reports, &hostname, Arc::clone(&mail), net.clone(), group),
         limiter: Limiter::new(&config.limits, &hostname, &mail, &spam_filter, net.resolver(), usage),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
@@ -230,4 +225,16 @@ fn hostname(config: &Config) -> String {
     let own = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let own = own.trim();
     if estafette_types::Domain::parse(own).is_ok() { own.to_owned() } else { "localhost".to_owned() }
+}
+
+fn importer(
+    config: &Config,
+    keys: std::path::PathBuf,
+    mail: &Arc<MailStore>,
+    net: &estafette_egress::Net,
+    auth: Arc<Authenticator>,
+) -> Arc<Importer> {
+    let importer = Importer::new(mail, net.clone(), keys, config.smtp.max_message_size.bytes());
+    importer.share_passwords(move |account, password| Arc::clone(&auth).learn_from_move(account, password));
+    importer
 }

@@ -45,6 +45,7 @@ pub use revocation::Revocation;
 pub use spool_handle::SpoolHandle;
 
 use bytes::{Bytes, BytesMut};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 /// The time of a step, supplied by the driver.
@@ -100,7 +101,7 @@ pub trait SessionMachine {
     fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Request>);
     /// Delivers the response to the pending request.
     fn responded(&mut self, now: Now, response: Self::Response, out: &mut Actions<Self::Request>);
-    /// Delivers a response after which the connection is proxied to another node. The session emits
+    /// Delivers a response after which the connection is proxied to another server. The session emits
     /// its remaining output, makes no request, and returns the input that it has consumed but not
     /// executed.
     fn handed_over(
@@ -111,6 +112,13 @@ pub trait SessionMachine {
     ) -> BytesMut {
         self.responded(now, response, out);
         BytesMut::new()
+    }
+    /// The peer is a trusted proxy, which may name its client once, as with XCLIENT.
+    fn trust_proxy(&mut self) {}
+    /// Takes the address that a trusted proxy has named. The driver asks before it performs the actions
+    /// of a step, so that their request is made for the new client.
+    fn take_client(&mut self) -> Option<SocketAddr> {
+        None
     }
     /// The TLS handshake has completed.
     fn secured(&mut self, now: Now, tls: Tls, out: &mut Actions<Self::Request>);

@@ -17,6 +17,8 @@ pub enum Revocation {
     PasswordChanged,
     /// An administrator or the account's owner ended the session.
     Requested,
+    /// Another server has become responsible for the mailbox.
+    Moving,
 }
 
 impl Revocation {
@@ -29,6 +31,7 @@ impl Revocation {
             Revocation::MailboxDisabled => "mailbox_disabled",
             Revocation::PasswordChanged => "password_changed",
             Revocation::Requested => "requested",
+            Revocation::Moving => "moving",
         }
     }
 }
@@ -42,6 +45,7 @@ impl fmt::Display for Revocation {
             Revocation::MailboxDisabled => "Mailbox disabled",
             Revocation::PasswordChanged => "Password changed",
             Revocation::Requested => "Session terminated on request",
+            Revocation::Moving => "Mailbox is moving, please reconnect",
         })
     }
 }

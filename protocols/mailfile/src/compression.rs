@@ -22,6 +22,12 @@ const LZ4_CHUNK_MAX_BYTES: usize = 1024 * 1024;
 const ENCRYPTED: [&[u8]; 4] =
     [b"CRYPTED\x03\x07", b"Salted__", b"age-encryption.org/", b"-----BEGIN PGP MESSAGE"];
 
+/// Whether data that begins with `start` may be compressed or encrypted.
+pub(crate) fn may_be_packed(start: &[u8]) -> bool {
+    const PACKED: [&[u8]; 5] = [b"\x1f\x8b", b"BZh", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", LZ4_MAGIC];
+    PACKED.iter().chain(&ENCRYPTED).any(|magic| start.starts_with(magic))
+}
+
 /// Returns the content of `source`, or `None` if it is encrypted. Compressed content may unpack to
 /// `limit` bytes, after which reading fails with [`ErrorKind::FileTooLarge`].
 ///

@@ -15,8 +15,8 @@ use std::time::UNIX_EPOCH;
 
 /// Only this much of a `dovecot-keywords` file is read.
 const KEYWORDS_MAX_BYTES: u64 = 64 * 1024;
-/// The size of the read buffer.
-const CHUNK_BYTES: usize = 64 * 1024;
+/// A file up to this size is read with one system call.
+const FIRST_READ_MAX_BYTES: usize = 1024 * 1024;
 
 /// The keywords of a folder, by the lowercase letter that stands for each in file names.
 #[derive(Debug, Default)]
@@ -182,6 +182,39 @@ pub fn keywords(folder: &Path) -> io::Result<Keywords> {
 /// # Errors
 /// Fails if the file cannot be read or unpacked.
 pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
+    read(path, limit, estafette_mime::to_crlf, header::is_message)
+}
+
+/// Reads a message as Dovecot serves it, with CRLF even in binary MIME parts. A file that `is_listed`
+/// with a UID is a message, whatever it holds.
+///
+/// # Errors
+/// As [`content`].
+pub fn served_content(path: &Path, limit: usize, is_listed: bool) -> io::Result<Content> {
+    read(path, limit, estafette_mime::all_to_crlf, if is_listed { |_| true } else { header::is_message })
+}
+
+/// Reads and unpacks a file of `size` bytes, until it exceeds `limit`; `None` if it is encrypted.
+fn unpacked(path: &Path, size: u64, limit: usize) -> io::Result<Option<Vec<u8>>> {
+    let mut file = File::open(path)?;
+    let mut start = vec![0; usize::try_from(size).unwrap_or(usize::MAX).min(FIRST_READ_MAX_BYTES) + 1];
+    let read = file.read(&mut start)?;
+    start.truncate(read);
+    if read as u64 == size && !compression::may_be_packed(&start) {
+        return Ok(Some(start));
+    }
+    let Some(content) = compression::unpack(start.as_slice().chain(file), u64::MAX)? else { return Ok(None) };
+    let mut body = Vec::new();
+    content.take((limit as u64).saturating_add(1)).read_to_end(&mut body)?;
+    Ok(Some(body))
+}
+
+fn read(
+    path: &Path,
+    limit: usize,
+    to_crlf: fn(Vec<u8>) -> Vec<u8>,
+    is_message: fn(&[u8]) -> bool,
+) -> io::Result<Content> {
     let metadata = fs::symlink_metadata(path)?;
     if !metadata.is_file() {
         return Ok(Content::NotRegularFile);
@@ -190,34 +223,14 @@ pub fn content(path: &Path, limit: usize) -> io::Result<Content> {
         Ok(since) => i64::try_from(since.as_millis()).ok(),
         Err(before) => i64::try_from(before.duration().as_millis()).ok().map(|ms| -ms),
     });
-    // The loop below stops at the limit, and with it the unpacking.
-    let Some(mut file) = compression::unpack(File::open(path)?, u64::MAX)? else {
-        return Ok(Content::Encrypted);
-    };
-    let mut chunk = vec![0; CHUNK_BYTES];
-    let mut body = Vec::new();
-    loop {
-        let read = match file.read(&mut chunk) {
-            Ok(0) => break,
-            Ok(read) => read,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(error),
-        };
-        body.extend_from_slice(chunk.get(..read).unwrap_or_default());
-        if body.len() > limit {
-            return Ok(Content::TooLarge);
-        }
-    }
+    let Some(body) = unpacked(path, metadata.len(), limit)? else { return Ok(Content::Encrypted) };
     let size = body.len() as u64;
-    let body = estafette_mime::to_crlf(body);
+    let body = to_crlf(body);
     if body.len() > limit {
         return Ok(Content::TooLarge);
     }
-    if body.is_empty() {
-        return Ok(Content::Empty);
-    }
-    if !header::is_message(&body) {
-        return Ok(Content::Unknown);
+    if !is_message(&body) {
+        return Ok(if body.is_empty() { Content::Empty } else { Content::Unknown });
     }
     // Some writers count CRLF line endings in `S=`.
     let announced = attribute(&file_name(path), ",S=");

@@ -116,6 +116,8 @@ impl Partial {
 pub struct Mbox<R> {
     input: Lookahead<R>,
     limit: usize,
+    /// The largest `Content-Length` that is checked.
+    length_max: usize,
     quoting: Quoting,
     /// The first separator has no date.
     undated: bool,
@@ -138,12 +140,18 @@ impl<R: BufRead> Mbox<R> {
         let first = input.line(0);
         let undated = separator_date(first).is_none();
         let (is_empty, is_whole) = (first.is_empty(), first.ends_with(b"\n"));
-        let mut mbox = Mbox { input, limit, quoting, undated, counted: false };
+        let length_max = LENGTH_MAX_BYTES.max(limit);
+        let mut mbox = Mbox { input, limit, length_max, quoting, undated, counted: false };
         if is_whole && mbox.is_separator(0, true) {
             return Ok(Some(mbox));
         }
         mbox.input.end()?;
         Ok(is_empty.then_some(mbox))
+    }
+
+    /// Checks no `Content-Length` above the size limit.
+    pub(crate) fn with_short_lookahead(self) -> Mbox<R> {
+        Mbox { length_max: self.limit, ..self }
     }
 
     /// The number of bytes that were consumed so far.
@@ -193,8 +201,7 @@ impl<R: BufRead> Mbox<R> {
             }
             // Thunderbird and Takeout quote. In their files, the field is the sender's own.
             if in_header && text.line_start && writer == Writer::Other {
-                length =
-                    content_length(chunk).filter(|length| *length <= LENGTH_MAX_BYTES.max(limit)).or(length);
+                length = content_length(chunk).filter(|length| *length <= self.length_max).or(length);
             }
             text.append(chunk, self.quoting);
             let read = chunk.len();

@@ -76,8 +76,30 @@ impl Naming {
         MailboxName::parse(&all.join("/"))
     }
 
-    fn top(&self) -> MailboxName {
+    pub(crate) fn top(&self) -> MailboxName {
         self.base.clone().unwrap_or_else(MailboxName::inbox)
+    }
+}
+
+/// The default name of each special-use mailbox, with its name in one account.
+#[derive(Debug, Default)]
+pub struct SpecialMailboxes(Vec<(MailboxName, MailboxName)>);
+
+impl SpecialMailboxes {
+    /// Takes the name of each mailbox of an account, with its attribute such as `\Sent`.
+    pub fn new(mailboxes: impl IntoIterator<Item = (String, Option<String>)>) -> SpecialMailboxes {
+        let names = |(name, attribute): (String, Option<String>)| {
+            MailboxName::parse(attribute?.strip_prefix('\\')?).ok().zip(MailboxName::parse(&name).ok())
+        };
+        SpecialMailboxes(mailboxes.into_iter().filter_map(names).collect())
+    }
+
+    /// Maps `Sent` and its children to the mailbox with the attribute `\Sent`, whatever the user has
+    /// called it, and likewise for the other attributes.
+    pub fn target(&self, mailbox: &MailboxName) -> MailboxName {
+        let special = self.0.iter().find(|(default, _)| mailbox == default || mailbox.is_below(default));
+        let moved = special.and_then(|(default, actual)| mailbox.moved(default, actual).ok());
+        moved.unwrap_or_else(|| mailbox.clone())
     }
 }
 

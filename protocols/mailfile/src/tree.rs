@@ -9,7 +9,7 @@
 
 use crate::maildir::{self, file_name, is_maildir};
 use crate::names::{Naming, Subscriptions, maildir_levels, mbox_levels};
-use crate::{compression, header};
+use crate::{compression, courier, dovecot, header};
 use estafette_types::{MailboxName, NameError};
 use std::fs::{self, File, FileType};
 use std::io::{self, Read};
@@ -121,11 +121,20 @@ impl Tree {
     /// # Errors
     /// Fails if `root` cannot be listed.
     pub fn of_maildirs(root: &Path, naming: &Naming) -> io::Result<Option<Tree>> {
+        Tree::with_control(root, root, naming)
+    }
+
+    /// As [`Tree::of_maildirs`], with the subscriptions and keywords below `control` (Dovecot's
+    /// `CONTROL=`).
+    ///
+    /// # Errors
+    /// Fails if `root` cannot be listed.
+    pub fn with_control(root: &Path, control: &Path, naming: &Naming) -> io::Result<Option<Tree>> {
         fs::read_dir(root)?;
         if !is_maildir(root) && ["Maildir", ".maildir"].iter().any(|name| is_maildir(&root.join(name))) {
             return Ok(None);
         }
-        let mut walk = Walk::new(root);
+        let mut walk = Walk { control, ..Walk::new(root) };
         walk.maildirs(root, 0);
         if walk.found.is_empty() {
             return Ok(None);
@@ -162,13 +171,14 @@ impl Tree {
 /// The state of a search for folders.
 struct Walk<'a> {
     root: &'a Path,
+    control: &'a Path,
     found: Vec<PathBuf>,
     remarks: Vec<(PathBuf, Remark)>,
 }
 
 impl<'a> Walk<'a> {
     fn new(root: &'a Path) -> Walk<'a> {
-        let mut walk = Walk { root, found: Vec::new(), remarks: Vec::new() };
+        let mut walk = Walk { root, control: root, found: Vec::new(), remarks: Vec::new() };
         if std::path::absolute(root).is_ok_and(|path| path.iter().any(|name| name == "ImapMail")) {
             walk.remark(root, Remark::ImapCache);
         }
@@ -207,7 +217,8 @@ impl<'a> Walk<'a> {
         let is_folder = is_maildir(directory) || directory.join("maildirfolder").is_file();
         if is_folder {
             self.found.push(directory.to_owned());
-            if maildir::keywords(directory).is_ok_and(|keywords| keywords.is_full()) {
+            let control = dovecot::control_directory(self.root, self.control, directory);
+            if maildir::keywords(&control).is_ok_and(|keywords| keywords.is_full()) {
                 self.remark(directory, Remark::KeywordsInIndex);
             }
         }
@@ -227,7 +238,7 @@ impl<'a> Walk<'a> {
                 self.remark(&path, Remark::Deleted);
             } else if kind.is_dir() && is_other_root(&path, &name) {
                 self.remark(&path, Remark::OtherMaildir);
-            } else if kind.is_dir() && !is_part {
+            } else if kind.is_dir() && !is_part && name != courier::KEYWORDS {
                 self.maildirs(&path, depth + 1);
             }
         }
@@ -260,7 +271,7 @@ impl<'a> Walk<'a> {
 
     fn subscriptions(&mut self) -> Option<Subscriptions> {
         let is_file = |path: &PathBuf| fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_file());
-        let path = SUBSCRIPTION_FILES.iter().map(|name| self.root.join(name)).find(is_file)?;
+        let path = SUBSCRIPTION_FILES.iter().map(|name| self.control.join(name)).find(is_file)?;
         let mut bytes = Vec::new();
         let read =
             File::open(&path).and_then(|file| file.take(SUBSCRIPTIONS_MAX_BYTES).read_to_end(&mut bytes));

@@ -1,7 +1,8 @@
 //! Converts bare LF to CRLF, the only line ending of RFC 5322 §2.3.
 //!
 //! The result does not depend on how the message is split into pieces. A bare CR, and the content of
-//! a part with `Content-Transfer-Encoding: binary`, are never changed.
+//! a part with `Content-Transfer-Encoding: binary`, are never changed, the latter except by
+//! [`all_to_crlf`].
 
 use crate::Scanner;
 use bytes::Bytes;
@@ -11,8 +12,17 @@ const USUAL_LINE_MIN_BYTES: usize = 16;
 
 /// Converts the line endings of a whole message.
 pub fn to_crlf(message: Vec<u8>) -> Vec<u8> {
+    convert_whole(names_binary(&message), message)
+}
+
+/// Converts every line ending of a whole message, also in binary parts, as Dovecot does in `BODY[]`.
+pub fn all_to_crlf(message: Vec<u8>) -> Vec<u8> {
+    convert_whole(false, message)
+}
+
+fn convert_whole(keeps_binary: bool, message: Vec<u8>) -> Vec<u8> {
     let message = Bytes::from(message);
-    let converted = match names_binary(&message) {
+    let converted = match keeps_binary {
         true => CrlfConverter::default().convert(&message, &mut Scanner::new()),
         false => CrlfConverter::default().convert_where(&message, |_| true),
     };

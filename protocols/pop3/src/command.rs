@@ -1,6 +1,7 @@
 //! The grammar of commands (RFC 1939 §9, RFC 2449, RFC 5034 §4, RFC 6856 §2).
 
 use crate::Secret;
+use std::net::{IpAddr, SocketAddr};
 
 /// A protocol error in a client's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -46,6 +47,8 @@ pub(crate) enum Command {
     Noop,
     Rset,
     Quit,
+    /// Dovecot's extension, with which a proxy names its client.
+    Xclient(Option<SocketAddr>),
 }
 
 impl Command {
@@ -79,6 +82,7 @@ impl Command {
             "NOOP" => none(Command::Noop, "NOOP"),
             "RSET" => none(Command::Rset, "RSET"),
             "QUIT" => none(Command::Quit, "QUIT"),
+            "XCLIENT" => xclient(arguments).ok_or(Error::Syntax("XCLIENT ADDR=address [PORT=port]")),
             _ => Err(Error::Unknown),
         }
     }
@@ -92,6 +96,19 @@ fn auth(arguments: &str) -> Result<Command, Error> {
         None => Ok(Command::Auth(mechanism.map(|mechanism| (mechanism, initial)))),
         Some(_) => Err(Error::Syntax("AUTH [mechanism [initial-response]]")),
     }
+}
+
+/// Attributes other than the address and the port are ignored.
+fn xclient(arguments: &str) -> Option<Command> {
+    let (mut address, mut port) = (None, 0);
+    for attribute in arguments.to_ascii_uppercase().split_ascii_whitespace() {
+        match attribute.split_once('=')? {
+            ("ADDR", value) => address = Some(value.parse::<IpAddr>().ok()?),
+            ("PORT", value) => port = value.parse::<u16>().ok()?,
+            _ => {}
+        }
+    }
+    Some(Command::Xclient(address.map(|address| SocketAddr::new(address, port))))
 }
 
 fn top(arguments: &str) -> Result<Command, Error> {

@@ -68,6 +68,8 @@ pub enum Request {
 pub enum Response {
     /// Authentication succeeded.
     LoggedIn(AccountId),
+    /// The login succeeded at another server, which takes over the session.
+    LoggedInElsewhere,
     /// The SCRAM exchange continues with this challenge.
     Challenge(scram::Challenge),
     /// The login was rejected.

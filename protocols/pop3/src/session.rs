@@ -21,6 +21,7 @@ use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::{Exchange, Mechanism};
 use estafette_types::AccountId;
 use sending::{Listing, Reading};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 type Out = Actions<Request>;
@@ -33,6 +34,10 @@ pub struct Session {
     busy: Busy,
     tls: Option<Tls>,
     utf8: bool,
+    /// Whether XCLIENT is allowed.
+    trusts_proxy: bool,
+    /// The client that XCLIENT has named, until the driver takes it.
+    named_client: Option<SocketAddr>,
     input: BytesMut,
     /// Whether the rest of an overlong line is being discarded.
     skipping: bool,
@@ -97,6 +102,8 @@ impl Session {
             busy: Busy::Free,
             tls: None,
             utf8: false,
+            trusts_proxy: false,
+            named_client: None,
             input: BytesMut::new(),
             skipping: false,
             half_closed: false,
@@ -333,7 +340,8 @@ impl SessionMachine for Session {
         if let Busy::Waiting(Pending::OpenProxied(account)) = self.busy {
             return out.push(Action::Request(Request::Open { account }));
         }
-        let greeting = format!("+OK {}", self.config.greeting);
+        let code = if self.trusts_proxy { "[XCLIENT] " } else { "" };
+        let greeting = format!("+OK {code}{}", self.config.greeting);
         self.reply(&greeting, out);
     }
 
@@ -366,11 +374,22 @@ impl SessionMachine for Session {
         self.work(out);
     }
 
-    /// Returns the unprocessed input for the backend node, which also sends the login response.
-    fn handed_over(&mut self, _now: Now, _response: Response, _out: &mut Out) -> BytesMut {
+    /// Returns the unprocessed input for the backend. Another node sends the login response itself.
+    fn handed_over(&mut self, _now: Now, response: Response, out: &mut Out) -> BytesMut {
+        if matches!(response, Response::LoggedInElsewhere) {
+            self.reply("+OK Logged in", out);
+        }
         self.state = State::Closed;
         self.busy = Busy::Free;
         std::mem::take(&mut self.input)
+    }
+
+    fn trust_proxy(&mut self) {
+        self.trusts_proxy = true;
+    }
+
+    fn take_client(&mut self) -> Option<SocketAddr> {
+        self.named_client.take()
     }
 
     fn secured(&mut self, _now: Now, tls: Tls, out: &mut Out) {

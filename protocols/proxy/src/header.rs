@@ -52,6 +52,9 @@ pub enum Parsed {
 /// # Errors
 /// Fails if the bytes cannot be the start of a valid header, regardless of what follows.
 pub fn parse(input: &[u8]) -> Result<Parsed, Error> {
+    if crate::text::may_begin(input) {
+        return crate::text::parse(input);
+    }
     if input.iter().zip(SIGNATURE).any(|(byte, expected)| *byte != expected) {
         return Err(Error::Signature);
     }

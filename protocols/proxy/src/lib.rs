@@ -1,6 +1,7 @@
-//! Version 2 of the PROXY protocol, by which a load balancer passes on the client's address.
+//! The PROXY protocol and `X-Forwarded-For`, by which a proxy passes on the client's address.
 //!
-//! A header consists of a 12-byte signature, a byte for version and command, a byte for address
+//! A PROXY header of version 1 is a line of text.
+//! One of version 2 has a 12-byte signature, a byte for version and command, a byte for address
 //! family and transport, a 16-bit length, the addresses, and type-length-value fields (TLVs).
 //! Numbers are big-endian. [`parse`] is stateless, and further input never changes a complete
 //! header or an error.
@@ -19,21 +20,28 @@
 #![forbid(unsafe_code)]
 
 mod field;
+mod forwarded;
 mod header;
+mod text;
 mod write;
 
 #[cfg(test)]
 mod tests;
 
+pub use forwarded::forwarded_client;
 pub use header::{Addresses, HEADER_MAX_BYTES, Parsed, parse};
+pub use text::LINE_MAX_BYTES;
 pub use write::header;
 
 /// An invalid header. The connection must be closed without a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The version 2 signature is missing. This includes version 1 headers.
-    #[error("the connection does not begin with a PROXY protocol header of version 2")]
+    /// The input begins with the signature of neither version.
+    #[error("the connection does not begin with a PROXY protocol header")]
     Signature,
+    /// A header of version 1 is malformed, or longer than [`LINE_MAX_BYTES`].
+    #[error("the PROXY protocol header of version 1 is malformed")]
+    Line,
     /// The signature is followed by a version other than 2.
     #[error("unsupported PROXY protocol version {0}")]
     Version(u8),

@@ -39,7 +39,7 @@ fn tcp_over_ipv4_byte_by_byte() {
     bytes.extend(FOUR);
     let addresses = Some(ends("192.0.2.7:51234", "198.51.100.25:993"));
     whole(&bytes, addresses);
-    for end in 0..bytes.len() {
+    for end in 1..bytes.len() {
         let wanted_bytes = if end < 16 { 16 } else { 28 };
         assert_eq!(parse(&bytes[..end]), Ok(Parsed::Partial { wanted_bytes }), "{end}");
     }
@@ -75,8 +75,7 @@ fn local_and_non_ip_headers_have_no_addresses() {
 
 #[test]
 fn invalid_headers_fail_at_the_first_bad_byte() {
-    for text in ["PROXY TCP4 192.0.2.7 198.51.100.25 51234 993\r\n", "EHLO x\r\n", "\r\n\r\nx", "\u{16}\u{3}"]
-    {
+    for text in ["EHLO x\r\n", "\r\n\r\nx", "\u{16}\u{3}"] {
         let end = text.bytes().zip(SIGNATURE).position(|(byte, expected)| byte != expected).unwrap();
         assert!(matches!(parse(&text.as_bytes()[..end]), Ok(Parsed::Partial { .. })), "{text:?}");
         assert_eq!(parse(&text.as_bytes()[..=end]), Err(Error::Signature), "{text:?}");

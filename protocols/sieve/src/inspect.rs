@@ -2,6 +2,7 @@
 
 use crate::mailto;
 use crate::script::{Script, Step, Text};
+use std::collections::BTreeSet;
 
 impl Script {
     /// The addresses to which the script can redirect a message or send a notification, in any branch.
@@ -18,6 +19,18 @@ impl Script {
                 found.extend(notify.legacy_recipients.iter().flatten().filter(constant).filter_map(mailbox));
             }
             _ => {}
+        });
+        found
+    }
+
+    /// The mailboxes that `fileinto` names in any branch, without those that depend on variables or on a
+    /// special use.
+    pub fn mailboxes(&self) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        visit(&self.steps, &mut |step| {
+            if let Step::FileInto { mailbox, special_use: None, .. } = step {
+                found.extend((!mailbox.has_variables).then(|| mailbox.text.clone()));
+            }
         });
         found
     }

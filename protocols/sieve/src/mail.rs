@@ -49,6 +49,12 @@ pub trait Context {
         false
     }
 
+    /// Converts a mailbox name in a hand-written script to the stored name, which the other methods and
+    /// the actions use.
+    fn stored_name(&self, mailbox: String) -> String {
+        mailbox
+    }
+
     /// Returns whether a mailbox exists and can hold messages (RFC 5490 §3.1).
     ///
     /// # Errors

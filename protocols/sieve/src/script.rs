@@ -13,6 +13,8 @@ pub struct Script {
     pub(crate) globals: BTreeSet<String>,
     /// Whether the script requires `variables`, without which nothing can read match variables.
     pub(crate) has_variables: bool,
+    /// Whether [`crate::rules`] has written the script, whose mailbox names are then stored names.
+    pub(crate) is_rule_list: bool,
 }
 
 impl FromStr for Script {
@@ -26,7 +28,9 @@ impl FromStr for Script {
         if script.len() > crate::SCRIPT_MAX_BYTES {
             return Err(crate::Fault::TooLong.at(crate::error::Position::START));
         }
-        compile::script(&grammar::parse(script)?)
+        let compiled = compile::script(&grammar::parse(script)?)?;
+        let is_rule_list = script.contains(crate::rules::NAME_PREFIX) && crate::rules::read(script).is_some();
+        Ok(Script { is_rule_list, ..compiled })
     }
 }
 

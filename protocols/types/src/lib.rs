@@ -13,6 +13,7 @@
 
 mod address;
 mod envelope;
+mod folder_naming;
 mod ids;
 mod keyword;
 mod mailbox_name;
@@ -24,6 +25,7 @@ mod uid_set;
 
 pub use address::{Address, AddressError, DOMAIN_MAX, Domain, LOCAL_PART_MAX, LocalPart};
 pub use envelope::{BodyType, DsnNotify, DsnReturn, Envelope, ForwardPath, Recipient, ReversePath};
+pub use folder_naming::{FolderNaming, NamingError, OTHER_USERS};
 pub use ids::{
     AccountId, CustomerId, DomainId, EmailId, MailboxId, ModSeq, ShardId, ThreadId, Uid, UidValidity,
     Username, UsernameError,

@@ -167,6 +167,7 @@ fn example_domain(shard: ShardId) -> NewDomain {
             role: Role::Owner,
             shard,
         }),
+        state: estafette_directory::DomainState::Live,
     }
 }
 

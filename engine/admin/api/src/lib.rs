@@ -179,6 +179,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(login::credentials::routes())
         .merge(domains::dns::routes())
         .merge(domains::routes())
+        .merge(domains::migration::routes())
         .merge(mail::filter::routes())
         .merge(accounts::messages::routes())
         .merge(accounts::import::routes())
@@ -192,6 +193,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(mail::quarantine::list_routes())
         .merge(domains::reports::routes())
         .merge(accounts::send_as::routes())
+        .merge(login::names::routes())
         .merge(mail::sending::routes())
         .merge(mail::sending_rates::routes())
         .merge(accounts::services::routes())
@@ -199,6 +201,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(domains::signing::routes())
         .merge(mail::statistics::routes())
         .merge(tickets::routes())
+        .merge(domains::service_mail::routes())
         .merge(mail::traces::routes())
         .merge(accounts::user_rules::routes())
 }

@@ -21,6 +21,8 @@ use std::time::Duration;
 
 /// The memory for the bodies of all imports in progress, in bytes.
 const IMPORT_BODIES: Shares = Shares::new(512 << 20, 192 << 20);
+/// The uploads of mail files. Each holds a thread, its open batches and a few copies of one message.
+const FILE_IMPORTS: Shares = Shares::new(6, 2).per_account(1);
 /// The logins to other IMAP servers that are being tested.
 const IMPORT_TESTS: Shares = Shares::new(32, 4);
 /// The running exports. Each holds a thread and a snapshot of the store.
@@ -103,6 +105,7 @@ pub struct Server {
     pub(crate) for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
     pub(crate) import_bodies: Pool,
+    pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
@@ -130,6 +133,7 @@ impl Server {
             for_cluster: Arc::new(cluster),
             started_ms: now_ms(),
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
+            file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),

@@ -5,6 +5,7 @@ use crate::acl::AclCommand;
 use crate::client::{Client, escape, with_query};
 use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
 use crate::lists::{ListOptions, accounts_path};
+use crate::login_name::LoginNameCommand;
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
 use crate::sieve_scripts::SieveScriptCommand;
@@ -129,6 +130,9 @@ pub enum AccountCommand {
     /// Manage the addresses that an account may send as besides its own
     #[command(subcommand)]
     SendAs(SendAsCommand),
+    /// Manage the names with which an account logs in besides its username and addresses
+    #[command(subcommand)]
+    LoginName(LoginNameCommand),
     /// Share the folders of an account with other accounts of its domain
     #[command(subcommand)]
     Acl(AclCommand),
@@ -314,6 +318,7 @@ impl AccountCommand {
             AccountCommand::Members(members) => members.run(context, client),
             AccountCommand::Bcc(bcc) => bcc.run(context, client),
             AccountCommand::AutoReply(command) => command.run(context, client),
+            AccountCommand::LoginName(command) => command.run(context, client),
             AccountCommand::SendAs(command) => command.run(context, client),
             AccountCommand::Acl(command) => command.run(context, client),
             AccountCommand::Sieve(sieve) => sieve.run(context, client),

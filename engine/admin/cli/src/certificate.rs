@@ -22,7 +22,7 @@ pub enum CertificateCommand {
     },
     /// Order missing and overdue certificates by ACME now
     ///
-    /// A domain stands for its mta-sts, autoconfig and autodiscover hosts, and for the server's own
+    /// A domain stands for all its host names, such as those of MTA-STS, and for the server's own
     /// host names. A name is skipped while another order would exceed the CA's rate limits.
     Request(Order),
     /// Replace certificates by ACME now, even if they are not due

@@ -37,6 +37,9 @@ pub enum CredentialCommand {
         /// Mail the link to this address instead of showing it
         #[arg(long, value_name = "ADDRESS")]
         to: Option<String>,
+        /// The language of the mail, unless the account has chosen one
+        #[arg(long)]
+        language: Option<wire::Language>,
         /// Revoke the invitation
         #[arg(long, conflicts_with = "to")]
         revoke: bool,
@@ -48,6 +51,9 @@ pub enum CredentialCommand {
         /// The recipient [default: the account itself]
         #[arg(long, value_name = "ADDRESS")]
         to: Option<String>,
+        /// The language of the mail, unless the account has chosen one
+        #[arg(long)]
+        language: Option<wire::Language>,
     },
     /// Mail a link for a new password to the recovery address
     ForgotPassword(AccountArgument),
@@ -129,6 +135,9 @@ pub(crate) struct OnboardingOptions {
     /// Send the welcome mail to this address, with the link of --invite
     #[arg(long, value_name = "ADDRESS")]
     send_to: Option<String>,
+    /// The account's language, for the pages and for the server's mail
+    #[arg(long)]
+    language: Option<wire::Language>,
     /// Require a new password at the first sign-in
     #[arg(long)]
     must_change_password: bool,
@@ -182,13 +191,14 @@ impl CredentialCommand {
             CredentialCommand::Invite { account, revoke: true, .. } => {
                 output.fields(&client.delete(&format!("{}/invitation", account.path()))?, &FIELDS)
             }
-            CredentialCommand::Invite { account, to, .. } => {
+            CredentialCommand::Invite { account, to, language, .. } => {
                 let path = format!("{}/invitation", account.path());
-                print_link(context, &client.post(&path, &wire::NoticeRecipient { to })?)
+                print_link(context, &client.post(&path, &wire::NoticeRecipient { to, language })?)
             }
-            CredentialCommand::SendSettings { account, to } => {
+            CredentialCommand::SendSettings { account, to, language } => {
                 let path = format!("{}/welcome", account.path());
-                let sent: wire::NoticeRecipient = client.post(&path, &wire::NoticeRecipient { to })?;
+                let sent: wire::NoticeRecipient =
+                    client.post(&path, &wire::NoticeRecipient { to, language })?;
                 output.done(&sent, &format!("the settings are queued for {}", optional(sent.to.as_ref())))
             }
             CredentialCommand::ForgotPassword(one) => {
@@ -334,8 +344,8 @@ impl AppPasswordCommand {
 impl OnboardingOptions {
     /// The member `onboarding` of a request; `None` if no option was given.
     pub(super) fn body(self) -> Option<wire::Onboarding> {
-        let OnboardingOptions { invite, welcome, send_to, must_change_password } = self;
-        let wanted = wire::Onboarding { invite, welcome, send_to, must_change_password };
+        let OnboardingOptions { invite, welcome, send_to, language, must_change_password } = self;
+        let wanted = wire::Onboarding { invite, welcome, send_to, language, must_change_password };
         (wanted != wire::Onboarding::default()).then_some(wanted)
     }
 }

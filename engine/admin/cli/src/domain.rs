@@ -46,7 +46,8 @@ pub enum DomainCommand {
     /// missing or wrong; and 75 if only a DNS look-up failed, so that the check should be repeated.
     Dns(crate::domain_dns::Dns),
     /// Change a domain; omitted options are unchanged
-    Change(Change),
+    #[command(alias = "update")]
+    Change(Box<Change>),
     /// Show nearly full mailboxes, faulty DNS records and stuck mail
     Warnings {
         /// The name of the domain
@@ -122,6 +123,9 @@ pub struct Create {
     /// Create it as a subdomain that shares this domain's plan
     #[arg(long, value_name = "DOMAIN")]
     subdomain_of: Option<String>,
+    /// Which server is responsible for its mail [default: live]
+    #[arg(long, value_enum)]
+    state: Option<wire::DomainState>,
     /// The prefix of usernames, as in example0001 [default: derived from the name]
     #[arg(long)]
     prefix: Option<String>,
@@ -172,12 +176,27 @@ pub struct Change {
     /// The new administrator, who also gets the mail for postmaster and the other default addresses
     #[arg(long, value_name = "ACCOUNT")]
     administrator: Option<String>,
-    /// A host name for the manager, such as mail.example.org; an empty value removes it
-    #[arg(long, value_name = "HOST")]
+    /// A host name for the manager and the webmail; an empty value removes it
+    #[arg(long, visible_alias = "webmail-host", value_name = "HOST")]
     manager_host: Option<String>,
+    /// A host name for IMAP, such as imap.example.org; an empty value removes it
+    #[arg(long, value_name = "HOST")]
+    imap_host: Option<String>,
+    /// A host name for POP3, such as pop.example.org; an empty value removes it
+    #[arg(long, value_name = "HOST")]
+    pop_host: Option<String>,
+    /// A host name for submission, such as smtp.example.org; an empty value removes it
+    #[arg(long, value_name = "HOST")]
+    smtp_host: Option<String>,
     /// Whether the accounts see each other in a read-only address book
     #[arg(long, value_name = "BOOL")]
     address_book: Option<bool>,
+    /// Which server is responsible for its mail; the accounts of a live domain count as moved
+    #[arg(long, value_enum)]
+    state: Option<wire::DomainState>,
+    /// Change the state even if accounts would miss mail
+    #[arg(long, requires = "state")]
+    force: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -198,7 +217,16 @@ pub enum DomainAliasCommand {
     },
 }
 
-const COLUMNS: [Column<wire::DomainOverview>; 9] = [
+fn own_host(details: &wire::DomainDetails, host: Option<&String>) -> String {
+    match host {
+        Some(host) if !details.domain.working_hosts.contains(host) => {
+            format!("{host} (not in use until it leads here and has a certificate)")
+        }
+        _ => optional(host),
+    }
+}
+
+const COLUMNS: [Column<wire::DomainOverview>; 10] = [
     ("NAME", |v| v.domain.name.clone()),
     ("PREFIX", |v| v.domain.prefix.clone()),
     ("PLAN", |v| v.domain.plan.clone()),
@@ -206,11 +234,12 @@ const COLUMNS: [Column<wire::DomainOverview>; 9] = [
     ("ADMINISTRATOR", |v| v.domain.administrator.clone()),
     ("ACCOUNTS", |v| v.accounts.to_string()),
     ("USED", |v| bytes(v.usage.used_bytes)),
+    ("STATE", |v| v.domain.state.to_string()),
     ("SUSPENDED", |v| yes_no(v.domain.suspended)),
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 19] = [
+const FIELDS: [Column<wire::DomainDetails>; 23] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
@@ -221,9 +250,13 @@ const FIELDS: [Column<wire::DomainDetails>; 19] = [
     ("contact", |v| optional(v.domain.contact.as_ref())),
     ("default quota", |v| bytes(v.domain.default_quota_bytes)),
     ("administrator", |v| v.domain.administrator.clone()),
+    ("state", |v| v.domain.state.to_string()),
     ("suspended", |v| yes_no(v.domain.suspended)),
     ("catch-all", |v| optional(v.domain.catch_all.as_ref())),
-    ("manager host", |v| optional(v.domain.manager_host.as_ref())),
+    ("manager host", |v| own_host(v, v.domain.manager_host.as_ref())),
+    ("IMAP host", |v| own_host(v, v.domain.imap_host.as_ref())),
+    ("POP3 host", |v| own_host(v, v.domain.pop_host.as_ref())),
+    ("submission host", |v| own_host(v, v.domain.smtp_host.as_ref())),
     ("address book", |v| yes_no(v.domain.address_book)),
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
@@ -298,19 +331,7 @@ impl DomainCommand {
             DomainCommand::Delete { name, confirm, purge } => {
                 return delete(context, &mut client, &name, confirm, purge);
             }
-            DomainCommand::Change(change) => {
-                let update = wire::DomainUpdate {
-                    description: change.description,
-                    contact: change.contact.map(|contact| (!contact.is_empty()).then_some(contact)),
-                    default_quota_bytes: change.default_quota,
-                    plan: change.plan,
-                    suspended: None,
-                    administrator: change.administrator,
-                    manager_host: change.manager_host.map(|host| (!host.is_empty()).then_some(host)),
-                    address_book: change.address_book,
-                };
-                (client.patch(&path(&change.name), &update)?, format!("{} changed", change.name))
-            }
+            DomainCommand::Change(change) => return change.run(context, &mut client),
             DomainCommand::Suspend { name } => {
                 (client.patch(&path(&name), &suspended(true))?, format!("{name} suspended"))
             }
@@ -343,6 +364,29 @@ fn alias_removed(context: &Context, alias: &str, result: &wire::RemovedDomainAli
     result.still_named_by.iter().try_for_each(warn)
 }
 
+impl Change {
+    fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        let update = wire::DomainUpdate {
+            description: self.description,
+            contact: self.contact.map(|contact| (!contact.is_empty()).then_some(contact)),
+            default_quota_bytes: self.default_quota,
+            plan: self.plan,
+            suspended: None,
+            administrator: self.administrator,
+            manager_host: self.manager_host.map(|host| (!host.is_empty()).then_some(host)),
+            imap_host: self.imap_host.map(|host| (!host.is_empty()).then_some(host)),
+            pop_host: self.pop_host.map(|host| (!host.is_empty()).then_some(host)),
+            smtp_host: self.smtp_host.map(|host| (!host.is_empty()).then_some(host)),
+            address_book: self.address_book,
+            state: self.state,
+            force: self.force,
+        };
+        let details: wire::DomainDetails = client.patch(&path(&self.name), &update)?;
+        context.output.done(&details, &format!("{} changed", self.name))?;
+        self.state.map_or(Ok(()), |_| crate::migration::explain_state(context, client, &self.name))
+    }
+}
+
 impl Create {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let is_described = self.administrator_address.is_some()
@@ -368,6 +412,7 @@ impl Create {
             new_administrator: is_described.then_some(new_administrator),
             onboarding: self.onboarding.body(),
             administrator: self.administrator,
+            state: self.state,
         };
         let created: wire::CreatedDomain = client.post("/domains", &body)?;
         let wire::Credentials { username, password } = &created.administrator;
@@ -375,6 +420,9 @@ impl Create {
         context
             .output
             .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))?;
+        if body.state.is_some() {
+            crate::migration::explain_state(context, client, name)?;
+        }
         context.output.lines(&onboarding_lines(created.onboarding.as_ref()))
     }
 }

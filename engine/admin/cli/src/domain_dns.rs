@@ -38,6 +38,9 @@ impl Dns {
         }
         match dns.status {
             None => Ok(()),
+            Some(DnsStatus::Ok) if dns.records.iter().any(|record| record.later) => {
+                output.line(&format!("{} has the DNS records that it needs while it prepares.", dns.domain))
+            }
             Some(DnsStatus::Ok) => output.line(&format!("All DNS records of {} are correct.", dns.domain)),
             Some(DnsStatus::Warning) => {
                 output.line(&format!("The DNS records of {} work, with warnings.", dns.domain))
@@ -68,6 +71,10 @@ fn print_checks(output: Output, dns: &DomainDns) -> Result<(), CliError> {
     let hosts = dns.hosts.iter().map(|host| ("Host", &host.name, &[][..], &host.check));
     for (title, name, expected, check) in records.chain(hosts) {
         let Some(DnsCheck { status, found, problems }) = check else { continue };
+        if problems.iter().any(|problem| problem.code == "later") {
+            output.line(&format!("{:<8} {title:<13} {name}", "later"))?;
+            continue;
+        }
         output.line(&format!("{:<8} {title:<13} {name}", status.as_str()))?;
         let detail = |label: &str, text: &str| output.line(&format!("{:<8} {label:<13} {text}", ""));
         for problem in problems {

@@ -42,8 +42,10 @@ mod import;
 mod job;
 mod lists;
 mod login_block;
+mod login_name;
 mod mailbox;
 pub mod man;
+mod migration;
 mod operator;
 pub mod output;
 mod own_account;
@@ -56,6 +58,7 @@ mod routing;
 mod search_index;
 mod send_as;
 mod sending;
+mod service_mail;
 mod session;
 mod shaping;
 mod shard_move;
@@ -116,6 +119,8 @@ pub enum Command {
     Alias(alias::AliasCommand),
     /// Search domains, accounts and aliases
     Search(lists::Search),
+    /// Show or change the sender and the default language of invitations, warnings and notices
+    ServiceMail(service_mail::ServiceMail),
     /// Read and answer support tickets
     #[command(subcommand)]
     Ticket(ticket::TicketCommand),
@@ -181,6 +186,9 @@ pub enum Command {
     /// Everything that is left out or damaged is listed, and the exit status is then 1.
     #[command(subcommand)]
     Import(import::ImportCommand),
+    /// Move the accounts of a domain from its old server, while both servers are in use
+    #[command(subcommand)]
+    Migration(migration::MigrationCommand),
     /// Write the mail, contacts and calendars of an account as a tar archive
     Export(export::ExportArguments),
     /// Show the audit log of changes
@@ -208,6 +216,7 @@ impl Command {
             Command::Account(command) => command.run(context),
             Command::Alias(command) => command.run(context),
             Command::Search(arguments) => arguments.run(context),
+            Command::ServiceMail(arguments) => arguments.run(context),
             Command::Ticket(command) => command.run(context),
             Command::Deleted(command) => command.run(context),
             Command::Erase(command) => command.run(context),
@@ -227,6 +236,7 @@ impl Command {
             Command::LinkedAccount(command) => command.run(context),
             Command::LoginBlock(command) => command.run(context),
             Command::Import(command) => command.run(context),
+            Command::Migration(command) => command.run(context),
             Command::Export(arguments) => arguments.run(context),
             Command::Audit(arguments) => arguments.run(context),
             Command::Status => status::run(context),

@@ -14,6 +14,17 @@ use std::path::PathBuf;
 pub enum OwnAccountCommand {
     /// Show or change the language, the time zone and the theme
     Preferences(Preferences),
+    /// Show or change the folder separator and prefix of IMAP clients and Sieve scripts
+    FolderNaming {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The character between the levels of a name, such as / or .
+        #[arg(long)]
+        separator: Option<String>,
+        /// The prefix of the account's folders, such as INBOX. [default: none]
+        #[arg(long, requires = "separator")]
+        prefix: Option<String>,
+    },
     /// Show the forward, the group, and the groups that the account is in
     Delivery(AccountArgument),
     /// Manage disposable aliases, which the owner can switch off
@@ -153,6 +164,11 @@ const CLIENT_SETTINGS: [Column<wire::ClientSettings>; 6] = [
     ("message size limit", |v| bytes(v.message_max_bytes)),
 ];
 
+const FOLDER_NAMING: [Column<wire::FolderNaming>; 2] = [
+    ("separator", |v| v.separator.clone()),
+    ("prefix", |v| optional(Some(&v.prefix).filter(|prefix| !prefix.is_empty()))),
+];
+
 const DISPOSABLES: [Column<wire::DisposableAlias>; 5] = [
     ("ADDRESS", |v| v.address.clone()),
     ("ENABLED", |v| yes_no(v.enabled)),
@@ -187,6 +203,17 @@ impl OwnAccountCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
             Self::Preferences(preferences) => preferences.run(context, client),
+            Self::FolderNaming { account, separator, prefix } => {
+                let (path, prefix) =
+                    (format!("{}/folder-naming", account.path()), prefix.unwrap_or_default());
+                let naming = match separator {
+                    Some(separator) => {
+                        client.put(&path, &wire::NewFolderNaming { separator, prefix, if_unused: false })?
+                    }
+                    None => client.get(&path)?,
+                };
+                context.output.fields(&naming, &FOLDER_NAMING)
+            }
             Self::Delivery(account) => {
                 context.output.fields(&client.get(&format!("{}/delivery", account.path()))?, &DELIVERY)
             }

@@ -114,7 +114,7 @@ pub struct CustomerSending {
 pub struct DomainSending {
     /// The name of the domain
     name: String,
-    /// The language of DSNs
+    /// The default language of DSNs and service mail
     #[arg(long, value_parser = ["en", "fr"])]
     language: Option<String>,
     /// Send from this source address pool

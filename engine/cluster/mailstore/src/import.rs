@@ -1,7 +1,8 @@
 //! Commits batches of imported messages in the share of their customer (decision 088).
 //!
 //! A log entry delays every write behind it. On a server with several customers, a batch is therefore
-//! split into small entries, and each customer commits one at a time.
+//! split into small entries, and each customer commits one at a time. A sole customer's next entries
+//! are hashed, parsed and compressed while one is committed.
 
 use crate::{Error, ImportedMessage, MailStore};
 use bytes::Bytes;
@@ -9,6 +10,7 @@ use estafette_mailbox::{AccountRef, Action, Flags, Imported, MailboxName, NewMes
 use estafette_node::admission::{Claimant, Pool, Shares};
 use estafette_raft::NewBlob;
 use estafette_types::AccountId;
+use std::collections::{HashSet, VecDeque};
 use std::sync::LazyLock;
 
 /// The entries that are being parsed or committed.
@@ -16,6 +18,12 @@ const ENTRIES: Shares = Shares::new(32, 1);
 /// An entry ends with the message that reaches either limit.
 const ENTRY_MESSAGES: usize = 8;
 const ENTRY_BYTES: u64 = 256 << 10;
+/// The messages and bytes at which an entry of a sole customer ends.
+const SOLE_ENTRY: (usize, u64) = (256, 2 << 20);
+/// The entries of a sole customer that are being prepared at once.
+const SOLE_ENTRIES_PREPARED: usize = 2;
+/// A batch of this size postpones the indexing of its account.
+const LARGE_BATCH_BYTES: u64 = 1 << 20;
 
 static IMPORTS: LazyLock<Pool> = LazyLock::new(|| Pool::new("imports", ENTRIES));
 
@@ -24,13 +32,30 @@ type Content = (Bytes, Flags, Option<i64>);
 /// Makes the command for the next messages of a batch, with the quota that it must check.
 type MakeAction = Box<dyn FnMut(Vec<NewMessage>, Option<u64>) -> Action + Send>;
 
-fn parse(contents: Vec<Content>) -> Result<(Vec<NewMessage>, Vec<NewBlob>), Error> {
-    let (mut messages, mut blobs) = (Vec::new(), Vec::<NewBlob>::new());
+/// Splits a batch into at least one entry.
+fn split(contents: Vec<Content>, (messages_max, bytes_max): (usize, u64)) -> Vec<Vec<Content>> {
+    let (mut entries, mut entry, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for content in contents {
+        if entry.len() >= messages_max || bytes >= bytes_max {
+            entries.push(std::mem::take(&mut entry));
+            bytes = 0;
+        }
+        bytes += content.0.len() as u64;
+        entry.push(content);
+    }
+    entries.push(entry);
+    entries
+}
+
+/// Hashes, parses and packs each message while it is in the processor's cache.
+fn prepare(contents: Vec<Content>) -> Result<(Vec<NewMessage>, Vec<NewBlob>), Error> {
+    let (mut messages, mut blobs, mut hashes) = (Vec::new(), Vec::new(), HashSet::new());
     for (body, flags, date_ms) in contents {
         let blob = NewBlob::of(vec![body]);
         messages.push(NewMessage::of(&blob, flags, date_ms)?);
-        if !blobs.iter().any(|known| known.hash() == blob.hash()) {
-            blobs.push(blob);
+        if hashes.insert(blob.hash()) {
+            blob.pack();
+            blobs.push(blob.uncached());
         }
     }
     Ok((messages, blobs))
@@ -87,21 +112,28 @@ impl MailStore {
         contents: Vec<Content>,
         mut action: MakeAction,
     ) -> Result<Vec<(u32, Response)>, Error> {
-        let (messages_max, bytes_max) = self.entry_limits(at.account).unwrap_or((usize::MAX, u64::MAX));
+        let (limits, claimant) = (self.entry_limits(at.account), self.peers.claimant(at.account));
+        let prepared_max = if limits.is_some() { 1 } else { SOLE_ENTRIES_PREPARED };
         let mut rest_bytes: u64 = contents.iter().map(|(body, ..)| body.len() as u64).sum();
-        let (mut rest, mut position, mut responses) = (contents.into_iter(), 0, Vec::new());
-        while responses.is_empty() || !rest.as_slice().is_empty() {
-            let (first, mut entry, mut bytes) = (position, Vec::new(), 0);
-            while entry.len() < messages_max && bytes < bytes_max {
-                let Some(content) = rest.next() else { break };
-                bytes += content.0.len() as u64;
-                position += 1;
-                entry.push(content);
+        let is_large = rest_bytes >= LARGE_BATCH_BYTES;
+        let mut rest = split(contents, limits.unwrap_or(SOLE_ENTRY)).into_iter();
+        let (mut prepared, mut position, mut responses) = (VecDeque::new(), 0_u32, Vec::new());
+        for _ in 0..rest.len() {
+            let place = IMPORTS.acquire(claimant).await;
+            while prepared.len() < prepared_max {
+                let Some(entry) = rest.next() else { break };
+                prepared.push_back(place.run(move || prepare(entry)));
             }
-            rest_bytes -= bytes;
-            let place = IMPORTS.acquire(self.peers.claimant(at.account)).await;
-            let (messages, blobs) =
-                place.run(move || parse(entry)).await.map_err(|_| Error::Unexpected)??;
+            let next = prepared.pop_front().ok_or(Error::Unexpected)?;
+            let (messages, blobs) = next.await.map_err(|_| Error::Unexpected)??;
+            let first = position;
+            for message in &messages {
+                position += 1;
+                rest_bytes = rest_bytes.saturating_sub(message.size);
+            }
+            if is_large {
+                self.indexer.postpone(at);
+            }
             // Each entry leaves room for the rest, so that a batch over the quota adds nothing.
             let quota = self.quota(at.account).map(|quota| quota.saturating_sub(rest_bytes));
             match self.execute(at, action(messages, quota), blobs).await?.1 {

@@ -2,7 +2,8 @@
 //!
 //! Accounts wait in one queue and get one step at a time, so a large one does not hold up the others.
 //! An account is queued when it changes, when a search finds its index behind or damaged, and by an
-//! hourly sweep. This job is the only writer of the index.
+//! hourly sweep. This job is the only writer of the index. An account into which this node is
+//! importing large batches stays in the queue until the import pauses.
 
 use crate::session::blocking;
 use crate::{Error, MailStore};
@@ -31,6 +32,8 @@ const GATHER_DELAY: Duration = Duration::from_millis(250);
 const BUSY_GATHER_DELAY: Duration = Duration::from_millis(600);
 /// A turn on a blocking thread ends with the first step after this time.
 const TURN: Duration = Duration::from_millis(50);
+/// How long an account is passed over after an entry of a large import.
+const IMPORT_PAUSE: Duration = Duration::from_millis(250);
 /// While accounts change, the indexer takes at most one in so many cores.
 const CORES_PER_INDEXER: f64 = 5.0;
 
@@ -66,6 +69,8 @@ struct Queue {
     reviews: HashMap<AccountRef, Option<Review>>,
     /// The account that has left the queue for a step.
     current: Option<AccountRef>,
+    /// The accounts that are passed over, with the time of their latest import.
+    postponed: HashMap<AccountRef, Instant>,
 }
 
 impl Listener for Indexer {
@@ -99,9 +104,18 @@ impl Indexer {
         }
     }
 
+    /// Leaves the processors to an import into an account, which the indexer could not keep up with.
+    pub(crate) fn postpone(&self, at: AccountRef) {
+        let postponed = &mut self.queue.lock().postponed;
+        postponed.retain(|_, since| since.elapsed() < IMPORT_PAUSE);
+        postponed.insert(at, Instant::now());
+    }
+
     fn next(&self) -> Option<(AccountRef, Option<Review>)> {
         let mut queue = self.queue.lock();
-        let at = queue.order.pop_front()?;
+        queue.postponed.retain(|_, since| since.elapsed() < IMPORT_PAUSE);
+        let position = queue.order.iter().position(|at| !queue.postponed.contains_key(at))?;
+        let at = queue.order.remove(position)?;
         queue.current = Some(at);
         Some((at, queue.reviews.remove(&at).flatten()))
     }

@@ -23,6 +23,7 @@ mod format;
 mod identity;
 pub mod job;
 mod network;
+mod old_server;
 mod quorum;
 mod readiness;
 mod sealing;
@@ -37,6 +38,7 @@ pub use identity::{
     was_removed,
 };
 pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
+pub use old_server::OldServerLease;
 pub use sealing::{KeyError, Sealing, bind_store, write_private};
 pub use settings::Settings;
 pub use transport::MeshNetwork;
@@ -87,6 +89,7 @@ pub struct Peers {
     next_replica: AtomicUsize,
     jobs: job::Registry,
     changes: ChangeLimits,
+    leases: Arc<old_server::Leases>,
 }
 
 impl Peers {
@@ -113,8 +116,10 @@ impl Peers {
             next_replica,
             jobs: job::Registry::default(),
             changes: ChangeLimits::new(),
+            leases: Arc::default(),
         });
         addresses::serve(&peers);
+        old_server::serve(&peers);
         readiness::serve(&peers);
         // The caller does not wait for a node that cannot catch up.
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
@@ -136,6 +141,7 @@ impl Peers {
     /// Starts the jobs that announce this node and watch its quorum and its directory.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         addresses::start(self, jobs);
+        old_server::start(self, jobs);
         readiness::start(self, jobs);
         jobs.add(Job::every("directory-trim", TRIM_INTERVAL), &self.directory, |directory| async move {
             directory.trim();

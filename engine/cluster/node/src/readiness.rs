@@ -14,7 +14,7 @@ use tokio::time::Instant;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long the directory counts as current after a read barrier began. It outlasts an election.
-const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(5);
+pub(crate) const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(5);
 /// A node counts as reached by its leader for this long after a heartbeat.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(2);
 const UNAVAILABLE: Error = Error::Unavailable { group: GroupId::CONTROL };

@@ -12,6 +12,7 @@
 
 mod keys;
 mod order;
+mod own_hosts;
 mod pem;
 mod renewal;
 mod schedule;
@@ -115,6 +116,7 @@ impl CertificateService {
     /// once, and a failed validation is not tried again for minutes.
     pub fn start_renewal(self: &Arc<Self>, jobs: &mut Jobs) {
         renewal::start(self, jobs);
+        own_hosts::start(self, jobs);
     }
 
     /// Builds the router that answers `http-01` challenges (RFC 8555 §8.3).

@@ -148,7 +148,7 @@ impl Renewer {
     /// Returns the first of the `due` names that point at the server.
     async fn check_dns<'a>(&mut self, service: &CertificateService, due: &[Entry<'a>]) -> Vec<Entry<'a>> {
         let wanted = ORDERS_MAX.min(self.budget.available(now_ms()));
-        let (own, mut ready) = (own_addresses(service).await, Vec::new());
+        let (own, mut ready) = (own_addresses(service).await.0, Vec::new());
         let started = Instant::now();
         for batch in due.chunks(LOOKUPS_MAX) {
             let mut checks = Vec::new();
@@ -274,9 +274,9 @@ async fn remove_obsolete(service: &CertificateService, survey: &Survey, now: u64
     }
 }
 
-/// Returns the addresses of the host names of all nodes.
-async fn own_addresses(service: &CertificateService) -> BTreeSet<IpAddr> {
-    let mut names: BTreeSet<String> = service.server_names.iter().cloned().collect();
+/// Returns the addresses of the host names of all nodes, and whether no look-up has failed.
+pub(crate) async fn own_addresses(service: &CertificateService) -> (BTreeSet<IpAddr>, bool) {
+    let mut names: BTreeSet<String> = service.source.default_names.iter().cloned().collect();
     for (_, node) in service.peers.directory().read().node_names() {
         names.insert(node.hostname.clone());
         names.extend(node.certificate_names.iter().cloned());
@@ -285,7 +285,9 @@ async fn own_addresses(service: &CertificateService) -> BTreeSet<IpAddr> {
     for name in &names {
         lookups.push(resolver.ips(name));
     }
-    join_all(lookups).await.into_iter().flatten().flat_map(|answer| answer.records).collect()
+    let answers = join_all(lookups).await;
+    let is_complete = answers.iter().all(Result::is_ok);
+    (answers.into_iter().flatten().flat_map(|answer| answer.records).collect(), is_complete)
 }
 
 /// Checks that a name has addresses, and that all of them are among `own` if that is given.

@@ -22,7 +22,7 @@ type Parsed = (Arc<CertifiedHost>, Arc<CertifiedKey>);
 pub(crate) struct Source {
     directory: View,
     /// The first of these names that has a certificate supplies the default one.
-    default_names: Vec<String>,
+    pub(crate) default_names: Vec<String>,
     /// At most one entry for each record of the directory.
     cache: Mutex<HashMap<String, Parsed>>,
 }

@@ -22,6 +22,8 @@ pub(crate) struct Host {
     pub(crate) domain: Option<DomainId>,
     /// Whether the certificate is to be obtained by ACME.
     pub(crate) is_managed: bool,
+    /// Whether ACME also renews a certificate that was imported for exactly this name.
+    pub(crate) replaces_import: bool,
     pub(crate) record: Option<Arc<CertifiedHost>>,
 }
 
@@ -74,12 +76,17 @@ impl CertificateService {
         for name in directory.node_names().flat_map(|(_, names)| &names.certificate_names) {
             survey.insert(name.clone(), Host { is_server: true, is_managed: true, ..Host::default() });
         }
-        let managers = directory.manager_hosts().filter(|_| self.settings.enabled && self.settings.domains);
-        let managers: Vec<(String, DomainId)> = managers.map(|(id, name)| (name.to_ascii(), id)).collect();
+        let with_hosts = directory.domains_with_hosts();
         drop(directory);
-        for (name, id) in managers.into_iter().filter(|(name, _)| !self.has_file_for(name)) {
-            // A node's own name stays the operator's.
-            survey.entry(name).or_insert(Host { domain: Some(id), is_managed: true, ..Host::default() });
+        for id in with_hosts.into_iter().filter(|_| self.settings.enabled && self.settings.domains) {
+            let names: Vec<String> =
+                self.peers.directory().read().own_hosts(id).into_iter().map(Domain::to_ascii).collect();
+            for name in names.into_iter().filter(|name| !self.has_file_for(name)) {
+                // A node's own name stays the operator's.
+                let host =
+                    Host { domain: Some(id), is_managed: true, replaces_import: true, ..Host::default() };
+                survey.entry(name).or_insert(host);
+            }
         }
         for (domain, id) in domains {
             let domain = domain.to_ascii();
@@ -100,7 +107,8 @@ impl CertificateService {
 /// Withdraws from ACME the names that an imported certificate serves.
 fn exclude_imported(survey: &mut Survey) {
     let is_imported = |name: &str| survey.get(name).is_some_and(Host::is_imported);
-    let served = |name: &&String| is_imported(name) || wildcard(name).is_some_and(|name| is_imported(&name));
+    let stays = |name: &str| survey.get(name).is_some_and(|host| host.is_imported() && !host.replaces_import);
+    let served = |name: &&String| stays(name) || wildcard(name).is_some_and(|name| is_imported(&name));
     for name in survey.keys().filter(served).cloned().collect::<Vec<_>>() {
         survey.entry(name).or_default().is_managed = false;
     }

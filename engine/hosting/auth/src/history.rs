@@ -113,7 +113,7 @@ pub(crate) fn classify(listener: &str, outcome: &Outcome) -> Option<(SignInProto
         Outcome::InvalidCredentials => SignInResult::WrongPassword,
         Outcome::Disabled | Outcome::NotAuthorized => SignInResult::Refused,
         Outcome::RateLimited => SignInResult::Blocked,
-        Outcome::Unavailable => return None,
+        Outcome::Unavailable | Outcome::NotMoved => return None,
     };
     Some((protocol, result))
 }

@@ -14,6 +14,7 @@
 //!
 //! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
 //! [`SignIns`] keeps the web sessions and the sign-in histories.
+//! [`old_server`] passes on the logins of accounts that have not moved here yet.
 #![forbid(unsafe_code)]
 
 mod app_passwords;
@@ -23,6 +24,7 @@ mod failures;
 mod guard;
 mod history;
 mod limits;
+pub mod old_server;
 mod pending;
 pub mod request;
 mod retained;
@@ -69,7 +71,7 @@ use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use zeroize::Zeroizing;
 
@@ -107,6 +109,8 @@ pub struct Authenticator {
     /// The memory of the checks whose clients have left.
     abandoned: Pool,
     guard_permits: Pool,
+    old_logins: Pool,
+    dialer: OnceLock<old_server::Dialer>,
     wrong_codes: guard::WrongCodes,
     attempts: history::Attempts,
     verified: Arc<CredentialCache>,
@@ -155,8 +159,21 @@ pub enum Outcome {
     /// The client address or the account has reached a limit of failed logins.
     RateLimited,
     /// A temporary failure: the local directory rejects the login, and the node cannot confirm that
-    /// its directory is current.
+    /// its directory is current, or the old server of a migrating domain does not answer.
     Unavailable,
+    /// A temporary failure: the password is correct, but the mailbox is still on the old server.
+    NotMoved,
+}
+
+impl Outcome {
+    /// The outcome of a login with the correct password that would be revoked at once.
+    fn of_revocation(why: Revocation) -> Outcome {
+        match why {
+            Revocation::PasswordChanged | Revocation::AccountDeleted => Outcome::InvalidCredentials,
+            Revocation::Moving => Outcome::NotMoved,
+            _ => Outcome::Disabled,
+        }
+    }
 }
 
 impl Authenticator {
@@ -188,6 +205,8 @@ impl Authenticator {
                 Shares::new(4 * ABANDONED_MAX_BYTES, ABANDONED_MAX_BYTES),
             ),
             guard_permits: Pool::new("confirmations", GUARDED_CHECKS),
+            old_logins: Pool::new("old-server-logins", old_server::LOGINS),
+            dialer: OnceLock::new(),
             wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),
             verified: cache,
@@ -388,7 +407,13 @@ impl Authenticator {
         let attempt = self.begin(listener, authcid, self.subject(authcid), client, password.len());
         let (own, secret) = (Arc::clone(&attempt), Zeroizing::new(password.to_owned()));
         let check = || -> Check {
-            Box::pin(async move { own.auth.check_any(listener, &own.name, &secret, own.pair).await })
+            Box::pin(async move {
+                let (outcome, proof) = own.auth.check_any(listener, &own.name, &secret, own.pair).await;
+                if !matches!(outcome, Outcome::InvalidCredentials) {
+                    return (outcome, proof);
+                }
+                (Box::pin(own.auth.ask_after_failure(&own, &secret)).await.unwrap_or(outcome), proof)
+            })
         };
         let (outcome, proof) = self.limited_attempt(&attempt, authzid, check, admit).await;
         // A SCRAM verifier names its hash, and would keep a copy of an imported one.
@@ -429,19 +454,27 @@ impl Authenticator {
         };
         if let Outcome::Accepted(account) = outcome {
             outcome = self.authorize(account, authzid, |directory, account| admit(directory, account, proof));
-            match (&outcome, pair) {
-                (Outcome::Accepted(_), Some(pair)) if self.familiar.get(&pair).is_none() => {
-                    self.familiar.insert(pair, ())
-                }
-                (Outcome::NotAuthorized, _) => self.record_failure(pair),
+            match &outcome {
+                Outcome::Accepted(_) => self.note_familiar(pair),
+                Outcome::NotAuthorized => self.record_failure(pair),
                 _ => {}
             }
         }
         attempt.conclude(&outcome);
+        self.delay_failure(&outcome, before).await;
+        (outcome, proof)
+    }
+
+    fn note_familiar(&self, pair: Option<Pair>) {
+        if let Some(pair) = pair.filter(|pair| self.familiar.get(pair).is_none()) {
+            self.familiar.insert(pair, ());
+        }
+    }
+
+    async fn delay_failure(&self, outcome: &Outcome, before: Counts) {
         if matches!(outcome, Outcome::InvalidCredentials | Outcome::NotAuthorized | Outcome::RateLimited) {
             tokio::time::sleep(self.delay(before.failures.max(before.subjects))).await;
         }
-        (outcome, proof)
     }
 
     fn authorize(
@@ -455,11 +488,7 @@ impl Authenticator {
         {
             return Outcome::NotAuthorized;
         }
-        match admit(&directory, &account) {
-            Ok(()) => Outcome::Accepted(account),
-            Err(Revocation::PasswordChanged | Revocation::AccountDeleted) => Outcome::InvalidCredentials,
-            Err(_) => Outcome::Disabled,
-        }
+        admit(&directory, &account).map_or_else(Outcome::of_revocation, |()| Outcome::Accepted(account))
     }
 
     fn is_blocked(&self, pair: Option<Pair>, counts: Counts) -> bool {
@@ -622,7 +651,7 @@ fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome)
         Outcome::Disabled => "account_disabled",
         Outcome::NotAuthorized => "authorization_failed",
         Outcome::RateLimited => "rate_limited",
-        Outcome::Unavailable => "unavailable",
+        Outcome::Unavailable | Outcome::NotMoved => "unavailable",
     };
     report_failure(listener, name, client, result);
 }

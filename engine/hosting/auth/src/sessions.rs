@@ -8,7 +8,10 @@
 //! check, or finds the session. The directory is always locked before the registry.
 
 use crate::Proof;
-use estafette_directory::{Account, AppProtocol, Change, Directory, LoginBlock, Observer, Touched};
+use estafette_directory::{
+    Account, AccountHome, AppProtocol, Change, Directory, DomainState, LoginBlock, MigrationChange, Observer,
+    Touched,
+};
 use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -22,6 +25,8 @@ use std::time::UNIX_EPOCH;
 
 /// The account, and the number of the session.
 type Key = (AccountId, u64);
+/// [`revocation`], or [`proxied_revocation`].
+type Check = fn(&Directory, &Account, Purpose) -> Option<Revocation>;
 
 /// What a login gives access to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +59,7 @@ struct Entry {
     info: SessionInfo,
     purpose: Purpose,
     proof: Proof,
+    check: Check,
     signal: Arc<RevocationSignal>,
 }
 
@@ -72,6 +78,19 @@ pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -
     if current.password_hash != verified.password_hash {
         return Some(Revocation::PasswordChanged);
     }
+    let is_elsewhere = purpose == Purpose::Mailbox && directory.account_home(current) != AccountHome::Here;
+    block(directory, current, purpose).or(is_elsewhere.then_some(Revocation::Moving))
+}
+
+/// Returns why a session at the old server must end. That server decides on the password, and knows no hold.
+fn proxied_revocation(directory: &Directory, account: &Account, purpose: Purpose) -> Option<Revocation> {
+    let is_held = purpose != Purpose::Mailbox && directory.sending_hold(account.id).is_some();
+    block(directory, account, purpose).or(is_held.then_some(Revocation::Requested))
+}
+
+/// Returns why an account may have no session, whatever its password.
+fn block(directory: &Directory, account: &Account, purpose: Purpose) -> Option<Revocation> {
+    let Some(current) = directory.account(account.id) else { return Some(Revocation::AccountDeleted) };
     match directory.block(current) {
         Some(LoginBlock::Disabled) => Some(Revocation::AccountDisabled),
         Some(LoginBlock::Suspended) => Some(Revocation::DomainSuspended),
@@ -129,9 +148,8 @@ impl SessionRegistry {
     }
 
     fn revoke_invalid(&self, directory: &Directory, account: Option<AccountId>) {
-        self.revoke(account, |Entry { info, purpose, proof, .. }| {
-            revocation(directory, &info.account, *purpose)
-                .or_else(|| proof.revocation(directory, info.account.id))
+        self.revoke(account, |Entry { info, purpose, proof, check, .. }| {
+            check(directory, &info.account, *purpose).or_else(|| proof.revocation(directory, info.account.id))
         });
     }
 }
@@ -139,13 +157,26 @@ impl SessionRegistry {
 /// Follows the records that a command has written, because a command of any kind can revoke a
 /// credential. An appointment, for example, removes the password that a delegate had set.
 impl Observer for SessionRegistry {
-    fn applied(&self, directory: &Directory, _: &Change) {
+    fn applied(&self, directory: &Directory, change: &Change) {
+        if let Change::Migration(change) = change
+            && let MigrationChange::Account(account, _) = &**change
+        {
+            self.revoke_invalid(directory, Some(*account));
+        }
+        if let Change::HoldSending { account, .. } = change {
+            self.revoke_invalid(directory, Some(*account));
+        }
         let since = self.journal_position.swap(directory.journal_position(), Ordering::Relaxed);
         let Some(records) = directory.touched_since(since) else { return self.replaced(directory) };
         for record in records {
             match record {
                 Touched::Account(account) => self.revoke_invalid(directory, Some(account)),
-                Touched::Domain(domain) if directory.is_suspended(domain) => return self.replaced(directory),
+                Touched::Domain(domain)
+                    if directory.is_suspended(domain)
+                        || directory.domain_state(domain) == DomainState::Migrating =>
+                {
+                    return self.replaced(directory);
+                }
                 _ => {}
             }
         }
@@ -222,6 +253,34 @@ impl SessionLogin {
     ) -> Result<(), Revocation> {
         self.log_out();
         self.admit(directory, account, proof)?;
+        self.insert(account, proof, revocation, listener, peer);
+        Ok(())
+    }
+
+    /// Registers a session that the old server has accepted, unless `directory` forbids it.
+    pub(crate) fn register_proxied(
+        &mut self,
+        directory: &Directory,
+        account: &Arc<Account>,
+        proof: Proof,
+        listener: &'static str,
+        peer: &Peer,
+    ) -> Result<(), Revocation> {
+        self.log_out();
+        let reason = proxied_revocation(directory, account, self.purpose);
+        reason.or_else(|| proof.revocation(directory, account.id)).map_or(Ok(()), Err)?;
+        self.insert(account, proof, proxied_revocation, listener, peer);
+        Ok(())
+    }
+
+    fn insert(
+        &mut self,
+        account: &Arc<Account>,
+        proof: Proof,
+        check: Check,
+        listener: &'static str,
+        peer: &Peer,
+    ) {
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
         let info = SessionInfo {
             id: peer.session,
@@ -234,9 +293,8 @@ impl SessionLogin {
         self.registry
             .entries
             .lock()
-            .insert(key, Entry { info, purpose: self.purpose, proof, signal: self.signal() });
+            .insert(key, Entry { info, purpose: self.purpose, proof, check, signal: self.signal() });
         self.key = Some(key);
-        Ok(())
     }
 }
 

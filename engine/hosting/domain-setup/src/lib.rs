@@ -18,7 +18,7 @@ pub use autoconfig::Ports;
 use estafette_api_types::DomainDns;
 pub use estafette_directory::DkimState;
 use estafette_egress::{Net, Tlsa};
-use estafette_model::Phrase;
+use estafette_model::{DomainState, HostService, Phrase};
 use std::net::IpAddr;
 
 /// How the server handles the mail of one domain. All names are in lower-case ASCII, without a
@@ -33,8 +33,10 @@ pub struct Setup {
     pub mx_keys: Vec<MxKeys>,
     /// The host name for mail clients and HTTPS.
     pub client_host: String,
-    /// The domain's own host name for the manager, if it is in this zone.
-    pub manager_host: Option<String>,
+    /// Those of the domain's own host names that are in this zone.
+    pub own_hosts: Vec<OwnHost>,
+    /// How far the domain has moved to this server.
+    pub state: DomainState,
     /// The origins of the domain's outgoing mail. Empty if a relay host takes all of it.
     pub senders: Vec<Sender>,
     /// A name whose SPF record lists all origins, to be included in their place.
@@ -49,6 +51,17 @@ pub struct Setup {
     pub tls_reports: String,
     /// The ports that are offered to clients.
     pub ports: Ports,
+}
+
+/// A domain's own host name for one service.
+#[derive(Clone, Debug)]
+pub struct OwnHost {
+    /// The service.
+    pub service: HostService,
+    /// The host name.
+    pub name: String,
+    /// The result of its last check, if it works.
+    pub working: Option<estafette_directory::WorkingHost>,
 }
 
 /// An origin of outgoing connections.

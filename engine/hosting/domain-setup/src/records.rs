@@ -3,6 +3,7 @@
 use crate::{DkimState, Key, MxKeys, Sender, Setup};
 use estafette_api_types::{DnsHost, DnsPurpose, DnsRecord};
 use estafette_egress::{Net, Tlsa};
+use estafette_model::{DomainState, HostService};
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -53,6 +54,7 @@ fn record(purpose: DnsPurpose, name: String, kind: &str, value: String, descript
         purpose,
         description: description.to_owned(),
         required: matches!(purpose, DnsPurpose::Mx | DnsPurpose::Spf | DnsPurpose::Dmarc),
+        later: false,
         name,
         kind: kind.to_owned(),
         values: vec![value],
@@ -75,6 +77,8 @@ pub(crate) fn of(setup: &Setup, spf: String) -> Vec<DnsRecord> {
     };
     let description = if setup.senders.is_empty() && setup.spf_include.is_none() {
         "Lists the hosts that may send the domain's mail. Add the terms that your relay host requires."
+    } else if setup.state != DomainState::Live {
+        "Lists the hosts that may send the domain's mail. Keep the old server's terms before ~all."
     } else {
         "Lists the hosts that may send the domain's mail. Add your other senders before ~all."
     };
@@ -89,8 +93,39 @@ pub(crate) fn of(setup: &Setup, spf: String) -> Vec<DnsRecord> {
     ));
     records.extend(transport_security(setup));
     records.extend(setup.mx_keys.iter().map(tlsa));
+    records.extend(own_hosts(setup));
     records.extend(client_configuration(setup));
+    for record in records.iter_mut().filter(|_| setup.state == DomainState::Preparing) {
+        use DnsPurpose::{Dkim, Dmarc, Spf, TlsRpt, Tlsa};
+        if !matches!(record.purpose, Spf | Dkim | Dmarc | TlsRpt | Tlsa) {
+            record.later = true;
+            record.description += " Publish it only once the domain is migrating or live.";
+        }
+    }
     records
+}
+
+/// Returns one record for each own host name. The names of the server need addresses instead.
+fn own_hosts(setup: &Setup) -> Vec<DnsRecord> {
+    let mut listed: BTreeSet<String> = hosts(setup).into_iter().map(|host| host.name).collect();
+    let unlisted = setup.own_hosts.iter().filter(|host| listed.insert(host.name.clone()));
+    let records = unlisted.map(|host| {
+        let (purpose, description) = match host.service {
+            HostService::Webmail => {
+                (DnsPurpose::Manager, "Leads to the manager under the domain's own name.")
+            }
+            _ => (DnsPurpose::MailHost, "Leads mail clients to this server under the domain's own name."),
+        };
+        record(purpose, host.name.clone(), "CNAME", format!("{}.", setup.client_host), description)
+    });
+    records.collect()
+}
+
+/// Returns the domain's own name if it works and is no CNAME (RFC 2782), and else the server's.
+fn srv_target(setup: &Setup, service: HostService) -> &str {
+    let own = setup.own_hosts.iter().find(|host| host.service == service);
+    let own = own.filter(|host| host.working.as_ref().is_some_and(|found| !found.is_alias));
+    own.map_or(setup.client_host.as_str(), |host| host.name.as_str())
 }
 
 fn dkim(key: &Key) -> DnsRecord {
@@ -152,34 +187,25 @@ fn transport_security(setup: &Setup) -> Vec<DnsRecord> {
 }
 
 fn client_configuration(setup: &Setup) -> Vec<DnsRecord> {
+    use HostService::{Imap, Pop, Smtp, Webmail};
     let aliases = [
         alias(setup, DnsPurpose::Autoconfig, "autoconfig", "Lets Thunderbird configure itself."),
         alias(setup, DnsPurpose::Autodiscover, "autodiscover", "Lets Outlook configure itself."),
-        setup.manager_host.clone().filter(|name| *name != setup.client_host).map(|name| {
-            let target = format!("{}.", setup.client_host);
-            record(
-                DnsPurpose::Manager,
-                name,
-                "CNAME",
-                target,
-                "Leads to the manager under the domain's own name.",
-            )
-        }),
     ];
     // Lower priorities are preferred, also across services (RFC 6186 §3.4, RFC 8314 §5.1).
     let services = [
-        ("imaps", 0, setup.ports.imaps, "IMAP"),
-        ("pop3s", 10, setup.ports.pop3s, "POP3"),
-        ("submissions", 0, setup.ports.submissions, "submission with implicit TLS"),
-        ("submission", 10, setup.ports.submission, "submission with STARTTLS"),
-        ("sieve", 0, setup.ports.managesieve, "ManageSieve"),
-        ("carddavs", 0, setup.ports.https, "CardDAV"),
-        ("caldavs", 0, setup.ports.https, "CalDAV"),
-        ("autodiscover", 0, setup.ports.https.filter(|port| *port != HTTPS_PORT), "Autodiscover"),
+        ("imaps", Imap, 0, setup.ports.imaps, "IMAP"),
+        ("pop3s", Pop, 10, setup.ports.pop3s, "POP3"),
+        ("submissions", Smtp, 0, setup.ports.submissions, "submission with implicit TLS"),
+        ("submission", Smtp, 10, setup.ports.submission, "submission with STARTTLS"),
+        ("sieve", Imap, 0, setup.ports.managesieve, "ManageSieve"),
+        ("carddavs", Webmail, 0, setup.ports.https, "CardDAV"),
+        ("caldavs", Webmail, 0, setup.ports.https, "CalDAV"),
+        ("autodiscover", Webmail, 0, setup.ports.https.filter(|port| *port != HTTPS_PORT), "Autodiscover"),
     ];
-    let services = services.map(|(service, priority, port, title)| {
+    let services = services.map(|(service, host, priority, port, title)| {
         let name = format!("_{service}._tcp.{}", setup.domain);
-        let value = format!("{priority} 1 {} {}.", port?, setup.client_host);
+        let value = format!("{priority} 1 {} {}.", port?, srv_target(setup, host));
         Some(record(
             DnsPurpose::Srv,
             name,

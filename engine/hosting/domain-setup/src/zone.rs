@@ -11,10 +11,11 @@ const STRING_MAX_BYTES: usize = 255;
 pub(crate) fn render(domain: &str, records: &[DnsRecord], hosts: &[DnsHost]) -> String {
     let mut lines = vec![format!("; Mail records of {domain}")];
     lines.extend(hosts.iter().map(|host| format!("; {}: {}", host.name, host.description)));
-    for DnsRecord { purpose, description, name, kind, values, .. } in records {
+    for DnsRecord { purpose, description, name, kind, values, later, .. } in records {
         lines.extend([String::new(), format!("; {}: {description}", purpose.title())]);
         // A name server refuses a zone with the records of another.
-        let mark = if name == domain || name.ends_with(&format!(".{domain}")) { "" } else { "; " };
+        let is_inside = name == domain || name.ends_with(&format!(".{domain}"));
+        let mark = if is_inside && !later { "" } else { "; " };
         for value in values {
             let data = if kind == "TXT" { quote(value) } else { value.clone() };
             lines.push(format!("{mark}{name}. {TTL_SECONDS} IN {kind} {data}"));

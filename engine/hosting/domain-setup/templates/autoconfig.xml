@@ -6,7 +6,7 @@
     <displayShortName>{{ domain }}</displayShortName>
 {%- if let Some(port) = ports.imaps %}
     <incomingServer type="imap">
-      <hostname>{{ hostname }}</hostname>
+      <hostname>{{ hosts.imap }}</hostname>
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
@@ -15,7 +15,7 @@
 {%- endif %}
 {%- if let Some(port) = ports.pop3s %}
     <incomingServer type="pop3">
-      <hostname>{{ hostname }}</hostname>
+      <hostname>{{ hosts.pop }}</hostname>
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
@@ -24,7 +24,7 @@
 {%- endif %}
 {%- if let Some(port) = ports.submissions %}
     <outgoingServer type="smtp">
-      <hostname>{{ hostname }}</hostname>
+      <hostname>{{ hosts.smtp }}</hostname>
       <port>{{ port }}</port>
       <socketType>SSL</socketType>
       <username>%EMAILADDRESS%</username>
@@ -33,7 +33,7 @@
 {%- endif %}
 {%- if let Some(port) = ports.submission %}
     <outgoingServer type="smtp">
-      <hostname>{{ hostname }}</hostname>
+      <hostname>{{ hosts.smtp }}</hostname>
       <port>{{ port }}</port>
       <socketType>STARTTLS</socketType>
       <username>%EMAILADDRESS%</username>

@@ -4,7 +4,7 @@
     <Account>
       <AccountType>email</AccountType>
       <Action>settings</Action>
-{%- for (kind, port, encryption) in protocols %}
+{%- for (kind, hostname, port, encryption) in protocols %}
       <Protocol>
         <Type>{{ kind }}</Type>
         <Server>{{ hostname }}</Server>

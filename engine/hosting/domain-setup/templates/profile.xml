@@ -19,12 +19,12 @@
       <key>EmailAccountDescription</key><string>{{ address }}</string>
       <key>EmailAccountType</key><string>{{ incoming_type }}</string>
       <key>EmailAddress</key><string>{{ address }}</string>
-      <key>IncomingMailServerHostName</key><string>{{ hostname }}</string>
+      <key>IncomingMailServerHostName</key><string>{{ incoming_host }}</string>
       <key>IncomingMailServerPortNumber</key><integer>{{ incoming_port }}</integer>
       <key>IncomingMailServerUseSSL</key><true/>
       <key>IncomingMailServerAuthentication</key><string>EmailAuthPassword</string>
       <key>IncomingMailServerUsername</key><string>{{ address }}</string>
-      <key>OutgoingMailServerHostName</key><string>{{ hostname }}</string>
+      <key>OutgoingMailServerHostName</key><string>{{ hosts.smtp }}</string>
       <key>OutgoingMailServerPortNumber</key><integer>{{ outgoing_port }}</integer>
       <key>OutgoingMailServerUseSSL</key><true/>
       <key>OutgoingMailServerAuthentication</key><string>EmailAuthPassword</string>
@@ -40,7 +40,7 @@
       <key>PayloadUUID</key><string>{{ uuid }}</string>
       <key>PayloadDisplayName</key><string>{{ address }}</string>
       <key>{{ protocol }}AccountDescription</key><string>{{ address }}</string>
-      <key>{{ protocol }}HostName</key><string>{{ hostname }}</string>
+      <key>{{ protocol }}HostName</key><string>{{ hosts.web }}</string>
       <key>{{ protocol }}Port</key><integer>{{ port }}</integer>
       <key>{{ protocol }}UseSSL</key><true/>
       <key>{{ protocol }}Username</key><string>{{ address }}</string>

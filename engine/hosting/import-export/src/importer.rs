@@ -1,4 +1,4 @@
-//! Runs the IMAP import jobs of the directory.
+//! Runs the IMAP import jobs of the directory, and the tasks of [`crate::mover`].
 //!
 //! A job runs on the leader of its account's shard, so the jobs spread over the cluster, and a new
 //! leader takes over after a failure. A job has no position to hand over: each run begins a new
@@ -7,24 +7,25 @@
 //! A job is `waiting` until it has a place in its customer's share. After its turn, it gives the place
 //! to a customer that has none, and waits again.
 
-use crate::Error;
-use crate::imap::Client;
 use crate::keys::Keys;
-use crate::pass::Pass;
+use crate::pass::{self, Mode, Transfer};
+use crate::{Error, mover};
 use estafette_directory::{
-    Change, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSource, SealedPassword,
+    Change, Directory, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSource, Observer,
+    SealedPassword,
 };
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Permit, Pool, Shares};
-use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
-use estafette_types::AccountId;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
+use estafette_types::{AccountId, DomainId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::sync::Notify;
+use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tokio::time::{sleep, timeout};
 
 /// The most jobs that one node runs at once.
@@ -33,9 +34,11 @@ const JOBS: Shares = Shares::new(8, 3);
 /// by comparing the mail that is already there.
 const FIRST_TURN: Duration = Duration::from_secs(300);
 /// The interval at which a node looks for jobs to start or stop.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest such interval, which applies when a job has been started.
+const WAKEUP_INTERVAL: Duration = Duration::from_millis(20);
 /// The interval at which progress is written to the directory.
-const REPORT_INTERVAL: Duration = Duration::from_secs(2);
+pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a job waits for a node that has the key of its password.
 const KEY_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long the test of a login may take.
@@ -43,29 +46,71 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most folders in a report.
 const REPORTED_FOLDERS_MAX: usize = 500;
 
-/// The tasks of the running and waiting imports, and their handles by run and account.
-type Running = (JoinSet<()>, BTreeMap<(u64, AccountId), AbortHandle>);
+/// The running and waiting tasks, and their handles.
+type Running = (JoinSet<()>, BTreeMap<Work, AbortHandle>);
 
-/// The IMAP imports of a node.
+/// The duty of a task.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Work {
+    /// This run of an account's import job.
+    Import(u64, AccountId),
+    /// The move of an account in this batch.
+    Move(u64, AccountId),
+    /// The collection of a domain's late arrivals.
+    Collect(DomainId),
+}
+
+/// Signals that an import job has been started.
+#[derive(Debug)]
+struct Starts(Arc<Notify>);
+
+impl Observer for Starts {
+    fn applied(&self, _: &Directory, change: &Change) {
+        if let Change::ImapImport { change, .. } = change
+            && matches!(**change, ImapImportChange::Start { .. })
+        {
+            self.0.notify_one();
+        }
+    }
+
+    fn replaced(&self, _: &Directory) {}
+}
+
+/// The IMAP imports of a node, and its moves of migrating accounts.
 pub struct Importer {
     pub(crate) mail: Arc<MailStore>,
     pub(crate) net: Net,
     pub(crate) message_max_bytes: u64,
     keys: Arc<Keys>,
-    places: Pool,
+    pub(crate) places: Pool,
+    pub(crate) collections: Pool,
+    pub(crate) learner: std::sync::OnceLock<mover::Learner>,
 }
 
-fn first_turn() -> Duration {
+pub(crate) fn first_turn() -> Duration {
     fail::fail_point!("imap-import::short-turn", |_| POLL_INTERVAL);
     FIRST_TURN
 }
 
 /// Waits until `turn` has passed and another customer needs the place.
-async fn end_of_turn(place: &Permit, turn: Duration) {
+pub(crate) async fn end_of_turn(place: &Permit, turn: Duration) {
     sleep(turn).await;
     while !place.is_wanted() {
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Adds up the folders of a pass, and keeps as many as a report has room for.
+pub(crate) fn summary(mut progress: ImapProgress) -> ImapProgress {
+    if !progress.folders.is_empty() {
+        progress.total = progress.folders.iter().map(|folder| folder.total).sum();
+        progress.done = progress.folders.iter().map(|folder| folder.done).sum();
+    }
+    if progress.folders.len() > REPORTED_FOLDERS_MAX {
+        progress.folders.sort_by_key(|folder| folder.error.is_none());
+        progress.folders.truncate(REPORTED_FOLDERS_MAX);
+    }
+    progress
 }
 
 impl Importer {
@@ -78,13 +123,18 @@ impl Importer {
             message_max_bytes,
             keys,
             places: Pool::new("imap-imports", JOBS),
+            collections: Pool::new("late-arrivals", mover::COLLECTIONS),
+            learner: std::sync::OnceLock::new(),
         })
     }
 
     /// Starts running jobs and following their keys.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         self.keys.start(jobs);
-        let job = Job::every("imap-import", POLL_INTERVAL).on_shard_leader();
+        let wakeup = Arc::new(Notify::new());
+        self.mail.directory().observe(Arc::new(Starts(Arc::clone(&wakeup))));
+        let job = Job::every("imap-import", WAKEUP_INTERVAL).woken_by(&wakeup, POLL_INTERVAL);
+        let job = job.backoff(POLL_INTERVAL, POLL_INTERVAL).on_shard_leader();
         jobs.add_with_state(job, self, |importer, state| Box::pin(importer.supervise(state)));
     }
 
@@ -103,33 +153,31 @@ impl Importer {
     /// Whatever would keep a job from listing the folders.
     #[crate::boxed]
     pub async fn test(&self, source: &ImapSource, password: &str) -> Result<u64, Error> {
-        let count = async {
-            let mut client = Client::log_in(&self.net, source, password, self.message_max_bytes).await?;
-            let folders = client.folders().await?;
-            client.log_out().await;
-            let known = folders.iter().filter_map(|folder| folder.state.as_ref().ok());
-            Ok::<u64, Error>(known.map(|(_, status)| u64::from(status.messages)).sum())
-        };
-        timeout(TEST_TIMEOUT, Box::pin(count))
+        timeout(TEST_TIMEOUT, Box::pin(pass::count(self, source, password)))
             .await
             .unwrap_or_else(|_| Err(Error::Connect("timed out".into())))
     }
 
-    /// The accounts and runs of the jobs that belong on this node, oldest first.
-    fn due(&self) -> Vec<(u64, AccountId)> {
-        let mut due: Vec<_> = {
+    /// Whether this node leads the shard of an account.
+    pub(crate) fn leads(&self, account: AccountId) -> bool {
+        self.mail.account_ref(account).is_some_and(|at| self.mail.shards().leads(at.shard))
+    }
+
+    /// The work that belongs on this node, oldest first.
+    fn due(&self) -> Vec<Work> {
+        let imports: Vec<_> = {
             let directory = self.mail.directory().read();
             let running = directory.imap_imports().filter(|job| job.state.is_active());
             running.map(|job| (job.run, job.account)).collect()
         };
-        due.retain(|(_, account)| {
-            self.mail.account_ref(*account).is_some_and(|at| self.mail.shards().leads(at.shard))
-        });
+        let own = imports.into_iter().filter(|(_, account)| self.leads(*account));
+        let mut due = mover::due(self);
+        due.extend(own.map(|(run, account)| Work::Import(run, account)));
         due.sort_unstable();
         due
     }
 
-    /// Starts and stops imports as the directory asks.
+    /// Starts and stops tasks as the directory asks.
     async fn supervise(self: Arc<Self>, (tasks, running): &mut Running) -> JobResult {
         let due = self.due();
         running.retain(|job, task| {
@@ -139,19 +187,20 @@ impl Importer {
             }
             stays
         });
-        for key in due {
-            running.entry(key).or_insert_with(|| tasks.spawn(Arc::clone(&self).take_turns(key)));
+        for work in due {
+            running.entry(work).or_insert_with(|| match work {
+                Work::Import(run, account) => tasks.spawn(Arc::clone(&self).take_turns(run, account)),
+                Work::Move(_, account) => tasks.spawn(mover::move_account(Arc::clone(&self), account)),
+                Work::Collect(domain) => tasks.spawn(mover::collect_domain(Arc::clone(&self), domain)),
+            });
         }
-        match timeout(POLL_INTERVAL, tasks.join_next()).await {
-            Ok(None) => Ok(Done),
-            // As a mere text, the panic does not reset the state, which would interrupt the other imports.
-            Ok(Some(Err(error))) if error.is_panic() => Err(error.to_string().into()),
-            _ => Ok(Pause(Duration::ZERO)),
-        }
+        let mut failures = std::iter::from_fn(|| tasks.try_join_next()).filter_map(Result::err);
+        // As a mere text, a panic does not reset the state, which would interrupt the other tasks.
+        failures.find(JoinError::is_panic).map_or(Ok(Done), |panic| Err(panic.to_string().into()))
     }
 
     /// Runs a job whenever it has a place, until it ends.
-    async fn take_turns(self: Arc<Self>, (run, account): (u64, AccountId)) {
+    async fn take_turns(self: Arc<Self>, run: u64, account: AccountId) {
         let current =
             || self.mail.directory().read().imap_import(account).filter(|job| job.run == run).cloned();
         let mut turn = first_turn();
@@ -171,18 +220,15 @@ impl Importer {
     }
 
     async fn run(&self, job: ImapImport) {
-        while !self.report(&job, false, job.progress.clone()).await {
-            sleep(REPORT_INTERVAL).await;
-        }
         let progress = Mutex::new(job.progress.clone());
         let reporting = async {
-            let mut reported = job.progress.clone();
+            let mut reported = None;
             loop {
-                sleep(REPORT_INTERVAL).await;
                 let now = progress.lock().clone();
-                if now != reported && self.report(&job, false, now.clone()).await {
-                    reported = now;
+                if reported.as_ref() != Some(&now) && self.report(&job, false, now.clone()).await {
+                    reported = Some(now);
                 }
+                sleep(REPORT_INTERVAL).await;
             }
         };
         let outcome = tokio::select! {
@@ -209,17 +255,14 @@ impl Importer {
             }
         };
         let password = timeout(KEY_TIMEOUT, opening).await.map_err(|_| Error::KeyLost)?;
-        Pass { importer: self, job, password: &password, progress, client: None }.run().await
+        let transfer =
+            Transfer { importer: self, account: job.account, source: &job.source, password: &password };
+        transfer.pass(if job.deletions { Mode::Mirror } else { Mode::KeepDeleted }, progress).await
     }
 
     /// Writes the progress of a run to the directory, and returns whether that succeeded.
-    async fn report(&self, job: &ImapImport, ended: bool, mut progress: ImapProgress) -> bool {
-        progress.total = progress.folders.iter().map(|folder| folder.total).sum();
-        progress.done = progress.folders.iter().map(|folder| folder.done).sum();
-        if progress.folders.len() > REPORTED_FOLDERS_MAX {
-            progress.folders.sort_by_key(|folder| folder.error.is_none());
-            progress.folders.truncate(REPORTED_FOLDERS_MAX);
-        }
+    async fn report(&self, job: &ImapImport, ended: bool, progress: ImapProgress) -> bool {
+        let progress = summary(progress);
         self.record(job.account, ImapImportChange::Report { run: job.run, ended, progress }).await
     }
 

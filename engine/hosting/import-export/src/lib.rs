@@ -4,23 +4,31 @@
 //! pass, for those jobs and for imports of Maildirs. [`export`] writes an account as a tar archive.
 //!
 //! Invariants:
-//! - The old server is only read: folders are opened with `EXAMINE`, and bodies fetched with `PEEK`.
+//! - The old server is only read: no command changes its messages, their flags or its folders.
 //! - Memory depends on the size of a batch and of the largest message, not on the amount of mail.
+//!   Only the POP3 listing of an INBOX is held as a whole.
 #![forbid(unsafe_code)]
 
+mod compare;
 mod export;
 mod imap;
 mod importer;
 mod keys;
+mod mover;
 mod pass;
+mod pop3;
 mod steps;
+mod transport;
+mod unique_ids;
 
 use async_recursion::async_recursion as boxed;
 
 pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
+pub use pop3::listing_entry;
 pub use steps::{SourceMessage, add, apply};
+pub use unique_ids::header_digest;
 
 /// The reason why an import or an export failed. Its text is shown to the administrator.
 #[derive(Debug, thiserror::Error)]
@@ -46,12 +54,24 @@ pub enum Error {
     /// The mail cannot be stored or read here.
     #[error(transparent)]
     Store(#[from] estafette_mailstore::Error),
+    /// The directory has refused the old server's folder separator and prefix.
+    #[error("cannot keep the folder separator and prefix of the old server: {0}")]
+    Naming(String),
     /// The key of a password cannot be created.
     #[error("cannot store the key that encrypts the password: {0}")]
     Key(std::io::Error),
     /// No reachable node has the key of a password.
     #[error("no node has the key of the stored password; start the import again")]
     KeyLost,
+    /// A move has no password for the old server.
+    #[error("the password on the old server is unknown; give it, or name a master user")]
+    NoPassword,
+    /// Another node has switched the account during this pass.
+    #[error("the account has moved meanwhile")]
+    Moved,
+    /// The switch of an account was abandoned after this number of seconds.
+    #[error("the switch has not ended within {0} seconds, so the account stays on the old server")]
+    SwitchTimeout(u64),
     /// The archive cannot be written, usually because its reader has gone.
     #[error("cannot write the archive: {0}")]
     Archive(std::io::Error),

@@ -2,10 +2,17 @@
 
 use bytes::Bytes;
 use estafette_mailbox::{
-    Action, Flags, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal, Response,
+    AccountRef, Action, Flags, MailboxName, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal,
+    Response, read,
 };
 use estafette_mailstore::{Error, MailStore};
+use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Uid};
+
+/// The number of bytes of a message in which its header is sought.
+pub(crate) const HEAD_BYTES: u64 = 32 << 10;
+/// The most notices that are moved out of the way of an import.
+const NOTICES_MAX: u32 = 100;
 
 /// A message as it was read from the source.
 #[derive(Clone, Debug)]
@@ -32,14 +39,71 @@ fn mirrored(response: Response) -> Result<Mirrored, Error> {
     }
 }
 
+/// The mailbox for the messages that would keep another one from taking the UIDs of the source.
+pub(crate) fn aside() -> Option<MailboxName> {
+    MailboxName::parse("Before import").ok()
+}
+
+/// Reads the first bytes of a stored message, which hold its header unless that is very long.
+pub(crate) async fn head(mail: &MailStore, (hash, size): (BlobHash, u64)) -> Result<Vec<u8>, Error> {
+    let read = || Ok(mail.store().blob_with_len(hash, size).read(0..size.min(HEAD_BYTES))?.concat());
+    mail.read_fetching(read).await
+}
+
+/// Whether this server has written a message. All mail from elsewhere has a `Received` field.
+fn is_notice(head: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(head);
+    let has =
+        |start: &str| text.lines().take_while(|line| !line.is_empty()).any(|one| one.starts_with(start));
+    has("Return-Path: <>") && has("Auto-Submitted: auto-generated") && !has("Received:")
+}
+
+async fn has_only_notices(mail: &MailStore, at: AccountRef, name: &MailboxName) -> Result<bool, Error> {
+    if mail.remote_location(at).is_some() {
+        return Ok(false);
+    }
+    let view = mail.account_view(mail.read_barrier(at).await?)?;
+    let found = read::mailbox_by_name(view.rows(), view.at(), name)?;
+    let Some((at, _)) = found.filter(|(_, row)| (1..=NOTICES_MAX).contains(&row.exists)) else {
+        return Ok(false);
+    };
+    let messages = read::messages(view.rows(), at, Uid::MIN..=Uid::MAX)?.collect::<Result<Vec<_>, _>>()?;
+    for message in messages {
+        if !is_notice(&head(mail, (message.row.blob, message.row.size)).await?) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 /// Applies a step that adds no messages.
+///
+/// If only notices of this server keep a mailbox from taking the source's UIDVALIDITY, `Open` moves
+/// them to another mailbox. Any UID that they held would be the source's in a later pass.
 ///
 /// # Errors
 /// [`Error::Refused`], for example if a later pass has begun; as [`MailStore::execute`].
 #[crate::boxed]
 pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
-    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
-    mirrored(mail.execute(at, Action::Mirror(Box::new(mirror)), Vec::new()).await?.1)
+    let (at, folder) = (mail.account_ref(account).ok_or(Refusal::NoAccount)?, mirror.folder);
+    let execute = |mirror| mail.execute(at, Action::Mirror(Box::new(mirror)), Vec::new());
+    let opened = match &mirror.step {
+        MirrorStep::Open(open) if open.uid_validity.is_some() => Some(open.name.clone()),
+        _ => None,
+    };
+    let mut done = mirrored(execute(mirror).await?.1)?;
+    // An INBOX can have the source's UIDVALIDITY by chance.
+    let is_blocked = |name: &MailboxName| !done.keeps_uids || (done.pass == 1 && name.is_inbox());
+    if let Some(name) = opened.filter(|name| done.is_new && is_blocked(name))
+        && has_only_notices(mail, at, &name).await?
+    {
+        let restart = Mirror { folder, pass: done.pass, step: MirrorStep::Restart { name, aside: aside() } };
+        done.more = true;
+        while done.more {
+            done = mirrored(execute(restart.clone()).await?.1)?;
+        }
+    }
+    Ok(done)
 }
 
 /// Adds messages as [`MirrorStep::Add`] does, in the entries of [`MailStore::commit_batch`].

@@ -5,6 +5,7 @@
 //! that an outsider or a user can name, so that nobody reaches the internal network through us.
 #![forbid(unsafe_code)]
 
+mod dial;
 #[cfg(any(test, feature = "fake"))]
 pub mod fake;
 mod guard;
@@ -13,6 +14,7 @@ mod resolver;
 mod roots;
 mod settings;
 
+pub use dial::DialError;
 pub use guard::{ConnectError, Guard, is_public};
 pub use http::{Http, HttpError, HttpLimits};
 pub use resolver::{Answer, DnsError, Dnssec, Mx, Resolver, Srv, Tlsa};

@@ -11,6 +11,7 @@ use crate::relay::Relay;
 use crate::revocation::{REQUEST_GRACE, RevocationSignal, SESSION_GRACE, unless_revoked};
 use crate::stream::Stream;
 use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within, yield_now};
+use crate::xclient::Xclient;
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Now, SessionMachine};
 use std::collections::VecDeque;
@@ -65,6 +66,8 @@ pub(crate) struct Driver<P: Protocol> {
     /// The peer has closed its sending side.
     peer_ended: bool,
     revocation: Option<Arc<RevocationSignal>>,
+    /// Present if the connection comes from a proxy that may name its client.
+    xclient: Option<Box<Xclient>>,
     pub(crate) traffic: Traffic,
 }
 
@@ -105,7 +108,30 @@ impl<P: Protocol> Driver<P> {
             closing: false,
             proxy_target: None,
             peer_ended: false,
+            xclient: None,
             traffic: Traffic::default(),
+        }
+    }
+
+    /// Lets the peer name its client.
+    pub(crate) fn trust_proxy(&mut self, xclient: Xclient) {
+        self.xclient = Some(Box::new(xclient));
+        self.machine.trust_proxy();
+    }
+
+    /// Passes on the client that a trusted proxy has just named, or ends the session at its limit.
+    fn adopt_client(&mut self) {
+        let Some(xclient) = &mut self.xclient else { return };
+        let Some(client) = self.machine.take_client() else { return };
+        tracing::Span::current().record("client", tracing::field::display(client));
+        self.service.set_client(client);
+        match xclient.admit(client.ip()) {
+            Ok(true) => self.machine.trust_proxy(),
+            Ok(false) => {}
+            Err(why) => {
+                self.metrics.rejected(why);
+                self.actions = vec![Action::Send(xclient.refusal.clone()), Action::Close];
+            }
         }
     }
 
@@ -233,6 +259,7 @@ impl<P: Protocol> Driver<P> {
 
     async fn perform_actions(&mut self) -> Result<(), Error> {
         while !self.actions.is_empty() {
+            self.adopt_client();
             let mut pending = None;
             for action in std::mem::take(&mut self.actions) {
                 match action {

@@ -49,8 +49,17 @@ impl<P: Protocol> Injector<P> {
         let name = protocol.name();
         let metrics = Arc::new(ListenerMetrics::new(name, P::Service::REQUEST_KINDS));
         let (acceptor, proxy_from) = (None, Arc::new(Networks::default()));
-        let serving =
-            Serving { protocol, acceptor, implicit_tls: false, limits, proxy_from, metrics, limiter };
+        let xclient_from = Arc::default();
+        let serving = Serving {
+            protocol,
+            acceptor,
+            implicit_tls: false,
+            limits,
+            proxy_from,
+            xclient_from,
+            metrics,
+            limiter,
+        };
         let (alive, mut ended) = mpsc::channel::<()>(1);
         let injector = Arc::new(Injector {
             serving: Arc::new(serving),
@@ -113,7 +122,7 @@ impl<P: Protocol> Injector<P> {
                     // of input.
                     let _ = begun.send(Ok(()));
                     let driver = driver(&serving, open(peer), socket);
-                    session(&serving, driver, peer, permit).await;
+                    session(&serving, driver, peer, Some(permit)).await;
                 }
                 Err(error) => _ = begun.send(Err(error)),
             }

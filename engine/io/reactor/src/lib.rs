@@ -25,6 +25,7 @@ mod sessions;
 mod stream;
 mod thread;
 pub mod tls;
+mod xclient;
 
 pub use descriptors::{Descriptors, SessionLimits};
 pub use error::Error;

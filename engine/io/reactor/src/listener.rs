@@ -4,10 +4,11 @@ use crate::Error;
 use crate::driver::Driver;
 use crate::limiter::{ConnectionLimiter, ConnectionPermit};
 use crate::listener_metrics::ListenerMetrics;
-use crate::protocol::{Limits, Peer, Protocol, Service, SessionId};
+use crate::protocol::{Limits, Peer, Protocol, Refusal, Service, SessionId};
 use crate::proxy_header::read_header;
 use crate::stream::Stream;
 use crate::thread::{Core, Listening, Socket, Threads, within, yield_now};
+use crate::xclient::Xclient;
 use estafette_proxy::Addresses;
 use estafette_types::Networks;
 use socket2::{Domain, Protocol as Ip, Socket as Socket2, Type};
@@ -18,7 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_rustls::TlsAcceptor;
-use tracing::field::Empty;
+use tracing::field::{self, Empty};
 use tracing::{Instrument, debug, info_span, warn};
 
 /// The `listen` backlog of each socket.
@@ -46,6 +47,8 @@ pub struct Listener {
     pub limits: Limits,
     /// The load balancers, whose connections must begin with a PROXY protocol header.
     pub proxy_from: Arc<Networks>,
+    /// The proxies that may name their client within the protocol. The address after any PROXY header counts.
+    pub xclient_from: Arc<Networks>,
 }
 
 /// Binds `count` sockets to `address` with `SO_REUSEPORT`, one for each session thread. The kernel
@@ -95,6 +98,7 @@ pub(crate) struct Serving<P> {
     pub(crate) implicit_tls: bool,
     pub(crate) limits: Limits,
     pub(crate) proxy_from: Arc<Networks>,
+    pub(crate) xclient_from: Arc<Networks>,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) limiter: ConnectionLimiter,
 }
@@ -117,11 +121,19 @@ pub async fn serve<P: Protocol>(
     limiter: ConnectionLimiter,
     mut stopping: watch::Receiver<bool>,
 ) {
-    let Listener { sockets, acceptor, implicit_tls, limits, proxy_from } = listener;
+    let Listener { sockets, acceptor, implicit_tls, limits, proxy_from, xclient_from } = listener;
     let metrics = Arc::new(ListenerMetrics::new(protocol.name(), P::Service::REQUEST_KINDS));
     let name = protocol.name();
-    let serving =
-        Arc::new(Serving { protocol, acceptor, implicit_tls, limits, proxy_from, metrics, limiter });
+    let serving = Arc::new(Serving {
+        protocol,
+        acceptor,
+        implicit_tls,
+        limits,
+        proxy_from,
+        xclient_from,
+        metrics,
+        limiter,
+    });
     // Every task holds a clone, so the channel closes when the last session ends.
     let (alive, mut ended) = mpsc::channel::<()>(1);
     let loop_ended = Arc::new(Notify::new());
@@ -202,8 +214,11 @@ async fn connection<P: Protocol>(
             }
         }
     }
-    let permit = match serving.limiter.acquire(remote.ip()) {
-        Ok(permit) => permit,
+    let is_proxy = serving.xclient_from.contain(remote.ip());
+    let admit =
+        || if is_proxy { serving.limiter.acquire_injected() } else { serving.limiter.acquire(remote.ip()) };
+    let mut permit = match admit() {
+        Ok(permit) => Some(permit),
         Err(why) => {
             serving.metrics.rejected(why);
             if !serving.implicit_tls {
@@ -214,7 +229,15 @@ async fn connection<P: Protocol>(
         }
     };
     let peer = Peer { session: next_session(), remote, local, implicit_tls: serving.implicit_tls };
-    let driver = driver(serving, serving.protocol.open(peer), socket);
+    let mut driver = driver(serving, serving.protocol.open(peer), socket);
+    if is_proxy {
+        driver.trust_proxy(Xclient {
+            proxies: Arc::clone(&serving.xclient_from),
+            limiter: serving.limiter.clone(),
+            permit: permit.take(),
+            refusal: serving.protocol.refusal(Refusal::Address),
+        });
+    }
     session(serving, driver, peer, permit).await;
 }
 
@@ -232,17 +255,24 @@ pub(crate) fn driver<P: Protocol>(
 }
 
 /// Runs a session to its end. No large argument is passed by value, because a future reserves space
-/// for its arguments for its whole life, which would enlarge every idle session.
+/// for its arguments for its whole life, which would enlarge every idle session. `permit` is `None` for
+/// a trusted proxy, whose permit the driver holds.
 pub(crate) async fn session<P: Protocol>(
     serving: &Serving<P>,
     mut driver: Box<Driver<P>>,
     peer: Peer,
-    permit: ConnectionPermit,
+    permit: Option<ConnectionPermit>,
 ) {
     let name = serving.protocol.name();
     let _open = serving.metrics.opened();
-    let span =
-        info_span!("session", id = %peer.session, listener = name, client = %peer.remote, login = Empty);
+    let span = info_span!(
+        "session",
+        id = %peer.session,
+        listener = name,
+        proxy = permit.is_none().then(|| field::display(peer.remote)),
+        client = permit.is_some().then(|| field::display(peer.remote)),
+        login = Empty
+    );
     let ended = driver.run(serving.implicit_tls).instrument(span.clone()).await;
     span.in_scope(|| match ended {
         Ok(()) => debug!("session ended"),
@@ -255,7 +285,6 @@ pub(crate) async fn session<P: Protocol>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::{Refusal, Service};
     use bytes::{Bytes, BytesMut};
     use estafette_machine::{Actions, Now, SessionMachine, Tls};
 

@@ -66,6 +66,8 @@ pub trait Service<M: SessionMachine>: Send + 'static {
     fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
         None
     }
+    /// Replaces [`Peer::remote`] by the client that a trusted proxy has named.
+    fn set_client(&mut self, _client: SocketAddr) {}
     /// Returns the signal that ends the session. It is called once, before the session opens. The
     /// future of [`Service::handle`] may be dropped after the signal has been raised.
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

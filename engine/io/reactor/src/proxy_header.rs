@@ -6,7 +6,7 @@
 use crate::Error;
 use crate::thread::Socket;
 use bytes::BytesMut;
-use estafette_proxy::{Addresses, Parsed, parse};
+use estafette_proxy::{Addresses, LINE_MAX_BYTES, Parsed, parse};
 
 /// Reads the header, and puts back any bytes that follow it. Returns `None` if the header carries
 /// no addresses, in which case those of the connection apply.
@@ -24,7 +24,7 @@ pub(crate) async fn read_header(socket: &mut Socket) -> Result<Option<Addresses>
                 return Ok(addresses);
             }
             Parsed::Partial { wanted_bytes } => {
-                let missing = wanted_bytes.saturating_sub(read.len());
+                let missing = wanted_bytes.max(LINE_MAX_BYTES).saturating_sub(read.len());
                 if socket.recv(&mut read, missing).await? == 0 {
                     return Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into());
                 }

@@ -219,6 +219,7 @@ async fn server_with(io: Io, setup: Setup) -> Server {
         implicit_tls,
         limits,
         proxy_from: Arc::new(proxy_from),
+        xclient_from: Arc::default(),
     };
     let limiter = ConnectionLimiter::new(ConnectionLimits { sessions, sessions_per_address: 100 });
     let (stop, stopping) = watch::channel(false);

@@ -184,7 +184,14 @@ async fn server(io: Io, implicit_tls: bool, sessions: usize, slots: u32, limits:
     let sockets = bind("127.0.0.1:0".parse().unwrap(), threads.count(), limits.write_timeout).unwrap();
     let address = sockets[0].local_addr().unwrap();
     let proxy_from = Arc::new(Networks::default());
-    let listener = Listener { sockets, acceptor: Some(acceptor), implicit_tls, limits, proxy_from };
+    let listener = Listener {
+        sockets,
+        acceptor: Some(acceptor),
+        implicit_tls,
+        limits,
+        proxy_from,
+        xclient_from: Arc::default(),
+    };
     let limiter = ConnectionLimiter::new(ConnectionLimits { sessions, sessions_per_address: 100 });
     let (stop, stopping) = watch::channel(false);
     let (sender, backend) = mpsc::unbounded_channel();

@@ -12,8 +12,10 @@
 
 mod enqueue;
 pub(crate) mod filtering;
+mod old_server;
 pub(crate) mod outgoing;
 pub(crate) mod quota;
+pub(crate) mod routes;
 
 use crate::SieveFacts;
 use crate::edits::{self, Edits, Version};
@@ -21,7 +23,7 @@ use crate::generated::Mail;
 use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
-use estafette_directory::{Directory, Resolution, Targets, View};
+use estafette_directory::{Directory, View};
 use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
@@ -36,6 +38,7 @@ use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Address, Domain, Envelope, ForwardPath, ShardId};
 use filtering::{GeneratedFilter, Reception};
 use futures_util::future::join_all;
+use routes::{Route, Verifier};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, OnceLock};
 
@@ -91,6 +94,15 @@ pub enum Source {
         /// The account whose holds and limits apply, and in whose message log the message appears.
         author: Author,
     },
+    /// The message was queued for another server, and its recipient has moved here since.
+    Requeued {
+        /// The ID by which mailboxes recognise the message.
+        first: EntryId,
+        /// The shard whose queue is preferred.
+        shard: ShardId,
+        /// The account whose holds apply.
+        author: Author,
+    },
 }
 
 impl Incoming {
@@ -133,21 +145,16 @@ pub enum Place {
 }
 
 impl Place {
+    pub(crate) fn is_quarantine(&self) -> bool {
+        matches!(self, Place::Spam(Target::Name { .. }))
+    }
+
     pub(crate) fn target(&self) -> Target {
         match self {
             Place::Inbox => Target::Inbox,
             Place::Spam(target) => target.clone(),
         }
     }
-}
-
-/// The result of resolving a recipient. It can be reused until the directory changes.
-#[derive(Clone, Debug)]
-pub struct Route {
-    /// The mailboxes and remote addresses that the recipient leads to, or why it is rejected. Empty for
-    /// a recipient of another domain that may be relayed to.
-    pub targets: Result<Targets, Problem>,
-    revision: u64,
 }
 
 /// The result of delivering a message.
@@ -206,6 +213,10 @@ pub enum Problem {
     Bounce,
     /// Alias expansion loops (5.4.6).
     Loop,
+    /// The old server does not say whether it has the address (4.1.1).
+    Unverified,
+    /// The old server has sent back a message that was relayed to it (4.4.6).
+    RelayLoop,
     /// Alias expansion yields too many targets (5.4.6).
     TooMany,
     /// The filter cannot decide on the copy of a mailbox at the moment (4.3.0).
@@ -234,7 +245,7 @@ impl Problem {
                 false
             }
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
-            Problem::SendingLimit => true,
+            Problem::SendingLimit | Problem::Unverified | Problem::RelayLoop => true,
             Problem::Fault(_) | Problem::Unfiltered => true,
             Problem::TooMany | Problem::Srs(_) | Problem::Rejected(_) => false,
         }
@@ -248,9 +259,12 @@ pub struct Acceptor {
     queue: QueueClient,
     /// This node's name, which is the domain of the sender of its DSNs.
     hostname: Option<Domain>,
+    /// The name that all nodes share, from which service mail comes by default.
+    public_name: Option<Domain>,
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
     filter: Arc<OnceLock<Box<dyn GeneratedFilter>>>,
+    verifier: Arc<OnceLock<Box<dyn Verifier>>>,
     deliveries: metrics::Counter,
 }
 
@@ -259,6 +273,8 @@ struct Options {
     message: EntryId,
     /// The ID by which mailboxes recognise the message.
     first: EntryId,
+    /// The ID from which those of the queue entries for old servers are derived.
+    relayed_as: EntryId,
     /// Whether recipients in other domains are accepted.
     relay: bool,
     /// Whether this server wrote the message.
@@ -331,8 +347,18 @@ impl Acceptor {
     /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
     pub fn new(locator: AccountLocator) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
+        let (filter, verifier) = (Arc::default(), Arc::default());
         let deliveries = metrics::counter!("estafette_local_deliveries_total");
-        Acceptor { locator, queue, hostname: None, mail: None, filter: Arc::default(), deliveries }
+        Acceptor {
+            locator,
+            queue,
+            hostname: None,
+            public_name: None,
+            mail: None,
+            filter,
+            verifier,
+            deliveries,
+        }
     }
 
     /// Treats `postmaster@hostname` like `postmaster` without a domain (RFC 5321 §4.5.1), unless
@@ -342,6 +368,12 @@ impl Acceptor {
         Acceptor { hostname: Domain::parse(hostname).ok(), ..self }
     }
 
+    /// Treats `postmaster@` of the server's public name like that of its host name.
+    #[must_use]
+    pub fn with_public_name(self, name: &str) -> Acceptor {
+        Acceptor { public_name: Domain::parse(name).ok(), ..self }
+    }
+
     /// Returns the address of a recipient, or `None` for the postmaster of this server.
     pub(crate) fn unless_postmaster<'a>(
         &self,
@@ -349,9 +381,9 @@ impl Acceptor {
         directory: &Directory,
     ) -> Option<&'a Address> {
         let ForwardPath::Address(address) = path else { return None };
-        let is_postmaster = self.hostname.as_ref() == Some(&address.domain)
+        let is_postmaster = self.hostname.iter().chain(&self.public_name).any(|own| *own == address.domain)
             && address.local.as_str().eq_ignore_ascii_case("postmaster")
-            && !directory.is_local_domain(&address.domain);
+            && directory.receiving_domain(&address.domain).is_none();
         (!is_postmaster).then_some(address)
     }
 
@@ -359,7 +391,8 @@ impl Acceptor {
         self.hostname.as_ref()
     }
 
-    pub(crate) fn mail_store(&self) -> Option<&MailStore> {
+    /// The mail store of the node; `None` for an acceptor from [`Acceptor::new`].
+    pub fn mail_store(&self) -> Option<&MailStore> {
         self.mail.as_deref()
     }
 
@@ -383,55 +416,18 @@ impl Acceptor {
         self.locator.shards()
     }
 
-    /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
-    pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
-        let revision = self.directory().revision();
-        Route { targets: self.targets(path, relay).and_then(|found| self.limit_forwards(found)), revision }
-    }
-
-    /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.
-    pub fn is_misused_srs(&self, sender: &estafette_types::ReversePath, path: &ForwardPath) -> bool {
-        let ForwardPath::Address(address) = path else { return false };
-        crate::srs::is_srs(&self.directory().read(), address) && !crate::srs::is_bounce_sender(sender)
-    }
-
-    /// Returns `known` if the directory has not changed since it was resolved, and resolves otherwise.
-    pub fn refresh(&self, known: Option<Route>, path: &ForwardPath, relay: bool) -> Route {
-        let current = known.filter(|route| route.revision == self.directory().revision());
-        current.unwrap_or_else(|| self.resolve(path, relay))
-    }
-
-    fn targets(&self, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
-        let directory = self.directory().read();
-        let resolution = match self.unless_postmaster(path, &directory) {
-            None => directory.resolve_postmaster(),
-            Some(address) => match crate::report_address::resolve(&directory, address) {
-                Some(resolution) => resolution,
-                None => crate::srs::resolve(&directory, self.directory().data_key(), address)?,
-            },
-        };
-        match resolution {
-            Resolution::Deliver(targets) => Ok(targets),
-            Resolution::NotLocal if relay => Ok(Targets::default()),
-            Resolution::NotLocal => Err(Problem::NotLocal),
-            Resolution::Unknown => Err(Problem::Unknown),
-            Resolution::Disabled => Err(Problem::Disabled),
-            Resolution::Suspended => Err(Problem::Suspended),
-            Resolution::Bounce => Err(Problem::Bounce),
-            Resolution::Loop => Err(Problem::Loop),
-            Resolution::TooMany => Err(Problem::TooMany),
-        }
-    }
-
     fn options(&self, incoming: &Incoming) -> Options {
         let shard_of = |account| self.directory().read().account(account)?.shard;
         let (first, generated, shard) = match incoming.source {
             Source::Received { first } => (first, false, incoming.submitter.and_then(shard_of)),
             Source::Generated { shard, .. } => (incoming.id, true, Some(shard)),
+            Source::Requeued { first, shard, .. } => (first, false, Some(shard)),
         };
         let (relay, wait) = (generated || incoming.submitter.is_some(), self.shards().deadline());
         let (author, place) = (incoming.author().account(), incoming.place.clone());
-        Options { message: incoming.id, first, relay, generated, author, shard, wait, place }
+        // The queue knows the ID of the entry that a requeued message comes from, and would ignore it.
+        let relayed_as = if matches!(incoming.source, Source::Requeued { .. }) { incoming.id } else { first };
+        Options { message: incoming.id, first, relayed_as, relay, generated, author, shard, wait, place }
     }
 
     /// Delivers a message to its local recipients, and queues it for the others.
@@ -462,6 +458,7 @@ impl Acceptor {
         // Filters and scripts may have waited, which must not shorten the time for delivery.
         options.wait = self.shards().deadline();
         plan.drop_filtered();
+        self.plan_relaying(&incoming, reception, &addressees, &mut plan);
         let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
@@ -516,6 +513,7 @@ impl Acceptor {
         reception: &Reception<'_>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
+        let relayed = self.take_relayed(job, &mut mailboxes);
         let held = job.options.author.and_then(|author| self.take_held(author, &mut mailboxes));
         if let Some((copies, _)) = &held {
             Box::pin(self.bound_held(copies, plan)).await;
@@ -533,7 +531,7 @@ impl Acceptor {
             queued.extend(more_queued);
         }
         let full = (!plan.full.is_empty()).then(|| (std::mem::take(&mut plan.full), Clearance::default()));
-        for waiting in full.into_iter().chain(held) {
+        for waiting in full.into_iter().chain(held).chain(relayed) {
             Box::pin(self.enqueue_waiting(job, waiting, reception.is_sender_authenticated, plan)).await;
         }
         plan.drop_failed(&mut BTreeMap::new());
@@ -554,6 +552,9 @@ impl Acceptor {
         plan.has_grace = options.generated && incoming.log.author.is_none();
         for (index, recipient) in recipients.iter().enumerate() {
             match self.refresh(routes.next(), &recipient.path, options.relay).targets {
+                Ok(targets) if targets.is_relayed && !options.place.is_quarantine() => {
+                    plan.place(index, recipient, &targets, &self.directory().read(), strict);
+                }
                 Ok(mut targets) => {
                     if let Some(sender) = crate::srs::original_sender(&targets) {
                         let taken =
@@ -564,6 +565,7 @@ impl Acceptor {
                     targets.outside.append(&mut targets.repeated);
                     let (is_elsewhere, mut fallback) = (targets.is_empty(), None);
                     if !incoming.may_forward {
+                        targets.outside.retain(|_| !options.generated);
                         targets.without_bcc();
                     }
                     let is_loop =

@@ -39,13 +39,14 @@ pub mod user_rules;
 
 pub use accept::filtering::{FilteredCopy, GeneratedFilter, MailboxFilter, Reception};
 pub use accept::quota::delivery_quota;
+pub use accept::routes::{Route, Verifier};
 pub use accept::{
-    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Route, Source, delivery,
-    delivery_id, problem,
+    AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Source, delivery, delivery_id,
+    problem,
 };
 pub use estafette_mailstore::Author;
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
-pub use loops::forwarding_headers;
+pub use loops::{forwarding_headers, relay_header};
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use user_rules::context::{Refusing, SieveFacts};
 

@@ -5,7 +5,7 @@
 //! that did not happen, and costs no further proposal unless a message goes nowhere.
 
 use crate::Acceptor;
-use crate::accept::{Incoming, Place};
+use crate::accept::{Incoming, Place, Source};
 use crate::compose::Text;
 use crate::plan::{Mailbox, Owners, Plan};
 use estafette_directory::{Directory, Via};
@@ -15,7 +15,7 @@ use estafette_message_log::{
     Body, Destination, Event, Message, Party, QueueId, Recipient, Record, Status, Submitter,
 };
 use estafette_model::{Phrase, phrase};
-use estafette_queue::EntryId;
+use estafette_queue::{EntryId, LocalAction};
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId, ForwardPath, LocalPart, ReversePath};
@@ -113,7 +113,9 @@ fn direct(
     event: Event,
 ) -> Recipient {
     let hosted = match path {
-        Some(ForwardPath::Address(address)) => holder(directory, address),
+        Some(ForwardPath::Address(to)) if directory.receiving_domain(&to.domain).is_some() => {
+            holder(directory, to)
+        }
         _ => None,
     };
     let (owner, counter) = hosted.unzip();
@@ -190,14 +192,20 @@ impl Acceptor {
         let LogDetails { received, cause, author, about, recipients } = std::mem::take(&mut incoming.log);
         let (id, time_ms) = (QueueId(id.0), now_ms());
         let arrival_ms = if received.is_some() { id.time_ms() } else { time_ms };
+        // A requeued message was counted, and shown to its sender, when it arrived.
+        let is_new = !matches!(incoming.source, Source::Requeued { .. });
         let mut message = received.unwrap_or_else(|| {
             let (sender, (subject, message_id)) =
                 (&incoming.envelope.reverse_path, summary_of_blob(&incoming.body));
-            let submitter = author.or(incoming.submitter).and_then(|account| self.submitter(account, sender));
+            let submitter = author
+                .or(incoming.submitter)
+                .filter(|_| is_new)
+                .and_then(|account| self.submitter(account, sender));
             let (sender, size) = (sender.to_string(), incoming.body.len());
             Message { sender, submitter, subject, message_id, size, cause, ..Message::default() }
         });
-        if message.submitter.is_some() || plan.outside.iter().any(|(remote, _)| !remote.forwarded) {
+        let is_sent = |to: &NewRecipient| is_new && !to.forwarded && !plan.relayed.contains(&to.address);
+        if message.submitter.is_some() || plan.outside.iter().any(|(remote, _)| is_sent(remote)) {
             message.signer = self.signer(&incoming.body, message.submitter.as_ref());
         }
         let directory = self.directory().read();
@@ -220,6 +228,7 @@ impl Acceptor {
             }
             builder.expand(owner, first, disposition, copies, &mut entries);
         }
+        entries.iter_mut().filter(|_| !is_new).for_each(|(_, recipient)| recipient.counter = None);
         Description { id, arrival_ms, message, about, entries }
     }
 }
@@ -318,7 +327,7 @@ impl Builder<'_> {
         let mut is_remote = false;
         for address in &copies.remote {
             let text = address.to_string();
-            if first.counter.is_none() && text == first.address {
+            if (first.counter.is_none() || self.plan.relayed.contains(*address)) && text == first.address {
                 is_remote = true;
             } else {
                 let party = self.plan.forwarders.get(*address).copied().unwrap_or_default();
@@ -332,7 +341,8 @@ impl Builder<'_> {
         let own = copies.mailboxes.iter().find(|mailbox| Some(mailbox.account) == account);
         let members =
             copies.mailboxes.iter().filter(|mailbox| !self.plan.indirect.contains(&mailbox.account));
-        let member = || members.min_by_key(|to| (to.quota == Some(0), to.place(self.place) != self.place));
+        let waits = |to: &Mailbox| to.quota == Some(0) || to.relayed.is_some();
+        let member = || members.min_by_key(|to| (waits(to), to.place(self.place) != self.place));
         let is_discarded = account.is_some_and(|account| copies.discarded.contains(&account))
             || (copies.mailboxes.is_empty() && copies.remote.is_empty());
         (first.destination, first.event) = match own.or_else(member) {
@@ -451,20 +461,24 @@ impl Description {
     ) -> Option<Record> {
         // An entry without owners only asks for a success DSN.
         let waiting = queued.iter().filter(|(_, owners)| !owners.is_empty());
-        let waiting: BTreeMap<Destination, bool> = waiting
-            .map(|(new, _)| match new.local {
-                Some(account) => (Destination::Mailbox(account), true),
-                None => (Destination::Remote(new.address.to_string()), false),
+        let waiting: BTreeMap<Destination, Option<Phrase>> = waiting
+            .map(|(new, _)| {
+                let words = match new.local_action {
+                    Some(LocalAction::Relay(_)) => Some(phrase!("queued-old-server")),
+                    _ => new.local.map(|_| phrase!("queued-mailbox")),
+                };
+                let remote = || Destination::Remote(new.address.to_string());
+                (new.local.map_or_else(remote, Destination::Mailbox), words)
             })
             .collect();
         let accepted =
             self.entries.iter().filter(|(owner, _)| plan.problems.get(*owner).is_some_and(Option::is_none));
         let rest = accepted.filter_map(|(_, recipient)| match waiting.get(&recipient.destination) {
-            Some(true) => {
-                let event = Event::new(recipient.event.time_ms, Status::Queued, phrase!("queued-mailbox"));
+            Some(Some(words)) => {
+                let event = Event::new(recipient.event.time_ms, Status::Queued, words.clone());
                 Some(Recipient { event, ..recipient.clone() })
             }
-            Some(false) => Some(recipient.clone()),
+            Some(None) => Some(recipient.clone()),
             None => (is_last && recipient.destination == Destination::None).then(|| recipient.clone()),
         });
         self.record(rest.collect())

@@ -22,6 +22,10 @@ const SEARCHED_BYTES: u64 = 64 * 1024;
 const HEADERS_MAX: usize = 30;
 /// The name of the header that holds a token.
 const TOKEN_HEADER: &str = "X-Loop-Token";
+/// The name of the header that holds the token of a copy for an old server.
+const RELAY_HEADER: &str = "X-Relay-Token";
+/// The purpose from which the key of those tokens is derived.
+const RELAY_KEY: &str = "relay token";
 /// How long a token is valid. This limits its reuse by somebody who has seen a forwarded copy.
 const TOKEN_LIFETIME_SECONDS: u64 = 24 * 60 * 60;
 /// The number of hexadecimal digits of the hash in a token.
@@ -90,10 +94,9 @@ impl Forwarded {
         let recipients = self.recipients.get_or_init(|| self.read(directory));
         let (ForwardPath::Address(address), false) = (path, recipients.is_empty()) else { return false };
         let account = addressee(&directory.read(), address);
-        let is_loop = recipients.iter().any(|(earlier, of)| {
-            (earlier.domain == address.domain && earlier.local.folded() == address.local.folded())
-                || (account.is_some() && *of == account)
-        });
+        let is_loop = recipients
+            .iter()
+            .any(|(earlier, of)| is_same(earlier, address) || (account.is_some() && *of == account));
         if is_loop {
             tracing::warn!(recipient = %address, "mail forwarding loop; the message is not forwarded again");
         }
@@ -101,17 +104,39 @@ impl Forwarded {
     }
 
     fn read(&self, directory: &View) -> Vec<(Address, Option<AccountId>)> {
-        // An unreadable message cannot be forwarded either, and delivery reports the error.
-        let text = Text::split(self.message.read(0..SEARCHED_BYTES).unwrap_or_default());
-        let (key, Some(header)) = (key(directory), text.pieces().next()) else { return Vec::new() };
-        let (now_seconds, message_id) = (estafette_storage::now_ms() / 1000, message_id(header));
-        let parse = |value: &[u8]| {
-            let address = verify(&key, now_seconds, value, &message_id)?;
+        let with_account = |address: Address| {
             let account = addressee(&directory.read(), &address);
-            Some((address, account))
+            (address, account)
         };
-        estafette_mime::field_values(header, TOKEN_HEADER).take(HEADERS_MAX).filter_map(parse).collect()
+        addresses(&key(directory), TOKEN_HEADER, &self.message).into_iter().map(with_account).collect()
     }
+}
+
+/// Returns the addresses of the valid tokens in the fields called `name`.
+fn addresses(key: &[u8; 32], name: &str, message: &NewBlob) -> Vec<Address> {
+    // An unreadable message cannot be forwarded either, and delivery reports the error.
+    let text = Text::split(message.read(0..SEARCHED_BYTES).unwrap_or_default());
+    let Some(header) = text.pieces().next() else { return Vec::new() };
+    let (now_seconds, message_id) = (estafette_storage::now_ms() / 1000, message_id(header));
+    let values = estafette_mime::field_values(header, name).take(HEADERS_MAX);
+    values.filter_map(|value| verify(key, now_seconds, value, &message_id)).collect()
+}
+
+/// Builds the `X-Relay-Token` header of a copy for `recipient` on an old server. `message` is the start
+/// of the copy. There is no `Delivered-To`, which that server would take for a loop.
+pub fn relay_header(directory: &View, recipient: &Address, message: Vec<Bytes>) -> Bytes {
+    let id = Text::split(message).pieces().next().map(|header| message_id(header)).unwrap_or_default();
+    let (key, address) = (directory.data_key().derive(RELAY_KEY), compose::header_address(recipient));
+    format!("{RELAY_HEADER}: {}\r\n", token(&key, estafette_storage::now_ms() / 1000, &address, &id)).into()
+}
+
+/// Returns the addresses for which a message has already been relayed to an old server.
+pub(crate) fn relayed_before(directory: &View, message: &NewBlob) -> Vec<Address> {
+    addresses(&directory.data_key().derive(RELAY_KEY), RELAY_HEADER, message)
+}
+
+pub(crate) fn is_same(one: &Address, other: &Address) -> bool {
+    one.domain == other.domain && one.local.folded() == other.local.folded()
 }
 
 fn addressee(directory: &Directory, address: &Address) -> Option<AccountId> {

@@ -10,7 +10,7 @@ use crate::edits::Edits;
 use crate::forwarding::Queued;
 use crate::log::party_via;
 use crate::user_rules::PendingReply;
-use estafette_directory::{Directory, Targets, Via};
+use estafette_directory::{AccountHome, Directory, Targets, Via};
 use estafette_mailbox::SeenId;
 use estafette_mailstore::NewRecipient;
 use estafette_message_log::Party;
@@ -38,12 +38,23 @@ pub(crate) struct Mailbox {
     pub(crate) is_bcc: bool,
     /// The filter's decision for the account, unless that for the envelope recipient covers it.
     pub(crate) filtered: Option<Arc<FilteredCopy>>,
+    /// The queue recipient that takes the place of the mailbox, if the old server gets this copy.
+    pub(crate) relayed: Option<Box<NewRecipient>>,
 }
 
 impl Mailbox {
     fn new(account: AccountId, owner: usize) -> Mailbox {
         let (owners, filing) = (vec![owner], FileTarget::default());
-        Mailbox { account, quota: None, owners, filing, can_defer: false, is_bcc: false, filtered: None }
+        Mailbox {
+            account,
+            quota: None,
+            owners,
+            filing,
+            can_defer: false,
+            is_bcc: false,
+            filtered: None,
+            relayed: None,
+        }
     }
 
     /// Returns where the filter puts this copy. `common` is the place of the message.
@@ -112,6 +123,10 @@ pub(crate) struct Plan {
     pub(crate) full: Vec<(ShardId, Mailbox)>,
     /// The destinations that accept no mail, each after its recipient and the party that lists it.
     pub(crate) dead_ends: Vec<(usize, Party, String)>,
+    /// The target accounts that have not moved here, each with its address on the old server.
+    pub(crate) unmoved: HashMap<AccountId, Address>,
+    /// The envelope recipients that only an old server knows.
+    pub(crate) relayed: HashSet<Address>,
     /// The number of mailboxes of each recipient that has several, and is deferred if all are full.
     mailbox_counts: BTreeMap<usize, usize>,
     known_mailboxes: HashMap<AccountId, (ShardId, usize)>,
@@ -279,10 +294,11 @@ impl Plan {
                 false => delivery_quota(directory, account, has_grace),
             }
         };
+        self.note_unmoved(targets, directory);
         let named = || targets.mailboxes.iter().filter(|target| !target.is_bcc);
         let can_defer = strict
             && targets.outside.iter().all(|target| target.is_bcc)
-            && named().all(|target| quota_of(target.account).is_some());
+            && named().all(|to| quota_of(to.account).is_some() && !self.unmoved.contains_key(&to.account));
         if can_defer && let count @ 2.. = named().count() {
             self.mailbox_counts.insert(owner, count);
         }
@@ -315,6 +331,20 @@ impl Plan {
             (targets.mailboxes.is_empty() && targets.outside.is_empty(), &recipient.path)
         {
             self.address(address, false, recipient, owner);
+            self.relayed.extend(targets.is_relayed.then(|| address.clone()));
+        }
+    }
+
+    /// Notes the accounts that were unmoved at resolution, and the unmoved ones that were added since.
+    fn note_unmoved(&mut self, targets: &Targets, directory: &Directory) {
+        let resolved: BTreeSet<&AccountId> = targets.unmoved.iter().collect();
+        for target in &targets.mailboxes {
+            if let Some(account) = directory.account(target.account)
+                && (directory.account_home(account) != AccountHome::Here || resolved.contains(&account.id))
+                && let Some(address) = directory.old_address(account, target.detail.as_deref())
+            {
+                self.unmoved.entry(account.id).or_insert(address);
+            }
         }
     }
 

@@ -28,7 +28,7 @@ impl ReportAddress {
 
     /// Returns `None` unless `address` is a report address of a hosted domain.
     pub fn of(directory: &Directory, address: &Address) -> Option<ReportAddress> {
-        if !ReportAddress::is_named(address) || !directory.is_local_domain(&address.domain) {
+        if !ReportAddress::is_named(address) || directory.receiving_domain(&address.domain).is_none() {
             return None;
         }
         let is_held = directory.account_at(address).is_some() || directory.alias_at(address).is_some();

@@ -15,7 +15,7 @@ pub(crate) const BOUNCE_SENDERS: [&str; 3] = ["mailer-daemon", "postmaster", "do
 /// alias of that name takes precedence.
 pub(crate) fn is_srs(directory: &Directory, address: &Address) -> bool {
     estafette_srs::is_srs(address.local.as_str())
-        && directory.is_local_domain(&address.domain)
+        && directory.receiving_domain(&address.domain).is_some()
         && directory.account_at(address).is_none()
         && directory.alias_at(address).is_none()
 }

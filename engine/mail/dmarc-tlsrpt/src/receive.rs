@@ -7,7 +7,6 @@ use crate::state::incoming::{self, Entry, NewReport, Stored};
 use crate::state::{Command, decode, id_of};
 use crate::{Error, Reports, to_json};
 use estafette_api_types::{Report, ReportInfo};
-use estafette_directory::Directory;
 use estafette_message::registrable_domain;
 use estafette_node::admission::{Claimant, Permit};
 use estafette_raft::NewBlob;
@@ -22,16 +21,6 @@ const BUDGET_MAX: u64 = 16 * 1024 * 1024;
 const KEYS_COST: u64 = 128;
 /// The most compression that a report gets credit for. This bounds the work of a summary.
 const COMPRESSION_MAX: u64 = 16;
-
-/// Returns the hosted name that is `name` or its closest parent, and its domain.
-pub(crate) fn hosted(directory: &Directory, name: &str) -> Option<(Domain, DomainId)> {
-    let mut names = std::iter::successors(Some(name), |name| Some(name.split_once('.')?.1));
-    names.find_map(|name| {
-        let name = Domain::parse(name).ok()?;
-        let id = directory.domain_named(&name)?.id;
-        Some((name, id))
-    })
-}
 
 impl Reports {
     /// Stores the reports in a message. `authenticated` is the domain of its From address, if SPF or
@@ -85,7 +74,7 @@ impl Reports {
     ) -> Result<(), Error> {
         let (domain, (_, domains, _)) = {
             let directory = self.mail.directory().read();
-            (hosted(&directory, &report.domain), directory.counts())
+            (directory.closest_hosted(&report.domain), directory.counts())
         };
         let name = report.domain.clone();
         let Some((_, domain)) = domain else { return Err(Error::NotHosted(name)) };

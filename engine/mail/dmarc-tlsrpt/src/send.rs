@@ -181,7 +181,8 @@ impl Reports {
     /// Returns the default domain of the From address, in A-labels.
     fn own_domain(&self) -> String {
         let directory = self.mail.directory().read();
-        let own = crate::receive::hosted(&directory, &self.hostname).map(|(name, _)| name);
+        let own = directory.closest_hosted(&self.hostname).map(|(name, _)| name);
+        let own = own.or_else(|| Some(directory.service_address()?.domain.clone()));
         let domain = own.or_else(|| Some(directory.postmaster_domain()?.name.clone()));
         domain.map_or_else(|| self.hostname.clone(), |domain| domain.to_ascii())
     }

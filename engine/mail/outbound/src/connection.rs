@@ -14,7 +14,7 @@ use estafette_smtp::Reply;
 use estafette_smtp::client::{
     Client, ClientAction, ClientConfig, Event, Exchange, Extensions, Failure, Outcome, Outgoing, Stage,
 };
-use estafette_types::ReversePath;
+use estafette_types::{Address, Envelope, ForwardPath, Recipient, ReversePath};
 use futures_util::FutureExt;
 use rustls_pki_types::{CertificateDer, ServerName};
 use std::net::SocketAddr;
@@ -234,6 +234,18 @@ impl Connection {
             _ => vec![Outcome::Transient(failure.unwrap_or_else(lost_connection)); recipients],
         };
         Sent { outcomes, dsn: self.client.extensions().dsn, closed_without_reply, failed, lost: self.lost }
+    }
+
+    /// Asks the server of a new connection whether it accepts mail from the null sender for `address`.
+    pub(super) async fn verify(&mut self, address: &Address) -> Outcome {
+        let to = Recipient { path: ForwardPath::Address(address.clone()), notify: None, original: None };
+        let smtputf8 = !address.local.as_str().is_ascii();
+        let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Null, vec![to]) };
+        self.ready = false;
+        self.step(Event::Verify(Box::new(envelope))).await;
+        self.drive(|connection| connection.finished.is_some(), &mut Transcript::default()).await;
+        let outcome = self.finished.take().and_then(|mut outcomes| outcomes.pop());
+        outcome.unwrap_or_else(|| Outcome::Transient(lost_connection()))
     }
 
     /// Returns whether a message for `route` may be sent on this connection: the route includes the

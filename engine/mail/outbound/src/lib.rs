@@ -36,6 +36,7 @@
 #![forbid(unsafe_code)]
 
 mod auto_reply;
+mod callout;
 mod config;
 mod connection;
 pub mod convert;

@@ -22,6 +22,8 @@ pub(crate) struct Origin<'a> {
     /// The index of a recipient of the transaction. All of them have the same forwarding address.
     pub(crate) recipient_index: u32,
     pub(crate) keyring: Option<&'a Keyring>,
+    /// Whether the mail goes to an old server, where neither the sender nor From is rewritten.
+    pub(crate) keeps_sender: bool,
 }
 
 impl Origin<'_> {
@@ -50,12 +52,7 @@ impl Origin<'_> {
         let mut authors = authors.iter().filter_map(|author| Address::parse(author).ok());
         if self.entry.control.generated {
             // A DSN comes from the host name, and a parent domain is aligned with that for DMARC.
-            let author = authors.next()?;
-            let names =
-                std::iter::successors(Some(author.domain.as_str()), |name| Some(name.split_once('.')?.1));
-            return names
-                .filter_map(|name| Domain::parse(name).ok())
-                .find(|name| directory.is_local_domain(name));
+            return Some(directory.closest_hosted(authors.next()?.domain.as_str())?.0);
         }
         // Submission has checked the address, but its domain may have changed hands since.
         let account = self.entry.submitter?;
@@ -86,7 +83,7 @@ impl Origin<'_> {
             directory.domain_named(name).zip(own).is_some_and(|(named, own)| named.customer == own.customer)
         });
         let mut names = directory.srs().domain.iter().chain(written).chain(own.map(|own| &own.name));
-        let domain = names.find(|name| directory.is_local_domain(name));
+        let domain = names.find(|name| directory.receiving_domain(name).is_some());
         domain.or_else(|| Some(&directory.postmaster_domain()?.name)).cloned()
     }
 
@@ -105,7 +102,7 @@ impl Origin<'_> {
     }
 
     fn srs_domain(&self, directory: &Directory, sender: &Address) -> Option<Domain> {
-        let hops = self.forwarders().filter(|_| !directory.srs().disabled)?;
+        let hops = self.forwarders().filter(|_| !directory.srs().disabled && !self.keeps_sender)?;
         // Only a login entitles to the SPF record of the sender's domain.
         let own = directory.domain_named(&sender.domain).filter(|_| self.entry.submitter.is_some());
         let Some(own) = own else { return self.forwarding_domain(directory) };

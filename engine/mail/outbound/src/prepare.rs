@@ -39,7 +39,8 @@ pub(super) async fn prepare(
     origin: Origin<'_>,
 ) -> Result<Prepared, Reply> {
     let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
-    let (may_sign, rewrite) = (origin.may_sign(), origin.forwarders().and_then(|hops| hops.rewrite));
+    let rewrite = origin.forwarders().and_then(|hops| hops.rewrite).filter(|_| !origin.keeps_sender);
+    let may_sign = origin.may_sign();
     let fitted = fit(message, reader, server, converting, may_sign || rewrite == Some(Rewrite::Always)).await;
     let mut prepared = fitted.ok_or_else(unreadable)?;
     let breaks_dmarc = rewrite.is_some_and(|when| when == Rewrite::Always || prepared.memory.is_some());

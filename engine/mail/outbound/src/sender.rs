@@ -1,5 +1,6 @@
 //! The entry point of the crate: runs the scheduler, and passes new settings to it.
 
+use super::callout::Callouts;
 use super::job::Context;
 use super::scheduler::Scheduler;
 use super::settings::Settings;
@@ -51,6 +52,7 @@ impl Sender {
     /// signal.
     pub fn new(store: Store, acceptor: Acceptor, wakeup: &Wakeup, settings: Settings) -> Sender {
         *settings.shaper.router.write() = Some(settings.router.clone());
+        acceptor.set_verifier(Box::new(Callouts::new(acceptor.directory(), &settings.shaper)));
         let context = Arc::new(Context::new(store, acceptor, settings));
         Sender { news: wakeup.subscribe(), reloads: watch::Sender::new(context) }
     }

@@ -6,7 +6,7 @@
 
 use crate::Limiter;
 use crate::usage::DAY_MS;
-use estafette_delivery::generated::{Composer, Part, english};
+use estafette_delivery::generated::{Part, ServiceSender, language, translate};
 use estafette_delivery::notices::Notifier;
 use estafette_delivery::{Acceptor, Author, Incoming};
 use estafette_directory::SendingHold;
@@ -95,11 +95,16 @@ impl Limiter {
         let name = address.map_or_else(|| username.clone(), |address| format!("{username} ({address})"));
         let (host, reasons) = (&self.hostname, hold.reason.replace("; ", "\n    "));
         let values = [("username", username.as_str()), ("name", &name), ("reasons", &reasons)];
-        let body = Part::unencoded_text(&english("hold-body", &values));
-        let mail = Composer::new(&format!("{id}@{host}"), hold.since_ms, &english("hold-subject", &values))
-            .address("From", "Mail System", &format!("postmaster@{host}"))
+        let (from, language) = {
+            let directory = self.directory().read();
+            let reader = configured.as_ref().and_then(|to| directory.account_at(to));
+            let (id, domain) = reader.map(|reader| (reader.id, reader.domain)).unzip();
+            (ServiceSender::of(&directory, host), language(&directory, id, domain.flatten()))
+        };
+        let body = Part::unencoded_text(&translate(language, "hold-body", &values));
+        let mail = from
+            .compose(&id.to_string(), hold.since_ms, language, &translate(language, "hold-subject", &values))
             .address("To", "", &to)
-            .auto_generated()
             .with_envelope(configured.map_or(ForwardPath::Postmaster, ForwardPath::Address), body);
         match acceptor.accept(Incoming::generated(id, shard, Author::Nobody, mail)).await.problem() {
             Some(problem) if problem.is_transient() => return false,

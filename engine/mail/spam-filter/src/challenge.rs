@@ -7,7 +7,7 @@
 use super::ScanResult;
 use super::stats::Run;
 use crate::SpamFilter;
-use estafette_delivery::generated::{Composer, Mail, Part, translate};
+use estafette_delivery::generated::{Composer, Mail, Part, language, translate};
 use estafette_delivery::{Acceptor, Author, Incoming, Problem, compose};
 use estafette_directory::Language;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -61,7 +61,7 @@ impl SpamFilter {
         (account, recipient): (AccountId, &str),
         trace: &str,
     ) {
-        let is_ours = |address: &Address| self.directory.read().domain_named(&address.domain).is_some();
+        let is_ours = |address: &Address| self.directory.read().receiving_domain(&address.domain).is_some();
         let is_elsewhere = || Address::parse(sender).is_ok_and(|sender| !is_ours(&sender));
         let is_due = || scan.may_challenge && !self.settings().release_url.is_empty() && is_elsewhere();
         if !Run::default().timed(CHALLENGE, is_due) {
@@ -138,6 +138,6 @@ impl SpamFilter {
     fn domain_language(&self, account: AccountId) -> Language {
         let directory = self.directory.read();
         let domain = directory.account(account).and_then(|account| account.domain);
-        domain.map(|domain| directory.domain_sending(domain).language).unwrap_or_default()
+        language(&directory, None, domain)
     }
 }

@@ -41,7 +41,7 @@ pub fn read_phishing(path: &Path) -> Result<Phishing, RulesError> {
 }
 
 fn domain_of(directory: &Directory, address: &str) -> Option<DomainId> {
-    Some(directory.domain_named(&Address::parse(address).ok()?.domain)?.id)
+    Some(directory.receiving_domain(&Address::parse(address).ok()?.domain)?.id)
 }
 
 impl SpamFilter {

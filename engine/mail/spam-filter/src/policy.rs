@@ -216,7 +216,7 @@ impl SpamFilter {
     pub fn resolved_recipient(&self, path: &ForwardPath, targets: &Targets) -> ResolvedRecipient {
         let domain = || match path {
             ForwardPath::Address(address) => {
-                self.directory.read().domain_named(&address.domain).map(|domain| domain.id)
+                self.directory.read().receiving_domain(&address.domain).map(|domain| domain.id)
             }
             ForwardPath::Postmaster => None,
         };
@@ -238,7 +238,7 @@ impl SpamFilter {
         let Ok(address) = Address::parse(address) else {
             return (PolicyOwner::Domain(None).policy(&directory), None);
         };
-        let domain = directory.domain_named(&address.domain).map(|domain| domain.id);
+        let domain = directory.receiving_domain(&address.domain).map(|domain| domain.id);
         let account = match directory.resolve(&address) {
             Resolution::Deliver(targets) => targets.addressee(),
             _ => None,

@@ -44,10 +44,18 @@ pub(crate) struct Listen {
     #[serde(skip)]
     pub(crate) https_is_default: bool,
     /// The addresses or networks of load balancers, such as "192.0.2.0/24". Their connections to
-    /// any listener except `http` must begin with a PROXY protocol version 2 header, which supplies
-    /// the client address. These hosts can therefore impersonate any client. The header is not
-    /// accepted from other hosts.
+    /// any listener except `http` must begin with a PROXY protocol header of version 1 or 2, which
+    /// supplies the client address. These hosts can therefore impersonate any client. The header is
+    /// not accepted from other hosts.
     pub(crate) proxy_from: Networks,
+    /// The addresses or networks of HTTP reverse proxies. In their requests, the client is the last
+    /// address in `X-Forwarded-For` that is not in this list. The header is ignored from other hosts.
+    /// The list is checked against the address after any PROXY header.
+    pub(crate) forwarded_from: Networks,
+    /// The addresses or networks of mail proxies, which may name their client with XCLIENT in SMTP,
+    /// LMTP and POP3, and with `x-originating-ip` in IMAP's ID. They cannot log a client in. The list
+    /// is checked against the address after any PROXY header.
+    pub(crate) xclient_from: Networks,
 }
 
 impl Default for Listen {
@@ -67,6 +75,8 @@ impl Default for Listen {
             http_public: Vec::new(),
             https_is_default: false,
             proxy_from: Networks::default(),
+            forwarded_from: Networks::default(),
+            xclient_from: Networks::default(),
         }
     }
 }

@@ -97,7 +97,9 @@ fn inbound(
         reports: Arc::clone(&services.reports),
         notifier: Arc::clone(&services.notifier),
         limiter: Arc::clone(&services.limiter),
-        acceptor: Acceptor::of(&services.mail, &services.hostname),
+        acceptor: Acceptor::of(&services.mail, &services.hostname)
+            .with_verifier_of(services.notifier.acceptor())
+            .with_public_name(services.public.hostname()),
         observer,
         retries,
     }
@@ -120,6 +122,7 @@ struct Opener<'a> {
     bound: Bound,
     sessions: &'a Sessions,
     proxy_from: Arc<Networks>,
+    xclient_from: Arc<Networks>,
     certificates: &'a Arc<Certificates>,
 }
 
@@ -136,7 +139,9 @@ impl Opener<'_> {
             let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.write_timeout)?;
             self.note(name, &sockets)?;
             let (acceptor, proxy_from) = (Some(self.certificates.acceptor()), Arc::clone(&self.proxy_from));
-            self.bound.tasks.spawn(serve(Listener { sockets, acceptor, implicit_tls, limits, proxy_from }));
+            let xclient_from = Arc::clone(&self.xclient_from);
+            let listener = Listener { sockets, acceptor, implicit_tls, limits, proxy_from, xclient_from };
+            self.bound.tasks.spawn(serve(listener));
         }
         Ok(())
     }
@@ -207,8 +212,10 @@ pub(crate) fn start(
 ) -> Result<Bound, StartError> {
     let (listen, sessions) = (&config.listen, &sessions);
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
+    let [proxy_from, forwarded_from, xclient_from] =
+        [&listen.proxy_from, &listen.forwarded_from, &listen.xclient_from].map(|list| Arc::new(list.clone()));
     let mut opener =
-        Opener { bound, sessions, proxy_from: Arc::new(listen.proxy_from.clone()), certificates };
+        Opener { bound, sessions, proxy_from: Arc::clone(&proxy_from), xclient_from, certificates };
     let Protocols { inbound, imap_pop3, api } = protocols;
     Inbound::start(inbound, jobs);
     for (name, kind, endpoints, implicit_tls) in [
@@ -234,9 +241,11 @@ pub(crate) fn start(
     opener.bound.tasks.spawn(ImapPop3::serve_proxied(imap_pop3, sessions));
     let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, jobs);
     let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
-    opener.open_http("http", &listen.http, |socket| estafette_api::serve_network(api, &web, socket, jobs))?;
+    opener.open_http("http", &listen.http, |socket| {
+        estafette_api::serve_network(api, &web, socket, &forwarded_from, jobs)
+    })?;
     let hsts = config.tls.hsts_max_age.get();
-    let public = PublicServer::new(api, &web, certificates, sessions, Arc::clone(&opener.proxy_from), hsts);
+    let public = PublicServer::new(api, &web, certificates, sessions, proxy_from, forwarded_from, hsts);
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, jobs))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, jobs)) {
         // A web server on the same host must not keep mail from being served.

@@ -55,7 +55,11 @@ impl Protocol for ManageSieveProtocol {
     fn open(&self, peer: Peer) -> (Session, ManageSieveService) {
         let (imap_pop3, login) =
             (Arc::clone(&self.imap_pop3), self.imap_pop3.auth.new_session(Purpose::Mailbox));
-        (Session::new(Arc::clone(&self.config)), ManageSieveService { imap_pop3, peer, login, account: None })
+        let mut config = Arc::clone(&self.config);
+        if self.imap_pop3.auth.suspends_scram() {
+            Arc::make_mut(&mut config).offer_scram = false;
+        }
+        (Session::new(config), ManageSieveService { imap_pop3, peer, login, account: None })
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -127,6 +131,7 @@ impl ManageSieveService {
                 return Response::LoginFailed;
             }
             Login::RateLimited => return try_later("Too many login attempts, try again later"),
+            Login::NotMoved => return try_later("The account is still on its previous server"),
             Login::Unavailable => return try_later("Login failed due to a server error"),
         };
         let permitted = self.peers().directory().read().permit(account.id, Permission::Manager);

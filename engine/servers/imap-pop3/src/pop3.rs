@@ -2,6 +2,7 @@
 
 use crate::{ImapPop3, proxy};
 use bytes::Bytes;
+use estafette_auth::old_server::MailLogin;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
@@ -26,7 +27,11 @@ impl Protocol for Pop3Protocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, Pop3Service) {
-        (Session::new(Arc::clone(&self.config)), self.service(peer))
+        let mut config = Arc::clone(&self.config);
+        if self.imap_pop3.auth.suspends_scram() {
+            Arc::make_mut(&mut config).offer_scram = false;
+        }
+        (Session::new(config), self.service(peer))
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -117,6 +122,10 @@ impl Service<Session> for Pop3Service {
         }
     }
 
+    fn set_client(&mut self, client: std::net::SocketAddr) {
+        self.peer.remote = client;
+    }
+
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
         Some(self.login.signal())
     }
@@ -128,9 +137,14 @@ impl Service<Session> for Pop3Service {
 
 impl Pop3Service {
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        let outcome =
-            self.imap_pop3.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
-        self.complete_login(outcome).await
+        let login = self.imap_pop3.auth.login_mail(&mut self.login, self.name, &self.peer, credentials).await;
+        match login {
+            MailLogin::Local(outcome) => self.complete_login(outcome).await,
+            MailLogin::Proxied(old) => {
+                self.proxy_target = Some(proxy::target(old.stream, proxy::Protocol::Pop3, self.name));
+                Response::LoggedInElsewhere
+            }
+        }
     }
 
     async fn complete_login(&mut self, outcome: Login) -> Response {
@@ -140,7 +154,7 @@ impl Pop3Service {
                 Response::Refused(Refusal::Credentials)
             }
             Login::RateLimited => Response::Refused(Refusal::TooManyAttempts),
-            Login::Unavailable => Response::Refused(Refusal::Failed(Failure::Temporary)),
+            Login::Unavailable | Login::NotMoved => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
     }
 

@@ -31,6 +31,7 @@ mod log;
 mod mailbox_filter;
 mod milter;
 mod pipeline;
+mod proxy;
 mod record;
 mod reject;
 mod replies;

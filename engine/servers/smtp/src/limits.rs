@@ -68,7 +68,9 @@ impl Inbound {
     fn recipient_size_limit(&self, path: &ForwardPath) -> u64 {
         let directory = self.mail.directory().read();
         let domain = match path {
-            ForwardPath::Address(address) => directory.domain_named(&address.domain).map(|domain| domain.id),
+            ForwardPath::Address(address) => {
+                directory.receiving_domain(&address.domain).map(|domain| domain.id)
+            }
             ForwardPath::Postmaster => None,
         };
         self.size_limit(&directory, domain)

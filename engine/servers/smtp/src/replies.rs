@@ -16,6 +16,12 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
         }
         Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
         Problem::Rejected(reason) => Reply::new(550, (5, 7, 1), reason.clone()),
+        Problem::Unverified => {
+            Reply::new(450, (4, 1, 1), "Recipient address rejected: unverified address, try again later")
+        }
+        Problem::RelayLoop => {
+            Reply::new(450, (4, 4, 6), "Routing loop detected: mail returns from the old server")
+        }
         Problem::Unfiltered => Reply::new(451, (4, 3, 0), "Content filter unavailable, try again later"),
         Problem::Loop | Problem::TooMany => {
             Reply::new(550, (5, 4, 6), "Recipient address rejected: Mail forwarding loop")

@@ -6,11 +6,12 @@ use crate::pipeline::{Channel, Pipeline, Transaction};
 use crate::traffic::{Traffic, result_label};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
+use estafette_auth::old_server::MailLogin;
 use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
 use estafette_directory::Targets;
 use estafette_machine::SpoolHandle;
 use estafette_message_log::QueueId;
-use estafette_reactor::{Peer, Protocol, Refusal, RevocationSignal, Service, SessionId};
+use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
@@ -49,9 +50,13 @@ impl Protocol for SmtpProtocol {
             peer,
             login: self.inbound.auth.new_session(Purpose::Other),
             transaction: Transaction::default(),
+            proxy_target: None,
         };
         let is_welcome = self.config.kind != Kind::Mx || service.is_welcome();
-        let config = Arc::clone(&self.config);
+        let mut config = Arc::clone(&self.config);
+        if config.kind == Kind::Submission && self.inbound.auth.suspends_scram() {
+            Arc::make_mut(&mut config).offer_scram = false;
+        }
         (if is_welcome { Session::new(config) } else { Session::rejected(config) }, service)
     }
 
@@ -73,11 +78,13 @@ pub(crate) struct SmtpService {
     peer: Peer,
     login: SessionLogin,
     transaction: Transaction,
+    /// The connection to the old server, if that has accepted the login.
+    proxy_target: Option<Box<ProxyTarget>>,
 }
 
 impl Service<Session> for SmtpService {
     const REQUEST_KINDS: &'static [&'static str] =
-        &["auth", "mail", "rcpt", "data", "part", "deliver", "record"];
+        &["auth", "mail", "rcpt", "data", "part", "deliver", "record", "xclient"];
 
     fn request_kind(request: &Request) -> usize {
         match request {
@@ -88,11 +95,20 @@ impl Service<Session> for SmtpService {
             Request::Part(_) => 4,
             Request::Deliver(_) => 5,
             Request::Record(_) => 6,
+            Request::Restart => 7,
         }
+    }
+
+    fn set_client(&mut self, client: SocketAddr) {
+        self.peer.remote = client;
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
         Some(self.login.signal())
+    }
+
+    fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {
+        self.proxy_target.take()
     }
 
     async fn handle(&mut self, request: Request) -> Response {
@@ -137,6 +153,7 @@ impl Service<Session> for SmtpService {
             Request::Deliver(delivery) => {
                 Box::pin(self.deliver(*delivery)).await.map_or_else(Response::Refused, Response::Delivered)
             }
+            Request::Restart => self.restart(),
             Request::Record(rejection) => {
                 self.log_rejection(&rejection);
                 Response::Accepted
@@ -162,6 +179,7 @@ impl SmtpService {
             peer: Peer { session: SessionId(0), remote: address, local: address, implicit_tls: false },
             login: inbound.auth.new_session(Purpose::Other),
             transaction: Transaction::default(),
+            proxy_target: None,
         }
     }
 
@@ -171,9 +189,14 @@ impl SmtpService {
     }
 
     async fn login(&mut self, credentials: Credentials<'_>) -> Response {
-        let outcome =
-            self.inbound.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
-        Self::login_response(outcome)
+        let login = self.inbound.auth.login_mail(&mut self.login, self.name, &self.peer, credentials).await;
+        match login {
+            MailLogin::Local(outcome) => Self::login_response(outcome),
+            MailLogin::Proxied(old) => {
+                self.proxy_target = Some(crate::proxy::to_old_server(old));
+                Response::Accepted
+            }
+        }
     }
 
     fn login_response(outcome: Login) -> Response {
@@ -192,7 +215,7 @@ impl SmtpService {
                 (5, 7, 8),
                 "Error: authentication failed: account disabled",
             )),
-            Login::Unavailable => Response::Refused(replies::login_unavailable()),
+            Login::Unavailable | Login::NotMoved => Response::Refused(replies::login_unavailable()),
             Login::RateLimited => Response::Refused(Reply::new(
                 421,
                 (4, 7, 0),
@@ -261,9 +284,12 @@ impl SmtpService {
             self.inbound.spam_filter.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
         }
         let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);
-        if route.targets.is_err() {
+        if route.targets.is_err() || route.is_relayed() {
             self.directory_barrier().await?;
             route = self.inbound.acceptor.refresh(Some(route), &recipient.path, relay);
+        }
+        if route.is_relayed() {
+            route = self.inbound.acceptor.verify(route, &recipient.path).await;
         }
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;
         if self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
@@ -397,6 +423,15 @@ impl SmtpService {
             self.log_refused(reply, (envelope, client), vec![(NO_POSITION, Some(&recipient.path))], None);
         }
         rejections
+    }
+
+    /// Treats the session as a new connection, after XCLIENT.
+    fn restart(&mut self) -> Response {
+        self.login.log_out();
+        if self.kind != Kind::Mx || self.is_welcome() {
+            return Response::Accepted;
+        }
+        Response::Refused(Reply::bare(554, "Client host rejected: Access denied"))
     }
 
     /// Asks the filter whether the client may connect, and records a rejection.

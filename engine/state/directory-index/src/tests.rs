@@ -58,6 +58,7 @@ fn new_domain(name: &str, description: &str, plan_source: PlanSource) -> Change 
         contact: None,
         default_quota_bytes: None,
         administrator: Administrator::New(new_account("admin", "")),
+        state: estafette_directory::DomainState::Live,
     })
 }
 

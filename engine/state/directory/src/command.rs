@@ -493,6 +493,8 @@ pub enum Change {
     },
     /// Sets or removes the source address pool of a customer. Only operators may.
     #[n(67)] SetCustomerPool(#[n(0)] estafette_types::CustomerId, #[n(1)] Option<String>),
+    /// Changes the old server of a domain, or the move of an account from there.
+    #[n(68)] Migration(#[n(0)] Box<crate::MigrationChange>),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -546,6 +548,8 @@ pub struct NewDomain {
     #[n(5)] pub default_quota_bytes: Option<u64>,
     /// The account that receives mail to the default addresses.
     #[n(6)] pub administrator: Administrator,
+    /// Which server is responsible for its mail.
+    #[cbor(n(7), default)] pub state: crate::DomainState,
 }
 
 /// The administrator of a new domain.
@@ -622,6 +626,10 @@ pub struct DomainChange {
     #[n(4)] pub suspended: Option<bool>,
     /// A new administrator. Default addresses that point only to the old one are updated.
     #[n(5)] pub administrator: Option<AccountId>,
+    /// Which server is responsible for its mail.
+    #[n(6)] pub state: Option<crate::DomainState>,
+    /// Whether the state changes even if accounts would miss mail.
+    #[cbor(n(7), default)] pub force: bool,
 }
 
 /// The fields of an account to update. `None` leaves a field unchanged.
@@ -706,6 +714,7 @@ impl Change {
             Change::Credential(change) => change.code(),
             Change::Hosting(change) => change.code(),
             Change::Customer(change) => change.code(),
+            Change::Migration(change) => change.code(),
             Change::Erasure(crate::Owner::Account(_), _) => "account.erase",
             Change::Erasure(..) => "customer.erase",
             Change::Permissions(change) => change.code(),

@@ -22,7 +22,7 @@ cluster_formats!(Change {
     FORMAT_REBALANCING: [SetRebalancing],
 } nested {
     ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
-    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Erasure: 1,
+    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Erasure: 1, Migration: 0,
 });
 
 cluster_formats!(PermissionsChange {
@@ -64,6 +64,9 @@ cluster_formats!(CredentialEdit {
         ReplacePassword,
         TakeBack,
         AnnounceIdentity,
+        AddLoginName,
+        RemoveLoginName,
+        LearnPassword,
     ],
 });
 
@@ -85,7 +88,9 @@ cluster_formats!(HostingChange {
         PurgeDomain,
         KeepDeleted,
         StorageFull,
-        ManagerHost,
+        Host,
+        WorkingHosts,
+        ServiceMail,
         AddressBook,
         Install,
         AwaitData,
@@ -100,7 +105,7 @@ cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
 
 cluster_formats!(OwnerChange {
     FORMAT_FIRST: [
-        SetPreferences, ChangeWebmail, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
+        SetPreferences, SetFolderNaming, ChangeWebmail, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
         PauseForwarding, ReplaceSieve,
     ],
 } nested {

@@ -90,13 +90,18 @@ impl Directory {
             contact: domain.contact.as_ref().map(ToString::to_string),
             default_quota_bytes: domain.default_quota_bytes,
             administrator: username(domain.administrator).unwrap_or_default(),
+            state: domain.state,
             suspended: self.is_suspended(domain.id),
             suspended_with: self.suspended_with(domain).map(str::to_owned),
             catch_all: domain.catch_all.and_then(|to| match to {
                 CatchAll::Account(id) => username(id),
                 CatchAll::Alias(id) => self.alias(id).map(|alias| self.alias_address(alias)),
             }),
-            manager_host: self.manager_host(domain.id).map(ToString::to_string),
+            manager_host: self.own_host(domain.id, crate::HostService::Webmail).map(ToString::to_string),
+            imap_host: self.own_host(domain.id, crate::HostService::Imap).map(ToString::to_string),
+            pop_host: self.own_host(domain.id, crate::HostService::Pop).map(ToString::to_string),
+            smtp_host: self.own_host(domain.id, crate::HostService::Smtp).map(ToString::to_string),
+            working_hosts: self.working_hosts(domain.id).map(|host| host.name.to_string()).collect(),
             address_book: self.has_address_book(domain.id),
             overcommit: self.use_limit_bytes(domain.customer).is_some(),
             created_ms: domain.created_ms,
@@ -139,6 +144,7 @@ impl Directory {
                 bcc: names(bcc.map(Vec::as_slice)),
             })
         });
+        let is_live = account.domain.is_none_or(|id| self.domain_state(id) == crate::DomainState::Live);
         AccountInfo {
             id: account.id.0,
             username: account.username.to_string(),
@@ -159,6 +165,7 @@ impl Directory {
             dead_destinations: self.dead_in_account(account),
             created_ms: account.created_ms,
             password_ms: account.password_ms,
+            migration: (!is_live).then(|| self.migration_phase(account)),
         }
     }
 

@@ -43,6 +43,7 @@ mod info;
 mod login;
 mod lookup;
 mod machine;
+mod migration;
 mod model;
 mod policy;
 mod refusal;
@@ -56,8 +57,8 @@ mod tests;
 
 pub use account::acl::{ACL_ENTRIES_MAX, AclChange, Grantee};
 pub use account::imap_import::{
-    FolderProgress, ImapImport, ImapImportChange, ImapImportState, ImapProgress, ImapSecurity, ImapSource,
-    SealedPassword,
+    FolderMapping, FolderProgress, FolderRules, ImapImport, ImapImportChange, ImapImportState, ImapProgress,
+    ImapSecurity, ImapSource, SealedPassword,
 };
 pub use account::owner::{
     DISPOSABLE_MAX, Disposable, DisposableFields, OwnerChange, OwnerRefusal, Preferences, SieveHistory,
@@ -86,7 +87,9 @@ pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
 pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
-pub use hosting::{DeletedAccount, DeletedDomain, DeletionNote, HostingChange};
+pub use hosting::{
+    DeletedAccount, DeletedDomain, DeletionNote, HostService, HostingChange, ServiceMail, WorkingHost,
+};
 pub use image::readable::DumpedRow;
 pub use image::{InstallStep, RestoreError, RestorePlan, RestoreRequest, StagedAccount, awaits_data_row};
 pub use info::{
@@ -105,6 +108,10 @@ pub use login::sign_in::{
 };
 pub use lookup::{Login, LoginBlock};
 pub use machine::{DirectoryMachine, Observer, StoreRows, TransactionRows};
+pub use migration::{
+    AccountHome, AccountMigration, DomainState, MasterUser, MigrationChange, MigrationPhase,
+    MigrationRefusal, MoveChange, MoveStep, OldPassword, OldServer, OldService,
+};
 pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
     Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,

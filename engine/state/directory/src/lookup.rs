@@ -142,14 +142,15 @@ impl Directory {
         LocalPartEntry { account: account.map(|account| account.id), alias: alias.map(|alias| alias.id) }
     }
 
-    /// Looks up a login name: a username, or any address of the account.
+    /// Looks up a login name: a username, any address of the account, or one of [`Directory::login_names`].
     pub fn login(&self, name: &str) -> Option<Login> {
         let name = name.trim();
         let account = if name.contains('@') {
-            self.account_at(&Address::parse(name).ok()?)
+            Address::parse(name).ok().and_then(|address| self.account_at(&address))
         } else {
-            self.account_named(&Username::parse(name).ok()?)
-        }?;
+            Username::parse(name).ok().and_then(|username| self.account_named(&username))
+        };
+        let account = account.or_else(|| self.account_with_login_name(name))?;
         Some(Login { account: Arc::clone(account), block: self.block(account) })
     }
 

@@ -130,6 +130,7 @@ fn changed_account(change: &Change) -> Option<AccountId> {
             | HostingChange::PurgeAccount(account)
             | HostingChange::HandOver { account, .. },
         ) => Some(*account),
+        Change::Migration(change) => change.account(),
         _ => None,
     }
 }

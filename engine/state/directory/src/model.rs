@@ -112,7 +112,7 @@ pub struct HostedDomain {
     #[n(10)] pub created_ms: u64,
     /// The creator: a username, `console` or `system`.
     #[n(11)] pub created_by: String,
-    /// The stored host name for the manager; see [`crate::Directory::manager_host`].
+    /// The stored host name for the manager; see [`crate::Directory::own_host`].
     #[n(12)] pub manager_host: Option<Domain>,
     /// Whether the accounts see each other in an address book.
     #[n(13)] pub address_book: bool,
@@ -124,6 +124,14 @@ pub struct HostedDomain {
     #[n(17)] pub parent: Option<DomainId>,
     /// The latest former names, oldest first, each with the time of its rename in ms since 1970.
     #[cbor(n(18), default)] pub former_names: Vec<(Domain, u64)>,
+    /// The stored host names for IMAP, POP3 and submission; see [`crate::Directory::own_host`].
+    #[cbor(n(22), default)] pub mail_hosts: std::collections::BTreeMap<crate::HostService, Domain>,
+    /// The domain's own host names that passed their last check.
+    #[cbor(n(23), default)] pub working_hosts: Vec<crate::WorkingHost>,
+    /// Which server is responsible for its mail.
+    #[cbor(n(19), default)] pub state: crate::DomainState,
+    /// The log time at which it last ceased to be live. The accounts of that time count as moved.
+    #[n(20)] pub live_until_ms: Option<u64>,
 }
 
 /// The recipient of mail to a domain's unknown addresses.

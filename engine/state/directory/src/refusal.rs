@@ -342,6 +342,9 @@ pub enum Refusal {
     /// The account or the customer was erased, so no backup may bring it back.
     #[error("the account or customer was erased, and cannot be restored")]
     #[n(61)] Erased,
+    /// A refusal that concerns the migration of a domain.
+    #[error(transparent)]
+    #[n(62)] Migration(#[n(0)] crate::MigrationRefusal),
 }
 
 fn advice(suggestion: Option<&str>) -> String {
@@ -387,6 +390,7 @@ impl Refusal {
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::Customer(refusal) => refusal.code(),
+            Refusal::Migration(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
             Refusal::Denied(denial) => denial.code(),
             Refusal::Exhausted => "exhausted",
@@ -429,7 +433,9 @@ impl Refusal {
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
                 | Refusal::Owner(crate::account::owner::OwnerRefusal::UnknownScript { .. })
-                | Refusal::Credential(CredentialRefusal::UnknownAppPassword)
+                | Refusal::Credential(
+                    CredentialRefusal::UnknownAppPassword | CredentialRefusal::UnknownLoginName
+                )
                 | Refusal::UnknownDkimKey { .. }
                 | Refusal::UnknownNode { .. }
                 | Refusal::UnknownToken

@@ -15,6 +15,8 @@
 
 mod destinations;
 pub(crate) mod explain;
+mod old_server;
+mod targets;
 
 use crate::lookup::folds_to;
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
@@ -36,11 +38,14 @@ const REMARKS_MAX: usize = 16;
 
 /// The result of resolving an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "a box would cost each delivery an allocation")]
 pub enum Resolution {
     /// The address has at least one recipient.
     Deliver(Targets),
-    /// The domain is not hosted here.
+    /// The domain is not hosted here, or is still preparing.
     NotLocal,
+    /// No account or alias has the address, and the domain's old server takes such mail.
+    OldServer,
     /// The user is unknown (550 5.1.1).
     Unknown,
     /// The address is disabled, or the account accepts no mail (550 5.2.1).
@@ -76,6 +81,10 @@ pub struct Targets {
     pub passed_by: Vec<(AccountId, AccountId)>,
     /// The forwards and Bcc lists that delivery has left out at a limit, for the log.
     pub limited: Vec<Via>,
+    /// The accounts in `mailboxes` that have not moved here. Their forwards are left to the old server.
+    pub unmoved: Vec<AccountId>,
+    /// Whether the address itself goes to the old server. There are no other targets then.
+    pub is_relayed: bool,
 }
 
 /// A local recipient.
@@ -141,6 +150,8 @@ pub(crate) struct Overlay<'a> {
     pub(crate) all_on: bool,
     /// Goes on into suspended domains. Delivery lets the copies for their mailboxes wait.
     pub(crate) past_suspension: bool,
+    /// Routes by the states of domains and accounts. Rights and checks of changes treat all as live.
+    pub(crate) by_state: bool,
 }
 
 /// The name by which an account was reached.
@@ -154,6 +165,7 @@ struct Name {
 enum Found {
     Node(Node, Name),
     NotLocal,
+    OldServer,
     Nobody,
     Disabled,
     Suspended,
@@ -169,6 +181,7 @@ impl<'a> Overlay<'a> {
             domain_alias: None,
             all_on: false,
             past_suspension: false,
+            by_state: false,
         }
     }
 
@@ -229,6 +242,9 @@ impl<'a> Overlay<'a> {
         let Some(domain) = self.domain_named(&address.domain).and_then(|id| self.domain(id)) else {
             return Found::NotLocal;
         };
+        if self.is_preparing(domain.id) {
+            return Found::NotLocal;
+        }
         if (self.is_suspended(domain.id) || self.directory.changing.contains(&domain.id)) && !self.all_on {
             return Found::Suspended;
         }
@@ -245,6 +261,12 @@ impl<'a> Overlay<'a> {
             if !matches!(base, Found::Nobody) {
                 return base;
             }
+        }
+        if self.by_state
+            && self.directory.relays_unknown(domain)
+            && !Directory::is_source_routed(&address.local)
+        {
+            return Found::OldServer;
         }
         match domain.catch_all {
             Some(CatchAll::Account(id)) => Found::Node(Node::Account(id), Name::default()),
@@ -360,7 +382,7 @@ struct Walk<'a> {
     dead: HashSet<Node>,
     path: Vec<Node>,
     done: HashSet<Node>,
-    outside: HashSet<&'a Address>,
+    outside: HashSet<Address>,
     /// The accounts, with the local part used, whose Bcc lists are still to be expanded.
     copied: Vec<(AccountId, String)>,
     is_copying: bool,
@@ -405,15 +427,19 @@ impl<'a> Walk<'a> {
         let is_foreign =
             self.within.is_some() && self.within != directory.customer_of_destination(destination);
         let found = if is_foreign { Found::NotLocal } else { self.overlay.locate(destination) };
-        match (found, destination) {
-            (Found::Node(node, name), _) => return self.node(node, name),
-            (Found::NotLocal, Destination::Address(address)) => return self.send_out(address, via),
-            (Found::NotLocal, Destination::ForeignSuccessor(address, _)) => {
-                return self.send_out(address, via);
+        match found {
+            // An address of the old server forms no loop through the catch-all.
+            Found::Node(_, Name { local: None, .. })
+                if !self.goals.is_empty() && directory.may_exist_elsewhere(destination) => {}
+            Found::Node(node, name) => return self.node(node, name),
+            Found::NotLocal | Found::OldServer if !is_foreign || destination.target().is_none() => {
+                if let Some(address) = directory.destination_address(destination) {
+                    return self.send_out(address, via);
+                }
             }
-            (Found::NotLocal | Found::Nobody, _) => {}
-            (Found::Disabled, _) => self.disabled = true,
-            (Found::Suspended, _) => {
+            Found::NotLocal | Found::OldServer | Found::Nobody => {}
+            Found::Disabled => self.disabled = true,
+            Found::Suspended => {
                 self.suspended = true;
                 self.reached += 1;
                 let address = directory.destination_address(destination);
@@ -428,7 +454,7 @@ impl<'a> Walk<'a> {
         self.changing |= domain.is_some_and(|domain| self.overlay.directory.changing.contains(&domain));
     }
 
-    fn send_out(&mut self, address: &'a Address, via: Via) -> Result<(), TooMany> {
+    fn send_out(&mut self, address: Address, via: Via) -> Result<(), TooMany> {
         self.reached += 1;
         let (is_bcc, passed_by) = (self.is_copying, self.last_account());
         let target = OutsideTarget { address: address.clone(), via, is_bcc, passed_by };
@@ -497,6 +523,9 @@ impl<'a> Walk<'a> {
             self.bounced = true;
             return Ok(());
         }
+        if let Some(account) = self.overlay.unmoved_namesake(alias) {
+            return self.node(Node::Account(account), name);
+        }
         for destination in &alias.destinations {
             self.destination(destination, Via::Alias(id))?;
         }
@@ -562,6 +591,13 @@ impl<'a> Walk<'a> {
             self.suspended = true;
             self.dead_end(account.username.to_string());
             return Ok(());
+        }
+        if self.overlay.is_unmoved(account) {
+            self.reached += 1;
+            self.targets.unmoved.push(id);
+            let (detail, is_bcc) = (name.detail, self.is_copying);
+            self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
+            return self.within_limits();
         }
         let reached = self.reached;
         let has_bcc = self.overlay.directory.user_rules(id).is_some_and(|rules| !rules.bcc.is_empty());
@@ -647,8 +683,13 @@ impl Directory {
     }
 
     fn expand_past(&self, address: &Address, past_suspension: bool) -> Resolution {
-        let overlay = Overlay { past_suspension, ..Overlay::plain(self) };
-        match overlay.find(address) {
+        self.expand_found(&|overlay| overlay.find(address), past_suspension)
+    }
+
+    fn expand_found(&self, find: &dyn Fn(&Overlay<'_>) -> Found, past_suspension: bool) -> Resolution {
+        let overlay = Overlay { past_suspension, by_state: true, ..Overlay::plain(self) };
+        match find(&overlay) {
+            Found::OldServer => Resolution::OldServer,
             Found::NotLocal => Resolution::NotLocal,
             Found::Nobody => Resolution::Unknown,
             Found::Disabled => Resolution::Disabled,
@@ -661,7 +702,7 @@ impl Directory {
                 };
                 match walk.whole(node, name) {
                     Resolution::Deliver(_) if walk.suspended && !past_suspension => {
-                        self.expand_past(address, true)
+                        self.expand_found(find, true)
                     }
                     resolution => resolution,
                 }
@@ -672,14 +713,15 @@ impl Directory {
     /// The domain that receives mail to `postmaster` without a domain.
     pub fn postmaster_domain(&self) -> Option<&HostedDomain> {
         let chosen = self.settings.postmaster_domain.and_then(|id| self.domains.get(&id));
-        chosen.or_else(|| self.domains.values().next()).map(|entry| entry.record.as_ref())
+        let all = || chosen.into_iter().chain(self.domains.values()).map(|entry| entry.record.as_ref());
+        all().find(|domain| self.receiving_domain(&domain.name).is_some()).or_else(|| all().next())
     }
 
     /// Expands `postmaster` without a domain (RFC 5321 §4.5.1).
     pub fn resolve_postmaster(&self) -> Resolution {
         let Some(domain) = self.postmaster_domain() else { return Resolution::Unknown };
         let address = Address::parse(&format!("postmaster@{}", domain.name));
-        address.map_or(Resolution::Unknown, |address| self.resolve(&address))
+        address.map_or(Resolution::Unknown, |address| self.resolve_here(&address))
     }
 
     /// Whether an account may use an address as its sender; see [`Directory::owners`].
@@ -714,46 +756,5 @@ impl Directory {
             }
             _ => Vec::new(),
         }
-    }
-}
-
-impl Targets {
-    /// The accounts that receive or forward the message, sorted, excluding Bcc recipients.
-    pub fn accounts(&self) -> Vec<AccountId> {
-        let sent_on =
-            self.outside.iter().filter(|target| !target.is_bcc).filter_map(|target| match target.via {
-                Via::Forwarding(account) => Some(account),
-                Via::Alias(_) | Via::Group(_) | Via::Copy(_) | Via::Srs => None,
-            });
-        let mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
-        let mut accounts: Vec<_> = mailboxes.map(|mailbox| mailbox.account).chain(sent_on).collect();
-        accounts.sort_unstable();
-        accounts.dedup();
-        accounts
-    }
-
-    /// The only recipient apart from Bcc recipients, if that is a local account.
-    pub fn sole(&self) -> Option<AccountId> {
-        let mut mailboxes = self.mailboxes.iter().filter(|mailbox| !mailbox.is_bcc);
-        let first = mailboxes.next()?;
-        let is_sole = mailboxes.next().is_none() && self.outside.iter().all(|target| target.is_bcc);
-        is_sole.then_some(first.account)
-    }
-
-    /// The account that has the address, or the only account that an alias expands to.
-    pub fn addressee(&self) -> Option<AccountId> {
-        self.named.or_else(|| self.sole())
-    }
-
-    /// Whether there is no recipient.
-    pub fn is_empty(&self) -> bool {
-        self.mailboxes.is_empty() && self.outside.is_empty()
-    }
-
-    /// Removes the Bcc recipients.
-    pub fn without_bcc(&mut self) {
-        self.mailboxes.retain(|mailbox| !mailbox.is_bcc);
-        self.outside.retain(|target| !target.is_bcc);
-        self.repeated.retain(|target| !target.is_bcc);
     }
 }

@@ -107,7 +107,7 @@ pub use lookup::Lookup;
 pub use maildrops::{MAILDROPS_BYTES, Maildrop, Maildrops};
 pub use mirror::{
     ADOPTED_UID_NEXT_MAX, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored,
-    UNIQUE_ID_MAX_BYTES, unique_ids,
+    MirroredFolder, MirroredMessage, SourceFolder, UNIQUE_ID_MAX_BYTES, unique_ids,
 };
 pub use objects::{
     ANNOTATION_MAX_BYTES, ANNOTATION_NAME_MAX_BYTES, ANNOTATIONS_MAX, ANNOTATIONS_MAX_BYTES, HeldBlob,

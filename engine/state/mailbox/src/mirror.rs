@@ -5,7 +5,7 @@
 //! state of its own and can be interrupted anywhere.
 //!
 //! Invariants:
-//! - A source message is added once, even if the user deletes or moves its copy.
+//! - A source message is added once, even if the user deletes or moves its copy, until a `Restart`.
 //! - Only changes that were made in the source are applied, so local changes of flags survive.
 //! - Only copies that came from the source are ever expunged.
 //! - If a mailbox has the source's UIDVALIDITY, then after `Close` every UID below the source's
@@ -15,14 +15,19 @@
 
 pub(crate) use crate::codec::{decode, encode};
 use crate::command::NewMessage;
+use crate::email::Copies;
 use crate::error::Error;
-use crate::flags::Flags;
-use crate::key::{AccountRef, Kind, MailboxRef, Parsed};
+use crate::flags::{Flags, KeywordTable};
+use crate::key::{AccountRef, Kind, MailboxRef, Parsed, after};
+use crate::pages::Paged;
 use crate::read;
-use crate::rows::SpecialUse;
+use crate::rows::{MailboxRow, SpecialUse};
+use crate::view::AccountView;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::Read;
 use estafette_types::{EmailId, MailboxId, MailboxName, Uid, UidValidity};
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// The highest UIDNEXT of a folder whose UIDs are kept. It leaves room for 268 million messages.
 pub const ADOPTED_UID_NEXT_MAX: u32 = 0xF000_0000;
@@ -42,7 +47,7 @@ pub struct Mirror {
     /// The folder. Its key must change with its name and its UIDVALIDITY.
     #[cbor(n(0), with = "as_bytes")] pub folder: MirrorKey,
     /// The number that `Open` returned. A step of an earlier pass is rejected with
-    /// [`crate::Refusal::StateMismatch`]. `List`, `Open` and `Remove` ignore it.
+    /// [`crate::Refusal::StateMismatch`]. `List`, `Open`, `Resume`, `Remove` and `Inherit` ignore it.
     #[n(1)] pub pass: u32,
     /// The step.
     #[n(2)] pub step: MirrorStep,
@@ -75,10 +80,34 @@ pub enum MirrorStep {
     /// Expunges all messages of a folder that the source no longer has, and deletes its mailbox if
     /// that is then empty. Repeat it while the response has `more`.
     #[n(6)] Remove,
+    /// Begins a pass that only adds messages. Unlike `Open`, it changes no existing mailbox, and the
+    /// messages of a mailbox that was deleted here stay known.
+    #[n(7)] Resume(#[n(0)] MirrorFolder),
+    /// Expunges and forgets all copies, and continues the pass with the mailbox `name`. If that is then
+    /// empty, it takes the source's UIDVALIDITY, and all UIDs are free again. Repeat the step while the
+    /// response has `more`.
+    #[n(8)] Restart {
+        /// The mailbox, which is created if necessary.
+        #[n(0)] name: MailboxName,
+        /// The mailbox to which its other messages are moved; `None` if they stay.
+        #[n(1)] aside: Option<MailboxName>,
+    },
+    /// Replaces the POP3 unique IDs of known messages. One that is not printable ASCII is ignored.
+    #[n(9)] SetUniqueIds(#[n(0)] Vec<(Uid, String)>),
+    /// Takes over messages of another folder, and its mailbox. No copy changes. The step is rejected if
+    /// this folder has another mailbox already.
+    #[n(10)] Inherit {
+        /// The source that has this folder.
+        #[cbor(n(0), with = "as_bytes")] source: MirrorKey,
+        /// The other folder.
+        #[cbor(n(1), with = "as_bytes")] from: MirrorKey,
+        /// The key of each message there and here. An empty list removes the other folder from its source.
+        #[cbor(n(2), with = "as_bytes")] keys: Vec<(MirrorKey, MirrorKey)>,
+    },
 }
 
 estafette_record::cluster_formats!(unchecked MirrorStep {
-    FORMAT_FIRST: [List, Open, Compare, Add, Close, Sweep, Remove],
+    FORMAT_FIRST: [List, Open, Compare, Add, Close, Sweep, Remove, Resume, Restart, SetUniqueIds, Inherit],
 });
 
 /// A folder of the source.
@@ -149,6 +178,8 @@ pub(crate) struct FolderRow {
     #[n(6)] pub(crate) local: Vec<(Uid, Uid)>,
     /// The message at which the sweep of this pass resumes.
     #[cbor(n(7), with = "as_bytes")] pub(crate) swept: MirrorKey,
+    /// The source's UIDNEXT at the latest `Close`.
+    #[n(8)] pub(crate) source_next: Option<Uid>,
 }
 
 /// A source message that was added.
@@ -161,6 +192,122 @@ pub(crate) struct OriginRow {
     #[n(1)] pub(crate) pass: u32,
     /// The flags that it had in the source then.
     #[n(2)] pub(crate) flags: Flags,
+}
+
+/// The copy of a folder of the source.
+#[derive(Clone, Debug)]
+pub struct MirroredFolder {
+    /// The mailbox and its counters, unless it was deleted.
+    pub mailbox: Option<(MailboxRef, MailboxRow)>,
+    /// The keywords of the mailbox.
+    pub keywords: KeywordTable,
+    /// The source's UIDNEXT at the latest [`MirrorStep::Close`].
+    pub source_next: Option<Uid>,
+    /// Some of the source's messages that were added, in the order of their keys.
+    pub messages: Vec<MirroredMessage>,
+}
+
+/// A message of the source that was added.
+#[derive(Clone, Debug)]
+pub struct MirroredMessage {
+    /// Its key within the folder.
+    pub key: MirrorKey,
+    /// Whether the latest pass has named it.
+    pub is_current: bool,
+    /// Its copy, unless the user has moved or deleted that.
+    pub copy: Option<read::Message>,
+    /// The POP3 unique ID that the copy has kept.
+    pub unique_id: Option<String>,
+}
+
+/// A folder that its source had at the latest pass.
+#[derive(Clone, Debug)]
+pub struct SourceFolder {
+    /// The source.
+    pub source: MirrorKey,
+    /// The folder.
+    pub key: MirrorKey,
+    /// Its UIDVALIDITY in the source.
+    pub uid_validity: Option<UidValidity>,
+    /// Its UIDNEXT at the latest [`MirrorStep::Close`].
+    pub source_next: Option<Uid>,
+    /// The mailbox of its copies.
+    pub mailbox: MailboxId,
+    /// The present name of the mailbox, unless that was deleted.
+    pub name: Option<MailboxName>,
+}
+
+/// The rows of all folders.
+pub(crate) fn folder_rows<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+) -> Result<Vec<(MirrorKey, FolderRow)>, Error> {
+    let (start, mut folders) = (folder_key(at, &[]), Vec::new());
+    for row in read::scan(rows, start.clone()..after(start))? {
+        let row = row?;
+        let folder = row.key.last_chunk().copied().zip(decode(&row.value));
+        folders.push(folder.ok_or_else(|| read::damaged(Kind::Mirror, &row.key))?);
+    }
+    Ok(folders)
+}
+
+impl AccountView {
+    /// Reads the folders of all sources.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn source_folders(&self) -> Result<Vec<SourceFolder>, Error> {
+        let names = read::names(self.rows(), self.at())?.into_iter();
+        let names: BTreeMap<_, _> = names.filter_map(|(name, row)| Some((row.mailbox?, name))).collect();
+        let describe = |(key, row): (MirrorKey, FolderRow)| {
+            let FolderRow { source, uid_validity, source_next, mailbox, .. } = row;
+            let name = names.get(&mailbox).cloned();
+            Some(SourceFolder { source: source?, key, uid_validity, source_next, mailbox, name })
+        };
+        Ok(folder_rows(self.rows(), self.at())?.into_iter().filter_map(describe).collect())
+    }
+
+    /// Reads the copy of a folder, with the first `max` messages among `keys`; `None` if no pass has
+    /// opened the folder.
+    ///
+    /// # Errors
+    /// [`Error`] if the store fails or a row is corrupt.
+    pub fn mirrored(
+        &self,
+        folder: &MirrorKey,
+        keys: RangeInclusive<MirrorKey>,
+        max: usize,
+    ) -> Result<Option<MirroredFolder>, Error> {
+        let (rows, account) = (self.rows(), self.at());
+        let stored: Option<FolderRow> = read::row(rows, Kind::Mirror, folder_key(account, folder), decode)?;
+        let Some(FolderRow { mailbox, pass, source_next, .. }) = stored else { return Ok(None) };
+        let (at, mut messages) = (account.mailbox(mailbox), Vec::new());
+        let end = [origin_key(account, folder, keys.end()), vec![0]].concat();
+        for row in read::scan(rows, origin_key(account, folder, keys.start())..end)?.take(max) {
+            let row = row?;
+            let origin = row.key.last_chunk().copied().zip(decode::<OriginRow>(&row.value));
+            let (key, origin) = origin.ok_or_else(|| read::damaged(Kind::Mirror, &row.key))?;
+            let (mut copy, mut unique_id) = (None, None);
+            if let Some(uid) = uid_of_copy(rows, account, mailbox, origin.email)? {
+                copy = read::messages_of(rows, at, &[uid])?.pop();
+                unique_id = read::row(rows, Kind::UniqueId, unique_id_key(at, uid), decode)?;
+            }
+            messages.push(MirroredMessage { key, is_current: origin.pass == pass, copy, unique_id });
+        }
+        let (mailbox, keywords) = (read::mailbox(rows, at)?.map(|row| (at, row)), read::keywords(rows, at)?);
+        Ok(Some(MirroredFolder { mailbox, keywords, source_next, messages }))
+    }
+}
+
+/// The UID of an email in a mailbox, unless the user has moved or deleted it.
+pub(crate) fn uid_of_copy<R: Read + ?Sized>(
+    rows: &R,
+    at: AccountRef,
+    mailbox: MailboxId,
+    email: EmailId,
+) -> Result<Option<Uid>, Error> {
+    let copies = Copies::find(rows, at.index(), email.0)?.map(|row| row.all).unwrap_or_default();
+    Ok(copies.iter().find(|copy| copy.mailbox == mailbox).map(|copy| copy.uid))
 }
 
 /// The key of a folder; with an empty `folder`, the prefix of all.

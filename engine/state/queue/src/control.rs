@@ -1,6 +1,6 @@
 //! The scheduling state of a queue entry, and what operators have decided about it.
 
-use crate::{DsnKind, Entry, LocalAction};
+use crate::{DsnKind, Entry, LocalAction, RelayedCopy};
 pub use estafette_model::{Hold, Transcript};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, DomainId};
@@ -118,6 +118,14 @@ impl Entry {
     pub fn written_to(&self, index: u32) -> Option<&Address> {
         match self.local_actions.get(&index)? {
             LocalAction::Forward(address) => Some(address),
+            _ => None,
+        }
+    }
+
+    /// Returns the copy for an old server that the recipient at `index` stands for.
+    pub fn relayed(&self, index: u32) -> Option<&RelayedCopy> {
+        match self.local_actions.get(&index)? {
+            LocalAction::Relay(copy) => Some(copy),
             _ => None,
         }
     }

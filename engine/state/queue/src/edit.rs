@@ -21,7 +21,8 @@ pub(crate) fn results(
             continue;
         };
         let falls_back = matches!(result.state, State::Failed | State::Expired)
-            && entry.control.forwarders.get(&result.index).is_some_and(|hops| hops.fallback.is_some());
+            && (entry.relayed(result.index).is_some()
+                || entry.control.forwarders.get(&result.index).is_some_and(|hops| hops.fallback.is_some()));
         let owed = if falls_back { Some(DsnKind::Failure) } else { entry.owed(recipient, result.state) };
         let reply = usize::try_from(result.reply).ok().and_then(|reply| replies.get(reply)).cloned();
         if let Some(recipient) = entry.recipients.get_mut(index) {

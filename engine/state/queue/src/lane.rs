@@ -48,6 +48,10 @@ impl Entry {
 
     /// Returns the lane of `recipient`, which has this `index` in the entry.
     pub fn lane(&self, index: u32, recipient: &Recipient) -> Lane {
+        if let Some(copy) = self.relayed(index) {
+            let (domain, via) = (copy.to.domain.clone(), self.route(index).map(str::to_owned));
+            return Lane { destination: Destination::Remote { domain, via }, ..self.local_lane() };
+        }
         if recipient.local.is_some() {
             return self.local_lane();
         }

@@ -56,7 +56,9 @@ pub use info::{EntryInfo, EntryPage, RecipientInfo};
 pub use key::shard_range;
 pub use lane::{Destination, Lane};
 pub use listing::{Listed, Listing, Place, Sort};
-pub use local_action::{AutoReply, FileTarget, LocalAction, Notification, TextKind, WaitingCopy};
+pub use local_action::{
+    AutoReply, FileTarget, LocalAction, Notification, RelayedCopy, TextKind, WaitingCopy,
+};
 pub use read::{Counters, LeaseRow};
 pub use select::{Filter, Selection, select};
 pub use waiting::can_wait;

@@ -2,7 +2,7 @@
 
 use estafette_mailbox::{AutoReplyLimits, Flags, Target};
 use estafette_record::{Decode, Encode, as_bytes};
-use estafette_types::Address;
+use estafette_types::{Address, DsnNotify};
 
 /// A deferred action on behalf of a local recipient.
 #[rustfmt::skip]
@@ -22,6 +22,28 @@ pub enum LocalAction {
     #[n(4)] Notify(#[n(0)] Box<Notification>),
     /// Store the message once the mailbox has room and is not suspended.
     #[n(5)] Wait(#[n(0)] WaitingCopy),
+    /// Relay the message to the domain's old server, unless the recipient has moved here meanwhile.
+    #[n(6)] Relay(#[n(0)] Box<RelayedCopy>),
+}
+
+/// A copy for an old server, with the filter's findings for a later delivery here (decision 119).
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RelayedCopy {
+    /// The recipient's address on the old server.
+    #[n(0)] pub to: Address,
+    /// NOTIFY for the old server. That of the queue recipient governs the DSNs of this server.
+    #[n(1)] pub notify: Option<DsnNotify>,
+    /// The mailbox for the message, if it is spam.
+    #[n(2)] pub spam_target: Option<Target>,
+    /// The likelihood of spam for Sieve, from 0 to 100.
+    #[n(3)] pub spam_percent: Option<u8>,
+    /// Whether the virus scanner has examined all of the message and found nothing.
+    #[n(4)] pub is_virus_free: bool,
+    /// Whether auto-replies are allowed.
+    #[n(5)] pub may_auto_reply: bool,
+    /// Whether Bcc copies and Sieve redirects are allowed.
+    #[n(6)] pub may_forward: bool,
 }
 
 /// A copy that waits for a full or suspended mailbox.

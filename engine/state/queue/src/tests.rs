@@ -234,12 +234,22 @@ fn local_actions_round_trip() {
     let reply = Box::new(reply);
     let (to, from) = (address("n@example.net"), address("r@example.org"));
     let notification = crate::Notification { to, from, importance: 1, subject: "s".into(), text: "t".into() };
+    let relayed = crate::RelayedCopy {
+        to: address("o@example.org"),
+        notify: None,
+        spam_target: None,
+        spam_percent: Some(3),
+        is_virus_free: true,
+        may_auto_reply: true,
+        may_forward: false,
+    };
     let local_actions = [
         (0, LocalAction::File(filing)),
         (1, LocalAction::AutoReply(reply.clone())),
         (2, LocalAction::TransferredReply([3; 16], reply)),
         (3, LocalAction::Forward(recipient("c@example.org").address)),
         (4, LocalAction::Notify(Box::new(notification))),
+        (5, LocalAction::Relay(Box::new(relayed))),
     ];
     let local_actions = local_actions.into();
     let entry =

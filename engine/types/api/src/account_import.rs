@@ -106,6 +106,7 @@ impl AccountImport {
         Onboarding {
             invite,
             welcome: self.welcome,
+            language: None,
             send_to: Some(row.send_to.clone()).filter(|to| !to.is_empty()),
             must_change_password: self.must_change_password && !invite,
         }

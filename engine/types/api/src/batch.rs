@@ -9,7 +9,7 @@ use bytes::{Buf, Bytes};
 /// The media type of a batch.
 pub const MEDIA_TYPE: &str = "application/x-estafette-messages";
 /// The maximum number of messages in a batch.
-pub const MESSAGES_MAX: usize = 256;
+pub const MESSAGES_MAX: usize = 1024;
 /// The maximum length of a header line, including the line feed.
 pub const HEADER_MAX_BYTES: usize = 64 * 1024;
 

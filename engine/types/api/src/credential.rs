@@ -145,6 +145,8 @@ pub struct RecoveryAddressUpdate {
 pub struct NoticeRecipient {
     /// The address. Without one, an invitation is returned, and settings go to the account itself.
     pub to: Option<String>,
+    /// The language of the mail. It becomes the account's preference, unless that is already set.
+    pub language: Option<crate::Language>,
 }
 
 /// A new single-use link.
@@ -166,6 +168,8 @@ pub struct Onboarding {
     pub welcome: bool,
     /// Send the welcome mail to this address, with the link if there is one.
     pub send_to: Option<String>,
+    /// The language of the mail. It becomes the account's preference, unless that is already set.
+    pub language: Option<crate::Language>,
     /// The first sign-in must replace the password.
     pub must_change_password: bool,
 }
@@ -285,4 +289,11 @@ pub struct TakenBack {
     pub recent_changes: Option<Vec<AuditEntry>>,
     /// Whether the audit log has further entries of that period.
     pub more_changes: bool,
+}
+
+/// A name with which an account can log in besides its username and addresses.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct LoginName {
+    /// The name, such as `web12p3`. A login ignores its case.
+    pub name: String,
 }

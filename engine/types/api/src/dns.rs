@@ -29,6 +29,8 @@ pub struct DnsRecord {
     pub description: String,
     /// False if mail works without the record. Its absence is then only a warning.
     pub required: bool,
+    /// True if the record would take mail or clients from the old server of a preparing domain.
+    pub later: bool,
     /// The full name, without a final dot.
     pub name: String,
     /// `MX`, `TXT`, `CNAME`, `SRV` or `TLSA`.
@@ -77,6 +79,8 @@ pub enum DnsPurpose {
     Srv,
     /// The domain's own host name for the manager.
     Manager,
+    /// The domain's own host name for IMAP, POP3 or submission.
+    MailHost,
     /// The keys of an MX host, for DANE (RFC 7672).
     Tlsa,
 }
@@ -97,6 +101,7 @@ impl DnsPurpose {
             DnsPurpose::Autodiscover => "Autodiscover",
             DnsPurpose::Srv => "SRV",
             DnsPurpose::Manager => "Manager",
+            DnsPurpose::MailHost => "Mail host",
         }
     }
 }

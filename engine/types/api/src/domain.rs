@@ -46,6 +46,9 @@ pub struct NewDomain {
     pub administrator: Option<String>,
     /// The invitation and the welcome mail for the administrator. By default nothing is sent.
     pub onboarding: Option<crate::Onboarding>,
+    /// The state, which only operators choose. The default is `live`, but a subdomain that a customer
+    /// adds to a preparing domain is preparing too.
+    pub state: Option<crate::DomainState>,
 }
 
 /// The administrator account that is created together with a domain.
@@ -98,8 +101,21 @@ pub struct DomainUpdate {
     /// A host name for the manager, directly below the domain or a domain alias; `null` removes it.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub manager_host: Option<Option<String>>,
+    /// A host name for IMAP, with the rules of `manager_host`.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub imap_host: Option<Option<String>>,
+    /// A host name for POP3, with the rules of `manager_host`.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub pop_host: Option<Option<String>>,
+    /// A host name for submission, with the rules of `manager_host`.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub smtp_host: Option<Option<String>>,
     /// Whether its accounts see each other in a read-only address book.
     pub address_book: Option<bool>,
+    /// The state. Only operators set another one than `live`, or end `preparing`.
+    pub state: Option<crate::DomainState>,
+    /// Changes the state even if accounts would miss mail.
+    pub force: bool,
 }
 
 /// The body of `PUT /domains/{domain}/catch-all`.

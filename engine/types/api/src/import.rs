@@ -27,7 +27,7 @@ pub struct ImportQuery {
     pub id: String,
 }
 
-/// The options of `POST /accounts/{account}/messages/batch`.
+/// The options of `POST /accounts/{account}/messages/batch` and `…/messages/file`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -67,6 +67,21 @@ pub struct ImportedMessage {
     pub uid_validity: u32,
     /// Whether the import ID was known, so that nothing was added.
     pub duplicate: bool,
+}
+
+/// The result of importing a file. All numbers but `lost_labels` count messages.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ImportedFile {
+    /// The messages that were added, once for each mailbox.
+    pub imported: u64,
+    /// The messages that an earlier import has added to the same mailbox.
+    pub duplicates: u64,
+    /// The messages that were left out, because they exceed the size limit.
+    pub too_large: u64,
+    /// The messages whose end is missing in the file. Their start was imported.
+    pub truncated: u64,
+    /// The labels that are no valid mailbox names, and the mailboxes with too many keywords.
+    pub lost_labels: u64,
 }
 
 /// The result of importing a batch.

@@ -1,8 +1,9 @@
 //! Imports from other servers, exports, and moves between domains.
 
 use crate::account_import::ROWS_MAX;
-use crate::{ErrorBody, ExportFormat, FolderProgress, ImapImportState, ImapSecurity};
+use crate::{ErrorBody, ExportFormat, FolderProgress, FolderRules, ImapImportState, ImapSecurity};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
 /// A step of a pass that copies one folder. Hashes are written as 32 hexadecimal digits.
@@ -22,6 +23,8 @@ pub enum MirrorStep {
     Sweep,
     /// Expunges all messages of the folder, and deletes its mailbox if that is then empty.
     Remove,
+    /// Replaces POP3 unique IDs by `unique_ids`.
+    SetUniqueIds,
 }
 
 /// The body of `POST /accounts/{account}/messages/mirror`. Each step reads only its own fields.
@@ -34,7 +37,7 @@ pub struct MirrorRequest {
     pub source: String,
     /// A hash of the folder's name and UIDVALIDITY, for all steps but `list`.
     pub folder: String,
-    /// The number that `open` returned, for `compare`, `close` and `sweep`.
+    /// The number that `open` returned, for `compare`, `close`, `sweep` and `set-unique-ids`.
     pub pass: u32,
     /// The name of the mailbox, for `open`.
     pub name: String,
@@ -48,6 +51,8 @@ pub struct MirrorRequest {
     pub messages: Vec<MirrorEntry>,
     /// The folder's UIDNEXT, for `open` and `close`.
     pub uid_next: u32,
+    /// The POP3 unique ID of each UID, for `set-unique-ids`.
+    pub unique_ids: BTreeMap<u32, String>,
 }
 
 /// A message of the source.
@@ -155,6 +160,14 @@ pub struct NewImapImports {
     pub password: Option<String>,
     /// Whether mail that the old server has lost since the previous pass stays here.
     pub keep_deleted: bool,
+    /// Whether unique IDs are read from the host's POP3 service. `pop3_port` and `pop3_security` imply it.
+    pub pop3: bool,
+    /// The port of the POP3 service. The default is 995, or 110 without implicit TLS.
+    pub pop3_port: Option<u16>,
+    /// The protection of the POP3 connection. The default is `security`.
+    pub pop3_security: Option<ImapSecurity>,
+    /// The choice and the names of the folders.
+    pub folders: FolderRules,
     /// Whether only the logins are tried, for at most 50 accounts, and no job is started.
     pub test: bool,
 }
@@ -201,6 +214,8 @@ pub struct ImapImport {
     pub expunged: u64,
     /// An error that concerns the whole account.
     pub error: Option<String>,
+    /// Remarks that are no errors, such as the folders that were left out on purpose.
+    pub notes: Vec<String>,
     /// The folders, at most 500. A list of jobs has only those with an error.
     pub folders: Vec<FolderProgress>,
 }

@@ -43,6 +43,7 @@ mod import_export;
 mod list;
 mod mailbox;
 mod message_log;
+mod migration;
 mod own_account;
 mod permissions;
 mod quarantine;
@@ -54,6 +55,7 @@ mod search;
 mod search_index;
 mod send_as;
 mod sending;
+mod service_mail;
 mod session;
 mod shaping;
 mod sign_in;
@@ -90,10 +92,11 @@ pub use cluster::{
     ReplicaChecksum, StartedMigration,
 };
 pub use credential::{
-    AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, NewAppPassword, NewSecondFactor,
-    NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink, PasswordConfirmation,
-    PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate, RecoveryCodes, ReviewedForward,
-    SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
+    AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, LoginName, NewAppPassword,
+    NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink,
+    PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate,
+    RecoveryCodes, ReviewedForward, SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken,
+    TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
@@ -110,7 +113,7 @@ pub use history::{
     HistoryRestored, MailHistory, MomentQuery, PastDocument, PastDocumentQuery, PastMailbox, PastMessage,
     PastMessagePreview, PastMessageQuery, PastMessageState,
 };
-pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedMessage};
+pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedFile, ImportedMessage};
 pub use import_export::{
     AccountMove, DomainRename, ExportQuery, ImapImport, ImapImportQuery, ImapImportStart, ImapImportUpdate,
     ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
@@ -121,10 +124,15 @@ pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use message_log::{
     Statistics, StatisticsQuery, StatisticsRow, Trace, TraceEvent, TracePage, TraceQuery, TraceRecipient,
 };
+pub use migration::{
+    AccountMigration, AccountMigrationQuery, AccountMigrationUpdate, DomainMigration, MigrationFinishQuery,
+    MigrationStart, NewMigrationBatch, OldServer, OldServerCheck, OldServerTest, OldServerUpdate,
+    OldServiceUpdate,
+};
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
-    DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, LargestMessages,
-    MessageSummary, NewDisposableAlias,
+    DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, FolderNaming, LargestMessages,
+    MessageSummary, NewDisposableAlias, NewFolderNaming,
 };
 pub use permissions::{
     Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
@@ -152,6 +160,7 @@ pub use sending::{
     MailingConfirmation, MailingProof, NamedLimit, NewHold, Sender, SenderQuery, SenderQueueChange,
     SenderUpdate, SendingLimit, SendingRate, SendingRateQuery,
 };
+pub use service_mail::{ServiceMail, ServiceMailUpdate};
 pub use session::{
     EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
     SessionPage, SessionQuery,

@@ -5,6 +5,29 @@ use crate::EmptyTarget;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// The response of `/accounts/{account}/folder-naming`: how IMAP clients and Sieve scripts name folders.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FolderNaming {
+    /// The character between the levels of a name.
+    pub separator: String,
+    /// The prefix of the personal namespace, such as `INBOX.`, or the empty string.
+    pub prefix: String,
+}
+
+/// The body of `PUT /accounts/{account}/folder-naming`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewFolderNaming {
+    /// The character between the levels of a name, such as `/` or `.`.
+    pub separator: String,
+    /// The prefix, which ends with the separator. By default there is none.
+    #[serde(default)]
+    pub prefix: String,
+    /// For imports: changes nothing if a naming was chosen before, or if the account is in use here.
+    #[serde(default)]
+    pub if_unused: bool,
+}
+
 /// The response of `/accounts/{account}/delivery`: where the account's mail goes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AccountDelivery {

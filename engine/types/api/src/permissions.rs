@@ -18,6 +18,9 @@ pub struct Access {
     pub domains: Vec<DomainAccess>,
     /// What the account may do with itself.
     pub permissions: Permissions,
+    /// Present and true while the old server of a migrating domain has the account's mail and password.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_old_server: bool,
 }
 
 /// The rights of an account in one domain.

@@ -103,6 +103,8 @@ pub struct AccountInfo {
     pub created_ms: u64,
     /// The time of the last password change, in milliseconds since the Unix epoch, or 0.
     pub password_ms: u64,
+    /// The phase of its move from the old server; `null` if its domain is live.
+    pub migration: Option<crate::MigrationPhase>,
 }
 
 named_enum! {

@@ -5,6 +5,22 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+named_enum! {
+    /// A service for which a domain can have its own host name. The name is the customary first label.
+    #[derive(Default)]
+    pub enum HostService {
+        /// The manager, the webmail, and all else that uses HTTPS.
+        #[default]
+        Webmail = (0, "webmail"),
+        /// IMAP and ManageSieve.
+        Imap = (1, "imap"),
+        /// POP3.
+        Pop = (2, "pop"),
+        /// Submission.
+        Smtp = (3, "smtp"),
+    }
+}
+
 /// The body of `POST /plans`. An omitted limit means unlimited.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
@@ -96,6 +112,8 @@ pub struct DomainInfo {
     pub default_quota_bytes: u64,
     /// The username of its administrator.
     pub administrator: String,
+    /// Which server is responsible for its mail.
+    pub state: crate::DomainState,
     /// Whether mail and logins are rejected.
     pub suspended: bool,
     /// The name of the customer or the parent domain whose suspension covers this domain.
@@ -104,6 +122,14 @@ pub struct DomainInfo {
     pub catch_all: Option<String>,
     /// The domain's own host name for the manager.
     pub manager_host: Option<String>,
+    /// The domain's own host name for IMAP.
+    pub imap_host: Option<String>,
+    /// The domain's own host name for POP3.
+    pub pop_host: Option<String>,
+    /// The domain's own host name for submission.
+    pub smtp_host: Option<String>,
+    /// Those of its host names that lead here and have a certificate. Only these are announced.
+    pub working_hosts: Vec<String>,
     /// Whether its accounts see each other in a read-only address book.
     pub address_book: bool,
     /// Whether the storage of its plan limits real use instead of the sum of quotas.

@@ -42,6 +42,68 @@ impl ImapImportState {
     }
 }
 
+/// The most entries of [`FolderRules`], and the longest name in one, in bytes.
+const RULES_MAX: usize = 64;
+const RULE_MAX_BYTES: usize = 255;
+
+/// The choice and the names of the folders that are copied from an IMAP server.
+///
+/// A folder is named as on the old server, or with `/` between its levels and without the prefix of
+/// the personal namespace. A rule also applies to the subfolders.
+#[rustfmt::skip]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+#[serde(default, deny_unknown_fields)]
+pub struct FolderRules {
+    /// The folders that are left out. `*` stands for any text.
+    #[n(0)] pub exclude: Vec<String>,
+    /// The folders that get another name. The first entry that matches is used.
+    #[n(1)] pub map: Vec<FolderMapping>,
+    /// The prefixes of the namespaces that are copied beside that of INBOX (RFC 2342).
+    #[n(2)] pub namespaces: Vec<String>,
+}
+
+/// Another name for a folder of the old server. Its text form is `FROM=TO`.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+#[serde(deny_unknown_fields)]
+pub struct FolderMapping {
+    /// The folder on the old server.
+    #[n(0)] pub from: String,
+    /// The mailbox here, with `/` between its levels.
+    #[n(1)] pub to: String,
+}
+
+impl std::str::FromStr for FolderMapping {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<FolderMapping, &'static str> {
+        let (from, to) = text.rsplit_once('=').ok_or("write the two names as FROM=TO")?;
+        Ok(FolderMapping { from: from.to_owned(), to: to.to_owned() })
+    }
+}
+
+impl FolderRules {
+    /// Validates the rules.
+    ///
+    /// # Errors
+    /// An explanation if there are too many rules, or a name is invalid.
+    pub fn check(&self) -> Result<(), &'static str> {
+        if self.exclude.len() + self.map.len() + self.namespaces.len() > RULES_MAX {
+            return Err("at most 64 folders and namespaces can be named");
+        }
+        let mapped = self.map.iter().flat_map(|one| [&one.from, &one.to]);
+        let mut names = self.exclude.iter().chain(mapped);
+        let is_bad = |name: &String| name.len() > RULE_MAX_BYTES || name.contains(char::is_control);
+        if names.any(|name| name.is_empty() || is_bad(name)) || self.namespaces.iter().any(is_bad) {
+            return Err("a folder name must have 1 to 255 bytes and no control character");
+        }
+        if self.map.iter().any(|one| one.to.split('/').any(str::is_empty)) {
+            return Err("the new name of a folder must have no empty level");
+        }
+        Ok(())
+    }
+}
+
 /// The progress in one folder.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
@@ -55,7 +117,7 @@ pub struct FolderProgress {
     #[n(2)] pub done: u64,
     /// Whether the mailbox has the old server's UIDVALIDITY and UIDs.
     #[n(3)] pub keeps_uids: bool,
-    /// The first error.
+    /// The first errors.
     #[n(4)] pub error: Option<String>,
 }
 

@@ -61,6 +61,10 @@ named_enum! {
         Hidden = (9, "hidden"),
         /// The mailbox is full. Its copy waits if another recipient accepts the mail.
         Full = (10, "full"),
+        /// It is sent to the domain's old server.
+        OldServer = (11, "old-server"),
+        /// It waits in the queue, because the account is being switched to this server.
+        Switching = (12, "switching"),
     }
 }
 
@@ -87,6 +91,10 @@ named_enum! {
         MailboxFull = (8, "mailbox-full"),
         /// The address has reached a limit on forwarded mail (450 4.7.1).
         ForwardingLimit = (9, "forwarding-limit"),
+        /// The domain is preparing, so its mail follows the MX records (550 5.7.1).
+        Preparing = (10, "preparing"),
+        /// The old server does not say whether it has the address (450 4.1.1).
+        Unverified = (11, "unverified"),
     }
 }
 

@@ -16,7 +16,7 @@ use super::rope::Rope;
 use super::sequence::NumberSet;
 use super::utf7;
 use bytes::Bytes;
-use estafette_types::{ModSeq, UidValidity};
+use estafette_types::{FolderNaming, ModSeq, UidValidity};
 use std::collections::BTreeSet;
 use std::fmt::{Arguments, Write};
 
@@ -31,6 +31,8 @@ const DIGITS_MAX: usize = 20;
 pub struct Encoder {
     pub(super) out: Rope,
     pub(super) dialect: Dialect,
+    /// The form in which mailbox names are written.
+    pub(crate) naming: FolderNaming,
 }
 
 impl Write for Rope {
@@ -43,7 +45,7 @@ impl Write for Rope {
 impl Encoder {
     /// Creates an empty encoder.
     pub fn new(dialect: Dialect) -> Encoder {
-        Encoder { out: Rope::new(), dialect }
+        Encoder { out: Rope::new(), dialect, naming: FolderNaming::default() }
     }
 
     /// The number of buffered bytes.
@@ -238,15 +240,15 @@ impl Encoder {
     fn list_line(&mut self, verb: &str, entry: &ListEntry) {
         let names: Vec<&str> = entry.attributes.iter().map(|attribute| attribute.as_str()).collect();
         self.print(format_args!("* {verb} ({}) ", names.join(" ")));
-        self.delimiter(entry.delimiter);
+        self.delimiter(self.naming.separator());
         self.raw(" ");
         self.mailbox(&entry.mailbox);
     }
 
     /// `* LIST (\Noselect) "/" ""`: the response to `LIST "" ""` (RFC 9051 §6.3.9).
-    pub fn list_delimiter(&mut self, verb: &str, delimiter: char) {
+    pub fn list_delimiter(&mut self, verb: &str) {
         self.print(format_args!("* {verb} (\\Noselect) "));
-        self.delimiter(delimiter);
+        self.delimiter(self.naming.separator());
         self.raw(" \"\"\r\n");
     }
 
@@ -385,7 +387,7 @@ impl Encoder {
         self.raw("* ESEARCH (TAG ");
         self.string(tag.as_str().as_bytes());
         self.raw(" MAILBOX ");
-        let name = self.name(mailbox.as_str());
+        let name = self.name(&mailbox.to_client(&self.naming));
         self.string(name.as_bytes());
         self.print(format_args!(" UIDVALIDITY {uid_validity}) UID"));
         self.search_results(found);
@@ -458,7 +460,7 @@ impl Encoder {
 
     /// `mailbox`, in modified UTF-7 or UTF-8.
     pub(super) fn mailbox(&mut self, mailbox: &Mailbox) {
-        let name = self.name(mailbox.as_str());
+        let name = self.name(&mailbox.to_client(&self.naming));
         self.astring(name.as_bytes());
     }
 

@@ -18,6 +18,7 @@ pub mod flag;
 pub mod framer;
 pub mod mailbox;
 pub mod metadata;
+mod naming;
 pub mod notify;
 pub mod order;
 pub mod parse;

@@ -310,8 +310,6 @@ impl MailboxAttribute {
 pub struct ListEntry {
     /// The attributes, in output order.
     pub attributes: Vec<MailboxAttribute>,
-    /// The hierarchy delimiter.
-    pub delimiter: char,
     /// The name.
     pub mailbox: Mailbox,
     /// `("CHILDINFO" ("SUBSCRIBED"))`: with RECURSIVEMATCH, children match that are not listed.

@@ -3,7 +3,7 @@
 use super::command::Mailbox;
 use super::fetch::{Partial, Section};
 use super::parse;
-use estafette_types::{Uid, UidValidity};
+use estafette_types::{FolderNaming, Uid, UidValidity};
 
 /// The longest URL, in bytes. It admits the longest mailbox name in percent-encoding.
 pub const URL_MAX_BYTES: usize = 4096;
@@ -26,7 +26,7 @@ pub struct MessageUrl {
 impl MessageUrl {
     /// Parses a URL. One that does not begin with a slash and a mailbox name is relative to
     /// `selected` (RFC 4469 §3). Returns `None` for an invalid URL, and for one with a server name.
-    pub fn parse(url: &str, selected: Option<&Mailbox>) -> Option<MessageUrl> {
+    pub fn parse(url: &str, selected: Option<&Mailbox>, naming: &FolderNaming) -> Option<MessageUrl> {
         if url.starts_with("//") || url.get(..5).is_some_and(|start| start.eq_ignore_ascii_case("imap:")) {
             return None;
         }
@@ -35,7 +35,7 @@ impl MessageUrl {
             "" => selected?.clone(),
             path => {
                 let name = percent_decoded(path.strip_prefix('/').unwrap_or(path))?;
-                Mailbox::new(std::str::from_utf8(&name).ok()?)?
+                Mailbox::from_client(std::str::from_utf8(&name).ok()?, naming)?
             }
         };
         let mut segments = segments.peekable();
@@ -89,13 +89,18 @@ mod tests {
     #[test]
     fn all_components_are_read() {
         let text = "/Entw%C3%BCrfe/a%3Bb;UIDVALIDITY=7/;uid=20/;section=1.2.MIME/;PARTIAL=3.4";
-        let url = MessageUrl::parse(text, None).unwrap();
+        let url = MessageUrl::parse(text, None, FolderNaming::stored()).unwrap();
         assert_eq!((url.mailbox.as_str(), url.uid.value()), ("Entwürfe/a;b", 20));
         assert_eq!(url.uid_validity.map(|validity| validity.0.get()), Some(7));
         assert_eq!((url.section.part.to_string(), url.section.text), ("1.2".into(), Some(SectionText::Mime)));
         assert_eq!(url.partial, Some(Partial { offset: 3, length: 4 }));
         for relative in [";UID=3", "/;UID=3"] {
-            assert!(MessageUrl::parse(relative, Some(&Mailbox::inbox())).unwrap().mailbox.is_inbox());
+            assert!(
+                MessageUrl::parse(relative, Some(&Mailbox::inbox()), FolderNaming::stored())
+                    .unwrap()
+                    .mailbox
+                    .is_inbox()
+            );
         }
     }
 
@@ -115,7 +120,7 @@ mod tests {
             "//example.org/INBOX/;UID=1",
             "imap://example.org/INBOX/;UID=1",
         ] {
-            assert_eq!(MessageUrl::parse(text, None), None, "{text}");
+            assert_eq!(MessageUrl::parse(text, None, FolderNaming::stored()), None, "{text}");
         }
     }
 }

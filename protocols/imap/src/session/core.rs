@@ -23,11 +23,12 @@ use crate::codec::sequence::NumberSet;
 use bytes::Bytes;
 use estafette_machine::{Now, SpoolHandle, Tls};
 use estafette_sasl::Exchange;
-use estafette_types::{ModSeq, Rights, Uid, UidSet};
+use estafette_types::{FolderNaming, ModSeq, Rights, Uid, UidSet};
 use std::borrow::Cow;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// The hierarchy delimiter.
+/// The hierarchy delimiter of stored names. The codec translates those of the client.
 pub(crate) const DELIMITER: char = '/';
 
 /// The part of a session that its commands work with.
@@ -46,6 +47,10 @@ pub(crate) struct Core {
     pub(crate) compression: Option<Box<Compression>>,
     /// Whether one node has authenticated the client and another one serves it.
     pub(crate) proxied: bool,
+    /// Whether ID may name the client, which ends with the login.
+    pub(crate) trusts_proxy: bool,
+    /// The client that ID has named, until the driver takes it.
+    pub(crate) named_client: Option<Box<SocketAddr>>,
     /// Present after the login.
     pub(crate) account: Option<Account>,
     /// The selected mailbox.
@@ -260,6 +265,8 @@ impl Core {
             tls: None,
             compression: None,
             proxied: false,
+            trusts_proxy: false,
+            named_client: None,
             account: None,
             view: None,
             enabled: Enabled::default(),
@@ -280,7 +287,8 @@ impl Core {
 
     /// Takes the output of this step, and switches the encoder to the current dialect.
     pub(crate) fn take_output(&mut self) -> Vec<Bytes> {
-        let fresh = Encoder::new(self.dialect());
+        let mut fresh = Encoder::new(self.dialect());
+        std::mem::swap(&mut fresh.naming, &mut self.encoder.naming);
         let mut pieces = std::mem::take(&mut self.pieces);
         pieces.extend(std::mem::replace(&mut self.encoder, fresh).into_pieces());
         let count: usize = pieces.iter().map(Bytes::len).sum();
@@ -289,6 +297,11 @@ impl Core {
             Some(compression) if count > 0 => vec![compression.deflate(&pieces)],
             _ => pieces,
         }
+    }
+
+    /// The account's separator and prefix at the time of the login.
+    pub(crate) fn naming(&self) -> &FolderNaming {
+        &self.encoder.naming
     }
 
     pub(crate) fn dialect(&self) -> Dialect {

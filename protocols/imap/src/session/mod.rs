@@ -53,6 +53,8 @@ use crate::codec::response::{Code, Condition};
 use bytes::BytesMut;
 use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::Exchange;
+use estafette_types::FolderNaming;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -107,10 +109,16 @@ impl Session {
 
     /// Creates a proxied session in the authenticated state. Another node has already sent the
     /// greeting and the login response. The arguments are those of [`Response::LoggedIn`].
-    pub fn proxied(config: Arc<Config>, append_limit: u64, jmap_access: bool) -> Session {
+    pub fn proxied(
+        config: Arc<Config>,
+        append_limit: u64,
+        jmap_access: bool,
+        naming: FolderNaming,
+    ) -> Session {
         let mut session = Session::new(config);
         session.core.account = Some(Account { append_limit, jmap_access });
         session.core.proxied = true;
+        session.core.encoder.naming = naming;
         session.framer = Framer::new(session.limits_after_login());
         session
     }
@@ -237,7 +245,7 @@ impl Session {
                     ));
                 }
                 Framed::Frame(frame) => {
-                    return Some(match parse::command(&frame, self.core.dialect()) {
+                    return Some(match parse::command_in(&frame, self.core.dialect(), self.core.naming()) {
                         Ok(command) => {
                             let next = commands::start(&mut self.core, command);
                             self.core.spool_handles.clear();
@@ -491,6 +499,14 @@ impl SessionMachine for Session {
         self.core.proxied = true;
         self.responded(now, response, out);
         BytesMut::new()
+    }
+
+    fn trust_proxy(&mut self) {
+        self.core.trusts_proxy = true;
+    }
+
+    fn take_client(&mut self) -> Option<SocketAddr> {
+        self.core.named_client.take().map(|client| *client)
     }
 
     fn secured(&mut self, now: Now, tls: Tls, _out: &mut Actions<Request>) {

@@ -3,9 +3,10 @@
 //! The tree contains every ancestor of every name, even one that is not a mailbox. Names are
 //! sorted, so a parent precedes its children.
 
-use super::core::DELIMITER;
 use super::request::MailboxInfo;
+use crate::codec::command::Mailbox;
 use crate::codec::pattern::Pattern;
+use estafette_types::FolderNaming;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A node of the hierarchy.
@@ -24,11 +25,26 @@ pub(crate) struct Named<'a> {
 #[derive(Debug)]
 pub(crate) struct Names<'a> {
     nodes: BTreeMap<&'a str, Named<'a>>,
+    delimiter: char,
+}
+
+/// Gives the mailboxes the names that the client sees, because a prefix changes the hierarchy.
+pub(crate) fn with_client_names(mailboxes: Vec<MailboxInfo>, naming: &FolderNaming) -> Vec<MailboxInfo> {
+    if naming.is_default() {
+        return mailboxes;
+    }
+    let renamed =
+        |info: MailboxInfo| Some(MailboxInfo { name: Mailbox::new(&info.name.to_client(naming))?, ..info });
+    mailboxes.into_iter().filter_map(renamed).collect()
 }
 
 impl<'a> Names<'a> {
     /// Builds the tree. `choose` applies the selection options.
-    pub(crate) fn new(mailboxes: &'a [MailboxInfo], choose: impl Fn(&MailboxInfo) -> bool) -> Names<'a> {
+    pub(crate) fn new(
+        mailboxes: &'a [MailboxInfo],
+        delimiter: char,
+        choose: impl Fn(&MailboxInfo) -> bool,
+    ) -> Names<'a> {
         let mut nodes: BTreeMap<&str, Named<'_>> = BTreeMap::new();
         for info in mailboxes {
             let name = info.name.as_str();
@@ -36,14 +52,14 @@ impl<'a> Names<'a> {
             let node = nodes.entry(name).or_default();
             node.info = Some(info);
             node.chosen = chosen;
-            for (end, _) in name.match_indices(DELIMITER).filter(|(end, _)| *end > 0) {
+            for (end, _) in name.match_indices(delimiter).filter(|(end, _)| *end > 0) {
                 let Some(level) = name.get(..end) else { continue };
                 let above = nodes.entry(level).or_default();
                 above.has_children |= info.id.is_some();
                 above.chosen_below |= chosen;
             }
         }
-        Names { nodes }
+        Names { nodes, delimiter }
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Named<'a>> {
@@ -55,7 +71,7 @@ impl<'a> Names<'a> {
         let chosen = self.nodes.iter().filter(|(_, node)| node.chosen).map(|(name, _)| *name);
         let unmatched = chosen.filter(|name| !patterns.iter().any(|one| one.matches(name)));
         unmatched
-            .flat_map(|name| name.match_indices(DELIMITER).filter_map(|(end, _)| name.get(..end)))
+            .flat_map(|name| name.match_indices(self.delimiter).filter_map(|(end, _)| name.get(..end)))
             .collect()
     }
 

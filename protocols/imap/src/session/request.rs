@@ -364,7 +364,11 @@ pub enum Response {
         append_limit: u64,
         /// Whether the credentials are also valid for JMAP (RFC 9698 §3).
         jmap_access: bool,
+        /// The form in which the client names mailboxes.
+        naming: estafette_types::FolderNaming,
     },
+    /// Authentication succeeded at another server, which has these capabilities and takes over the session.
+    LoggedInElsewhere(Vec<String>),
     /// The SCRAM exchange continues with this challenge.
     Challenge(scram::Challenge),
     /// Authentication failed, or the account may not log in.

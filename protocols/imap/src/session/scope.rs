@@ -8,6 +8,7 @@ use super::core::DELIMITER;
 use super::share::OTHER_USERS;
 use crate::codec::command::Mailbox;
 use crate::codec::notify::{Events, MailboxFilter};
+use estafette_types::FolderNaming;
 use std::collections::BTreeMap;
 
 /// The approximate memory of a map entry in bytes, without its name.
@@ -56,20 +57,32 @@ pub(crate) fn is_shared(name: &str) -> bool {
 }
 
 impl Scope {
-    pub(crate) fn new(groups: impl IntoIterator<Item = (MailboxFilter, Events)>) -> Scope {
+    pub(crate) fn new(
+        groups: impl IntoIterator<Item = (MailboxFilter, Events)>,
+        naming: &FolderNaming,
+    ) -> Scope {
         let mut scope = Scope::default();
         for (filter, events) in groups {
             let add = |rules: &mut BTreeMap<String, Rule>, names: &[Mailbox]| {
                 names.iter().for_each(|name| rules.entry(canonical(name)).or_default().add(events));
             };
+            let has_root = |names: &[Mailbox]| names.iter().any(|name| name.is_personal_root(naming));
             match filter {
                 MailboxFilter::Personal => scope.personal.add(events),
                 MailboxFilter::Subscribed => scope.subscribed.add(events),
-                MailboxFilter::Subtree(names) => add(&mut scope.subtrees, &names),
+                MailboxFilter::Subtree(names) => {
+                    add(&mut scope.subtrees, &names);
+                    if has_root(&names) {
+                        scope.personal.add(events);
+                    }
+                }
                 MailboxFilter::Mailboxes(names) => add(&mut scope.named, &names),
                 MailboxFilter::SubtreeOne(names) => {
                     add(&mut scope.named, &names);
                     add(&mut scope.children, &names);
+                    if has_root(&names) {
+                        scope.children.entry(String::new()).or_default().add(events);
+                    }
                 }
             }
             scope.all = scope.all.with(events);

@@ -4,8 +4,7 @@ use super::flags::{Flags, SystemFlags};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, MailboxId, Rights};
 
-/// The first level of the names of other users' mailboxes.
-pub const OTHER_USERS: &str = "Other Users";
+pub use estafette_types::OTHER_USERS;
 
 /// The ID by which requests and responses refer to any mailbox of another user. No mailbox of an
 /// account has it.

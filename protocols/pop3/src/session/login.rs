@@ -1,4 +1,4 @@
-//! The AUTHORIZATION state: USER and PASS, AUTH (RFC 5034), STLS, UTF8.
+//! The AUTHORIZATION state: USER and PASS, AUTH (RFC 5034), STLS, UTF8, XCLIENT.
 
 use super::{Out, Pending, Session, State, code};
 use crate::command::Command;
@@ -20,6 +20,11 @@ impl Session {
                 self.reply("+OK Begin TLS negotiation now", out);
                 out.push(Action::StartTls);
             }
+            Command::Xclient(client) if self.trusts_proxy => {
+                (self.named_client, self.trusts_proxy) = (client, client.is_none());
+                self.reply("+OK Updated", out);
+            }
+            Command::Xclient(_) => self.reply("-ERR XCLIENT is not allowed from this address", out),
             Command::Utf8 => {
                 self.utf8 = true;
                 self.reply("+OK UTF8", out);

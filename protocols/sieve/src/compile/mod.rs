@@ -34,7 +34,12 @@ pub(crate) fn script(commands: &[Call]) -> Result<Script, Error> {
         compiler.require(command)?;
     }
     let steps = compiler.block(rest)?;
-    Ok(Script { steps, has_variables: compiler.has("variables"), globals: compiler.globals })
+    Ok(Script {
+        steps,
+        has_variables: compiler.has("variables"),
+        globals: compiler.globals,
+        is_rule_list: false,
+    })
 }
 
 #[derive(Default)]

@@ -34,7 +34,7 @@ pub const ITEMS_MAX: usize = 50;
 pub const TEXT_MAX_BYTES: usize = 1000;
 
 /// The start of the comment that holds a rule's name.
-const NAME_PREFIX: &str = "# Rule: ";
+pub(crate) const NAME_PREFIX: &str = "# Rule: ";
 const SEEN: &str = "\\Seen";
 const FLAGGED: &str = "\\Flagged";
 

@@ -30,7 +30,7 @@ impl Run<'_> {
         mailbox: Option<&Text>,
         attributes: &[Text],
     ) -> Result<bool, Problem> {
-        let mailbox = self.maybe(mailbox)?;
+        let mailbox = self.maybe_mailbox(mailbox)?;
         self.all(attributes, |context, attribute| {
             Ok(context
                 .mailbox_with_use(attribute)?
@@ -50,7 +50,17 @@ impl Run<'_> {
                 return Ok(found);
             }
         }
-        self.expand(mailbox)
+        Ok(self.maybe_mailbox(Some(mailbox))?.unwrap_or_default())
+    }
+
+    /// Expands an optional mailbox argument to a stored name.
+    pub(super) fn maybe_mailbox(&mut self, mailbox: Option<&Text>) -> Result<Option<String>, Problem> {
+        let name = self.maybe(mailbox)?;
+        Ok(if self.scope.script.is_rule_list {
+            name
+        } else {
+            name.map(|name| self.mail.context.stored_name(name))
+        })
     }
 
     /// `duplicate` (RFC 7352 §3). Only earlier deliveries count, so a repeated test has the same result.

@@ -391,12 +391,14 @@ impl Run<'_> {
             }
             Test::Not(test) => self.holds(test).map(|holds| !holds),
             Test::Exists { names, parts } => self.exists(names, *parts),
-            Test::MailboxExists(names) => self.all(names, |context, name| context.mailbox_exists(name)),
+            Test::MailboxExists(names) => {
+                self.all(names, |context, name| context.mailbox_exists(&context.stored_name(name.to_owned())))
+            }
             Test::SpecialUseExists { mailbox, attributes } => {
                 self.special_use_exists(mailbox.as_ref(), attributes)
             }
             Test::AnnotationExists { mailbox, names } => {
-                let mailbox = self.maybe(mailbox.as_ref())?;
+                let mailbox = self.maybe_mailbox(mailbox.as_ref())?;
                 self.all(names, |context, name| Ok(context.annotation(mailbox.as_deref(), name)?.is_some()))
             }
             Test::ValidNotifyMethod(uris) => self.all(uris, |_, uri| Ok(crate::mailto::parse(uri).is_some())),

@@ -103,7 +103,7 @@ impl Run<'_> {
                 return self.item(self.mail.context.environment(&item), is_counted);
             }
             Source::Annotation { mailbox, name } => {
-                let (mailbox, name) = (self.maybe(mailbox.as_ref())?, self.expand(name)?);
+                let (mailbox, name) = (self.maybe_mailbox(mailbox.as_ref())?, self.expand(name)?);
                 return self.item(self.mail.context.annotation(mailbox.as_deref(), &name)?, is_counted);
             }
             // Nobody knows whether the recipient of a mail is online (RFC 5436 §2.2).

@@ -61,6 +61,8 @@ pub(super) struct Sending {
     reading: bool,
     /// Whether DATA or BDAT was sent.
     body_announced: bool,
+    /// Whether the transaction only verifies its recipients.
+    is_probe: bool,
 }
 
 impl Sending {
@@ -78,11 +80,14 @@ impl Sending {
             body: None,
             reading: false,
             body_announced: false,
+            is_probe: false,
         }
     }
 
     /// The first commands; with PIPELINING all up to DATA (RFC 2920 §3.1).
-    pub(super) fn start(&mut self) -> String {
+    pub(super) fn start(&mut self, is_probe: bool) -> String {
+        self.is_probe = is_probe;
+        self.server.pipelining &= !is_probe;
         let mut text = self.message.mail_command(self.mode, &self.server);
         self.awaited.push_back(Awaited::Mail);
         let most = self.server.recipients_max.unwrap_or(usize::MAX);
@@ -146,7 +151,7 @@ impl Sending {
     fn recipient_replied(&mut self, index: usize, reply: Reply) {
         let outcome = match &self.mail_refusal {
             Some(refusal) => Some(Outcome::of(refusal.clone())),
-            None if reply.is_positive() => None,
+            None if reply.is_positive() && !self.is_probe => None,
             None if reply.is_recipient_limit() => Some(Outcome::Transient(reply)),
             None => Some(Outcome::of(reply)),
         };
@@ -206,6 +211,9 @@ impl Sending {
             return Next::Await;
         }
         if let Some(refusal) = self.mail_refusal.take() {
+            if self.is_probe {
+                self.outcomes.fill(Some(Outcome::Transient(refusal.clone())));
+            }
             self.settle(&refusal);
             return Next::Abort;
         }

@@ -8,6 +8,7 @@ use crate::codec::ReplyReader;
 use crate::{Reply, ReplyClass, Secret};
 use bytes::{Bytes, BytesMut};
 use estafette_sasl::{Credentials, encode_response};
+use estafette_types::Envelope;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +26,9 @@ pub enum Event<'a> {
     TlsFailed,
     /// Send this message. Only after [`ClientAction::Ready`], once for each.
     Mail(Box<Outgoing>),
+    /// Like `Mail`, but ends the transaction before the data. The outcomes are the replies to RCPT. A
+    /// refusal of MAIL says nothing about the recipients, and counts as transient.
+    Verify(Box<Envelope>),
     /// The data for [`ClientAction::Read`]. Empty if the message cannot be read.
     Text(Vec<Bytes>),
     /// The result of [`ClientAction::Scan`]. `None` if the message cannot be read.
@@ -180,7 +184,8 @@ impl Client {
             Event::Received(input) => self.received(input),
             Event::Secured => self.secured(),
             Event::TlsFailed => self.fail(Reply::new(454, (4, 7, 5), "Cannot start TLS: handshake failure")),
-            Event::Mail(message) => self.mail(*message),
+            Event::Mail(message) => self.mail(*message, false),
+            Event::Verify(envelope) => self.mail(Outgoing::new(*envelope, Vec::new()), true),
             Event::Drained => self.pump(),
             Event::Text(pieces) => self.text(pieces),
             Event::Scanned(scanned) => self.scanned(scanned),
@@ -375,7 +380,7 @@ impl Client {
         self.out.push(ClientAction::Ready);
     }
 
-    fn mail(&mut self, message: Outgoing) {
+    fn mail(&mut self, message: Outgoing, is_probe: bool) {
         if !matches!(self.phase, Phase::Idle) {
             return;
         }
@@ -395,7 +400,7 @@ impl Client {
         };
         self.mails += 1;
         let mut sending = Sending::new(message, mode, self.config.lmtp, self.server.clone());
-        let text = sending.start();
+        let text = sending.start(is_probe);
         self.phase = Phase::Sending(Box::new(sending));
         self.command(text);
     }
@@ -479,7 +484,7 @@ impl Client {
             return self.unsent(message.envelope.recipients.len(), &unreadable());
         }
         message.scanned = scanned;
-        self.mail(*message);
+        self.mail(*message, false);
     }
 
     /// Ends the session: reports the outcomes of an open transaction and the failure, and closes.

@@ -63,12 +63,16 @@ fn challenge(session: &mut Session, exchange: Exchange, out: &mut Out) {
     session.reply(&reply, out);
 }
 
+pub(super) fn success() -> Reply {
+    Reply::new(235, (2, 7, 0), "Authentication successful")
+}
+
 pub(super) fn responded(session: &mut Session, response: Response, out: &mut Out) {
     let refusal = match response {
         Response::LoggedIn(identity) => {
             Arc::make_mut(&mut session.peer).identity = Some(identity);
             session.needs_greeting = false;
-            session.reply(&Reply::new(235, (2, 7, 0), "Authentication successful"), out);
+            session.reply(&success(), out);
             return;
         }
         Response::Challenge(next) => return challenge(session, next.into(), out),

@@ -43,15 +43,22 @@ fn begin(session: &mut Session, name: &str, extended: bool, lmtp: bool) -> Outco
     if name.is_empty() {
         return Err(Error::Syntax("HELO/EHLO hostname").reply());
     }
-    // Devices send any text. As in Postfix, characters that could break a header become `?`.
-    let safe = |c: char| if c.is_ascii_graphic() && !"()<>\\\";,@".contains(c) { c } else { '?' };
     session.transaction = None;
     session.needs_greeting = false;
     let peer = Arc::make_mut(&mut session.peer);
-    peer.hello = name.chars().take(NAME_MAX).map(safe).collect();
+    peer.hello = safe_name(name);
     peer.extended = extended;
     peer.lmtp = lmtp;
+    if let Some(attributes) = &session.xclient {
+        attributes.apply(peer);
+    }
     Ok(())
+}
+
+pub(super) fn safe_name(name: &str) -> String {
+    // Devices send any text. As in Postfix, characters that could break a header become `?`.
+    let safe = |c: char| if c.is_ascii_graphic() && !"()<>\\\";,@".contains(c) { c } else { '?' };
+    name.chars().take(NAME_MAX).map(safe).collect()
 }
 
 /// Sends the EHLO reply with the available extensions (RFC 5321 §4.1.1.1).
@@ -70,6 +77,9 @@ fn extensions(session: &mut Session, out: &mut Out) {
     }
     if tls && config.offer_requiretls {
         text.push_str("\nREQUIRETLS");
+    }
+    if session.trusts_proxy {
+        let _ = write!(text, "\n{}", super::xclient::KEYWORD);
     }
     let _ = write!(text, "\nLIMITS MAILMAX={} RCPTMAX={}", config.limits.mails, config.limits.recipients);
     session.reply(&Reply::bare(250, text), out);

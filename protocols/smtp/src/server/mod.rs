@@ -15,6 +15,7 @@ mod phase;
 mod request;
 mod session;
 mod verb;
+mod xclient;
 
 #[cfg(test)]
 mod tests;

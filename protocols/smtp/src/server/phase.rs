@@ -46,6 +46,7 @@ pub(super) struct Chunk {
 #[derive(Debug)]
 pub(super) enum PendingRequest {
     Login,
+    Restart,
     Mail(Arc<Envelope>),
     Recipient(Recipient),
     Data,

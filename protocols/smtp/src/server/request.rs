@@ -130,6 +130,9 @@ pub enum Request {
     /// Record a rejection that the session decided itself, such as a size limit or invalid syntax.
     /// The response is ignored, and the reply is sent after it.
     Record(Box<Rejection>),
+    /// End any login and check the client as at connect, after XCLIENT. Expects `Accepted`. After any other
+    /// response, the session greets with 554.
+    Restart,
 }
 
 /// A command or a message that the session rejects without asking the engine.

@@ -9,11 +9,12 @@
 use super::config::{AUTH_LINE_MAX, Kind, ServerConfig};
 use super::phase::{AfterRejection, Counters, PendingRequest, Phase, Transaction};
 use super::request::{Peer, Rejected, Rejection, Request, Response};
-use super::{auth, mail, message, verb};
+use super::{auth, mail, message, verb, xclient};
 use crate::codec::{BLANKS, LineReader};
 use crate::{Error, Reply};
 use bytes::BytesMut;
 use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +41,10 @@ pub struct Session {
     /// Whether mail is refused until the client greets. LMTP requires LHLO (RFC 2033 §4.1). SMTP
     /// requires a greeting or a login only after STARTTLS, which resets the session (RFC 3207 §4.2).
     pub(super) needs_greeting: bool,
+    /// Whether XCLIENT is allowed.
+    pub(super) trusts_proxy: bool,
+    /// Present after XCLIENT.
+    pub(super) xclient: Option<Box<xclient::Attributes>>,
     lines: LineReader,
     outbox: BytesMut,
     /// Whether the client was rejected at connect.
@@ -75,6 +80,8 @@ impl Session {
             peer: Arc::default(),
             transaction: None,
             counters: Counters::default(),
+            trusts_proxy: false,
+            xclient: None,
             lines: LineReader::default(),
             outbox: BytesMut::new(),
             rejected: false,
@@ -99,6 +106,16 @@ impl Session {
 
     pub(super) fn is_lmtp(&self) -> bool {
         self.config.kind == Kind::Lmtp
+    }
+
+    fn greet(&mut self, out: &mut Out) {
+        let protocol = if self.is_lmtp() { "LMTP" } else { "ESMTP" };
+        let greeting = match self.rejected {
+            true => Reply::bare(554, format!("{} {CLIENT_REJECTED}", self.config.hostname)),
+            false => Reply::bare(220, format!("{} {protocol} Estafette", self.config.hostname)),
+        };
+        self.phase = Phase::Command;
+        self.reply(&greeting, out);
     }
 
     /// Buffers a reply.
@@ -306,13 +323,7 @@ impl SessionMachine for Session {
 
     fn opened(&mut self, now: Now, out: &mut Out) {
         self.now = now.monotonic;
-        let protocol = if self.is_lmtp() { "LMTP" } else { "ESMTP" };
-        let greeting = match self.rejected {
-            true => Reply::bare(554, format!("{} {CLIENT_REJECTED}", self.config.hostname)),
-            false => Reply::bare(220, format!("{} {protocol} Estafette", self.config.hostname)),
-        };
-        self.phase = Phase::Command;
-        self.reply(&greeting, out);
+        self.greet(out);
         self.settle(out);
     }
 
@@ -348,6 +359,10 @@ impl SessionMachine for Session {
         self.moved = true;
         match pending {
             PendingRequest::Login => auth::responded(self, response, out),
+            PendingRequest::Restart => {
+                self.rejected = !matches!(response, Response::Accepted);
+                self.greet(out);
+            }
             PendingRequest::Mail(envelope) => mail::on_mail_response(self, envelope, response, out),
             PendingRequest::Recipient(recipient) => mail::on_rcpt_response(self, recipient, response, out),
             PendingRequest::Data => message::on_data_response(self, response, out),
@@ -368,6 +383,23 @@ impl SessionMachine for Session {
         if !self.pending || self.stopping {
             self.settle(out);
         }
+    }
+
+    fn trust_proxy(&mut self) {
+        self.trusts_proxy = true;
+    }
+
+    fn take_client(&mut self) -> Option<SocketAddr> {
+        let attributes = self.xclient.as_mut()?;
+        Some(SocketAddr::new(attributes.address.take()?, attributes.port))
+    }
+
+    /// Completes AUTH, which another server has accepted.
+    fn handed_over(&mut self, _now: Now, _response: Response, out: &mut Out) -> BytesMut {
+        self.reply(&auth::success(), out);
+        self.flush(out);
+        self.phase = Phase::Closed;
+        BytesMut::new()
     }
 
     fn secured(&mut self, now: Now, tls: Tls, out: &mut Out) {

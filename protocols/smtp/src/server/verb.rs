@@ -2,7 +2,7 @@
 
 use super::Session;
 use super::session::{Out, Outcome};
-use crate::server::{auth, hello, housekeeping, mail, message};
+use crate::server::{auth, hello, housekeeping, mail, message, xclient};
 
 /// A verb and the conditions of its use.
 pub(super) struct Verb {
@@ -57,6 +57,7 @@ const VERBS: &[Verb] = &[
         utf8: true,
         ..BASE
     },
+    Verb { name: "XCLIENT", run: xclient::xclient, idle: true, utf8: true, ..BASE },
     Verb { name: "EXPN", run: housekeeping::not_offered, idle: true, utf8: true, ..BASE },
     Verb { name: "HELP", run: housekeeping::help, idle: true, ..BASE },
     Verb { name: "ETRN", run: housekeeping::not_offered, idle: true, ..BASE },

@@ -64,6 +64,7 @@ fn initial_state() -> Vec<Change> {
         contact: None,
         default_quota_bytes: None,
         administrator: Administrator::New(account("admin")),
+        state: estafette_directory::DomainState::Live,
     };
     vec![
         Change::SetShards { shards: vec![ShardId(1), ShardId(2)] },

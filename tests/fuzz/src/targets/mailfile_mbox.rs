@@ -5,7 +5,9 @@
 
 use crate::bounded;
 use estafette_mailfile::header::{self, State};
+use estafette_mailfile::import::{Event, Limits, read_stream};
 use estafette_mailfile::mbox::{Entry, Mbox, Message, Quoting};
+use estafette_mailfile::names::Naming;
 use std::io::BufReader;
 
 /// Small enough that short inputs reach it.
@@ -18,7 +20,19 @@ fn read(data: &[u8], buffer: usize, limit: usize) -> Option<Vec<Entry>> {
     Some(entries)
 }
 
+fn upload(mut data: &[u8]) {
+    let limits = Limits { message_bytes: 4 * LIMIT, batch_messages: 2, batch_bytes: 16 * LIMIT };
+    let _ = read_stream(&mut data, &Naming::default(), limits, &mut |event| {
+        if let Event::Batch { batch, .. } = event {
+            assert!((1..=limits.batch_messages).contains(&batch.parts.len()));
+            assert!(batch.parts.iter().all(|part| part.message.body.len() <= limits.message_bytes));
+        }
+        Ok(())
+    });
+}
+
 pub(super) fn run(data: &[u8]) {
+    upload(data);
     // The reader takes 64 bytes for each byte of input. The rest is the bound of the MIME scanner.
     let complete = bounded(2 * 1024 * 1024 + (64 + 400) * data.len(), || read(data, 4096, usize::MAX));
     assert_eq!(read(data, 3, usize::MAX), complete);

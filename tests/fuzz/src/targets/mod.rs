@@ -50,6 +50,8 @@ mod mime_decode;
 mod mime_structure;
 mod mime_words;
 mod mta_sts_policy;
+mod old_server_login;
+mod pop3_response;
 mod pop3_session;
 mod proxy_header;
 mod report_file;
@@ -116,6 +118,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("blob_chunk", blob_chunk::run),
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
+    ("old_server_login", old_server_login::run),
     ("milter_session", milter_session::run),
     ("mime_convert", mime_convert::run),
     ("message_log", message_log::run),
@@ -124,6 +127,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mime_decode", mime_decode::run),
     ("mime_structure", mime_structure::run),
     ("mime_words", mime_words::run),
+    ("pop3_response", pop3_response::run),
     ("pop3_session", pop3_session::run),
     ("proxy_header", proxy_header::run),
     ("report_file", report_file::run),

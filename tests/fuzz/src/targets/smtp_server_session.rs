@@ -43,6 +43,7 @@ impl Backend<Session> for Mailer {
                     false => Response::Accepted,
                 }
             }
+            Request::Restart => Response::Accepted,
             Request::Record(rejection) => {
                 assert!(rejection.reply.code >= 400);
                 Response::Accepted
@@ -134,7 +135,9 @@ pub(super) fn run(data: &[u8]) {
     let end = End::of(settings >> 5 & 3);
     let driver = || {
         let mailer = Mailer { limits: config.limits, delivered: Vec::new() };
-        Driver::new(Session::new(Arc::clone(&config)), mailer, config.tls == TlsMode::Implicit)
+        let mut session = Session::new(Arc::clone(&config));
+        estafette_machine::SessionMachine::trust_proxy(&mut session);
+        Driver::new(session, mailer, config.tls == TlsMode::Implicit)
     };
     let mut others = Vec::new();
     let whole = bounded(MEMORY + 3 * 40 * input.len(), || {

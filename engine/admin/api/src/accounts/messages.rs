@@ -8,7 +8,7 @@ use crate::http::endpoint::routes;
 use crate::http::extract::{PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use bytes::Bytes;
@@ -16,6 +16,7 @@ use estafette_api_types as wire;
 use estafette_api_types::batch;
 use estafette_directory::Refusal;
 use estafette_mailbox::{AccountRef, DeliveryId, Flags, Imported, MailboxName};
+use estafette_mailfile::import::BATCH_BYTES;
 use estafette_mailstore::ImportedMessage;
 use estafette_node::admission::Permit;
 use estafette_types::AccountId;
@@ -92,7 +93,7 @@ pub(crate) async fn batch(
 }
 
 /// A user's own uploads must not train the spam filter beyond the share of an account.
-fn note_import(api: &Api, caller: Caller, at: AccountRef) {
+pub(crate) fn note_import(api: &Api, caller: Caller, at: AccountRef) {
     if caller.own() != Some(at.account) {
         api.mail.note_import(at.account);
     }
@@ -131,7 +132,7 @@ pub(crate) async fn body(
     body.map_err(|_| ApiError::IncompleteBody)?
 }
 
-fn check_headers(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<(), ApiError> {
+pub(crate) fn check_headers(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<(), ApiError> {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let given = text(header::CONTENT_TYPE).unwrap_or_default();
     if !given.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind)) {
@@ -143,7 +144,9 @@ fn check_headers(headers: &HeaderMap, kind: &'static str, limit: u64) -> Result<
 
 /// A body that finds no memory is discarded to its end, so that its sender gets the response.
 async fn collect(mut body: Body, limit: u64, memory: Permit) -> Result<(Bytes, Permit), ApiError> {
-    let (mut kept, mut size) = (Ok((Vec::new(), memory)), 0);
+    // The pages of the buffer take memory only when they are written.
+    let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
+    let (mut kept, mut size) = (Ok((Vec::with_capacity(announced.min(BATCH_BYTES)), memory)), 0);
     while let Some(frame) = body.frame().await {
         let piece = frame.map_err(|_| ApiError::IncompleteBody)?.into_data().unwrap_or_default();
         size += piece.len() as u64;

@@ -60,7 +60,8 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         [
             "accounts",
             _,
-            "access" | "permissions" | "preferences" | "references" | "send-as" | "credentials",
+            "access" | "permissions" | "preferences" | "references" | "send-as" | "login-names"
+            | "credentials",
         ] => return None,
         ["accounts", _, "mailboxes", "acl", _] => return None,
         ["accounts", _, "storage", "backups", "browse"] => return Some(Kind::Opens("mail")),

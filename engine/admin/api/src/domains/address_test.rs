@@ -13,7 +13,7 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_delivery::{Acceptor, Problem};
+use estafette_delivery::{Acceptor, Problem, Route};
 use estafette_directory::{Directory, Right, RouteStep};
 use estafette_types::{AccountId, Address, ForwardPath};
 use utoipa_axum::router::OpenApiRouter;
@@ -35,9 +35,22 @@ async fn test(
     QueryParams(query): QueryParams<wire::AddressTestQuery>,
 ) -> Result<Json<wire::AddressTest>, ApiError> {
     let address = tested_address(&api.directory(), caller, &name, &query.address)?;
-    let acceptor = Acceptor::of(&api.mail, &api.hostname);
-    let verdict = verdict(&acceptor, &ForwardPath::Address(address.clone())).await;
-    let (mut steps, truncated) = api.directory().explain(&address);
+    let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
+    let mut route = acceptor.resolve(&path, false);
+    let is_asked = route.is_relayed();
+    if is_asked {
+        route = acceptor.verify(route, &path).await;
+    }
+    let is_relayed = route.is_relayed() || matches!(route.targets, Err(Problem::Unverified));
+    let verdict = verdict(acceptor, &path, route).await;
+    let (mut steps, truncated) = match is_asked && !is_relayed {
+        true => api.directory().explain_here(&address),
+        false => api.directory().explain(&address),
+    };
+    // The directory does not know the routes in the settings.
+    if let Some(first) = steps.first_mut().filter(|_| is_relayed) {
+        first.outcome = wire::RouteOutcome::OldServer;
+    }
     let mailbox = |step: &RouteStep| step.account.filter(|_| step.outcome == wire::RouteOutcome::Mailbox);
     let accounts: Vec<AccountId> = steps.iter().filter_map(mailbox).collect();
     let full = acceptor.full_mailboxes(&accounts, 0).await;
@@ -71,8 +84,8 @@ fn tested_address(
     Ok(address)
 }
 
-async fn verdict(acceptor: &Acceptor, path: &ForwardPath) -> wire::AddressVerdict {
-    let targets = match acceptor.resolve(path, false).targets {
+async fn verdict(acceptor: &Acceptor, path: &ForwardPath, route: Route) -> wire::AddressVerdict {
+    let targets = match route.targets {
         Ok(targets) => targets,
         Err(Problem::Disabled) => return wire::AddressVerdict::Disabled,
         Err(Problem::Suspended) => return wire::AddressVerdict::Suspended,
@@ -80,6 +93,8 @@ async fn verdict(acceptor: &Acceptor, path: &ForwardPath) -> wire::AddressVerdic
         Err(Problem::Loop) => return wire::AddressVerdict::Loop,
         Err(Problem::TooMany) => return wire::AddressVerdict::TooMany,
         Err(Problem::SendingLimit) => return wire::AddressVerdict::ForwardingLimit,
+        Err(Problem::NotLocal) => return wire::AddressVerdict::Preparing,
+        Err(Problem::Unverified) => return wire::AddressVerdict::Unverified,
         Err(_) => return wire::AddressVerdict::Unknown,
     };
     if acceptor.check_room(path, &targets, 0).await.is_ok() {

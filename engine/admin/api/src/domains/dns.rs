@@ -8,8 +8,8 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
-use estafette_directory::{DkimKey, DkimState, Refusal};
-use estafette_domain_setup::{Key, MxKeys, Policy, Sender, Setup};
+use estafette_directory::{DkimKey, DkimState, DomainState, HostService, Refusal};
+use estafette_domain_setup::{Key, MxKeys, OwnHost, Policy, Sender, Setup};
 use estafette_egress::Tlsa;
 use estafette_model::{Phrase, phrase};
 use estafette_outbound::policy::dane;
@@ -39,7 +39,7 @@ pub(crate) async fn show(
 }
 
 /// Looks up the published records, and returns what is wrong with them. A pending DKIM key whose
-/// record is found becomes active.
+/// record is found becomes active, and the domain's own host names are announced if they work.
 #[utoipa::path(
     post, path = "/domains/{domain}/dns/check", operation_id = "check_domain_dns", tag = "domains",
     responses((status = 200, description = "Success.", body = wire::DomainDns)),
@@ -54,8 +54,11 @@ pub(crate) async fn check(
     if keys.iter().any(|key| key.state == DkimState::Pending) {
         keys = api.group.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
     }
-    let checked = estafette_domain_setup::check(&setup(&api, &name, keys), &api.group.net).await;
-    api.findings.note_dns(&name, Some(&checked));
+    let domain = caller.domain(&api.directory(), name.as_str())?.id;
+    api.group.certificates.check_own_hosts(domain).await?;
+    let setup = setup(&api, &name, keys);
+    let checked = estafette_domain_setup::check(&setup, &api.group.net).await;
+    api.findings.note_dns(&(name, setup.state), Some(&checked));
     Ok(Json(checked))
 }
 
@@ -78,7 +81,8 @@ fn setup(api: &DomainApi, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         mx_hosts: public.mx_hosts(),
         mx_keys: public.mx_hosts().into_iter().filter_map(|host| mx_keys(api, host)).collect(),
         client_host: public.hostname().to_owned(),
-        manager_host: manager_host(api, name),
+        own_hosts: own_hosts(api, name),
+        state: state(api, name),
         senders: senders(api, name),
         spf_include: public.spf_include().map(str::to_owned),
         keys: needed.map(|needed| key(needed, name)).collect(),
@@ -103,11 +107,24 @@ fn mx_keys(api: &DomainApi, host: String) -> Option<MxKeys> {
     Some(MxKeys { host, records, check: Box::new(check) })
 }
 
-/// The domain's own host name for the manager, if it is directly below `name`.
-fn manager_host(api: &Api, name: &Domain) -> Option<String> {
+/// The state of the domain that has `name`.
+pub(super) fn state(api: &Api, name: &Domain) -> DomainState {
+    api.directory().domain_named(name).map(|domain| domain.state).unwrap_or_default()
+}
+
+/// Those of the domain's own host names that are directly below `name`.
+fn own_hosts(api: &Api, name: &Domain) -> Vec<OwnHost> {
     let directory = api.directory();
-    let host = directory.manager_host(directory.domain_named(name)?.id)?;
-    (host.as_str().split_once('.')?.1 == name.as_str()).then(|| host.to_ascii())
+    let describe = |service| {
+        let domain = directory.domain_named(name)?.id;
+        let (host, working) = (directory.own_host(domain, service)?, directory.working_host(domain, service));
+        (host.as_str().split_once('.')?.1 == name.as_str()).then(|| OwnHost {
+            service,
+            name: host.to_ascii(),
+            working: working.cloned(),
+        })
+    };
+    HostService::ALL.into_iter().filter_map(describe).collect()
 }
 
 /// Pools are settings of one node, so the pool addresses of other nodes are not known here.

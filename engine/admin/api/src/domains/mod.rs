@@ -5,16 +5,18 @@ pub(crate) mod aliases;
 pub(crate) mod certificates;
 pub(crate) mod customers;
 pub(crate) mod dns;
+mod hosts;
+pub(crate) mod migration;
 pub(crate) mod overcommit;
 pub(crate) mod plans;
 pub(crate) mod reports;
+pub(crate) mod service_mail;
 pub(crate) mod signing;
 pub(crate) mod warnings;
 
 use crate::accounts::{self, deleted};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
-use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::{Names, NewPassword};
@@ -175,6 +177,7 @@ pub(super) async fn create(
         contact,
         default_quota_bytes: input.default_quota_bytes,
         administrator,
+        state: input.state.unwrap_or_default(),
     };
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
     let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
@@ -184,23 +187,6 @@ pub(super) async fn create(
     let details = details(&api.directory(), id)?;
     let administrator = wire::Credentials { username: username.to_string(), password: password.generated };
     Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
-}
-
-/// Parses a domain's own host name for the manager. The names of other services are not available.
-fn manager_host(api: &Api, domain: DomainId, text: Option<String>) -> Result<Option<Domain>, ApiError> {
-    let Some(text) = text else { return Ok(None) };
-    let directory = api.directory();
-    let is_reserved =
-        matches!(text.to_lowercase().split('.').next(), Some("mta-sts" | "autoconfig" | "autodiscover"));
-    let host = Domain::parse(&text).ok().filter(|host| !is_reserved && directory.controls_host(domain, host));
-    if host.is_none() {
-        let name = directory.domain(domain).ok_or(Refusal::UnknownDomain)?.name.as_str();
-        let message = format!("choose an unused name directly below the domain, such as mail.{name}");
-        return Err(Coded::invalid("manager_host", "invalid-manager-host", message)
-            .value("domain", name)
-            .into());
-    }
-    Ok(host)
 }
 
 /// Changes a domain.
@@ -233,17 +219,19 @@ pub(super) async fn change(
             plan: plan.map(|plan| plan.id),
             suspended: input.suspended,
             administrator: account.map(|account| account.id),
+            state: input.state,
+            force: input.force,
         };
         (domain, change)
     };
-    let host = input.manager_host.map(|text| manager_host(&api, domain, text)).transpose()?;
-    let host = host.filter(|host| api.directory().manager_host(domain) != host.as_ref());
+    let hosts = [input.manager_host, input.imap_host, input.pop_host, input.smtp_host];
+    let hosts = hosts::changes(&api, caller, domain, hosts)?;
     let address_book = input.address_book.filter(|on| *on != api.directory().has_address_book(domain));
-    if (host.is_none() && address_book.is_none()) || change != DomainChange::default() {
+    if (hosts.is_empty() && address_book.is_none()) || change != DomainChange::default() {
         api.peers.change(caller.actor, caller.origin, Change::ChangeDomain { domain, change }).await?;
     }
-    if let Some(host) = host {
-        deleted::change(&api, caller, HostingChange::ManagerHost { domain, host }).await?;
+    for host in hosts {
+        deleted::change(&api, caller, host).await?;
     }
     if let Some(enabled) = address_book {
         deleted::change(&api, caller, HostingChange::AddressBook { domain, enabled }).await?;

@@ -47,11 +47,14 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 /// The worst status of a DNS check, and the records that are missing or wrong.
 type DnsSummary = (wire::DnsStatus, Vec<wire::DnsPurpose>);
 
+/// A check holds only for the state that the domain had.
+type DnsKey = (Domain, wire::DomainState);
+
 /// What has been found out recently.
 pub(crate) struct Findings {
     stuck: tokio::sync::Mutex<Option<(Instant, HashMap<DomainId, u64>)>>,
     /// The summary is `None` while the check waits or runs.
-    dns: Mutex<HashMap<Domain, (Instant, Option<DnsSummary>)>>,
+    dns: Mutex<HashMap<DnsKey, (Instant, Option<DnsSummary>)>>,
     dns_checks: Pool,
 }
 
@@ -67,14 +70,14 @@ impl Default for Findings {
 
 impl Findings {
     /// Replaces what is remembered of a domain, so that a repaired record ends its warning at once.
-    pub(crate) fn note_dns(&self, name: &Domain, checked: Option<&wire::DomainDns>) {
+    pub(crate) fn note_dns(&self, key: &DnsKey, checked: Option<&wire::DomainDns>) {
         let is_faulty = |check: &wire::DnsCheck| check.status >= wire::DnsStatus::Missing;
         let records = checked.iter().flat_map(|checked| &checked.records);
         let faulty = records.filter(|record| record.check.as_ref().is_some_and(is_faulty));
         let mut faults: Vec<_> = faulty.map(|record| record.purpose).collect();
         faults.dedup();
         let status = checked.and_then(|checked| checked.status).unwrap_or(wire::DnsStatus::Unknown);
-        if let Some(entry) = self.dns.lock().get_mut(name) {
+        if let Some(entry) = self.dns.lock().get_mut(key) {
             *entry = (Instant::now(), Some((status, faults)));
         }
     }
@@ -109,23 +112,24 @@ async fn show(
 
 /// Returns the remembered check of a domain, or starts one.
 fn dns(api: &DomainApi, name: &Domain) -> Option<DnsSummary> {
+    let key = (name.clone(), dns::state(api, name));
     let mut known = api.findings.dns.lock();
     let is_current =
         |(since, summary): &(Instant, Option<DnsSummary>)| summary.is_none() || since.elapsed() < DNS_AGE_MAX;
-    if let Some((_, summary)) = known.get(name).filter(|entry| is_current(entry)) {
+    if let Some((_, summary)) = known.get(&key).filter(|entry| is_current(entry)) {
         return summary.clone();
     }
     known.retain(|_, entry| is_current(entry));
     if known.len() >= DNS_DOMAINS_MAX {
         return Some((wire::DnsStatus::Unknown, Vec::new()));
     }
-    known.insert(name.clone(), (Instant::now(), None));
+    known.insert(key.clone(), (Instant::now(), None));
     let (api, name) = (api.clone(), name.clone());
     tokio::spawn(async move {
         let claimant = Claimant::domain_named(&api.directory(), &name);
         let _permit = api.findings.dns_checks.acquire(claimant).await;
         let checked = tokio::time::timeout(DNS_TIME_MAX, dns::look_up(&api, &name)).await;
-        api.findings.note_dns(&name, checked.ok().and_then(Result::ok).as_ref());
+        api.findings.note_dns(&key, checked.ok().and_then(Result::ok).as_ref());
     });
     None
 }

@@ -320,6 +320,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::LastOperator
         | Refusal::Erased
         | Refusal::Customer(_)
+        | Refusal::Migration(_)
         | Refusal::DkimKeyActive { .. }
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }

@@ -5,6 +5,7 @@
 
 use crate::http::authentication::VerifiedLogin;
 use crate::http::caller::Caller;
+use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
 use axum::Router;
 use axum::body::Body;
@@ -13,8 +14,10 @@ use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use estafette_directory::{AccountHome, Directory};
 use estafette_jmap_server::{EVENTS_PATH, Jmap, Login, PATH_PREFIX, SESSION_PATH, User};
 use estafette_node::admission::{Pool, Shares};
+use estafette_types::AccountId;
 use http_body_util::BodyExt;
 use std::sync::Arc;
 
@@ -69,6 +72,15 @@ async fn allow_other_sites(request: Request, next: Next) -> Response {
     (CORS_HEADERS, next.run(request).await).into_response()
 }
 
+/// Keeps an owner from the copy of a mailbox whose original is still in use on the old server.
+pub(crate) fn require_moved(directory: &Directory, id: AccountId) -> Result<(), ApiError> {
+    if directory.account(id).is_none_or(|account| directory.account_home(account) == AccountHome::Here) {
+        return Ok(());
+    }
+    let message = "the mailbox is still on its previous server; use IMAP or POP3 until it has moved";
+    Err(Coded::new(StatusCode::CONFLICT, "mailbox-not-moved", message).into())
+}
+
 async fn serve(
     (jmap, streams): (Arc<Jmap>, Pool),
     api: Api,
@@ -77,6 +89,7 @@ async fn serve(
 ) -> Result<Response, ApiError> {
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
+    require_moved(&api.directory(), account)?;
     // Behind a proxy that terminates TLS. A false header misleads only the client that sends it.
     let is_forwarded = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
     let login = Login {

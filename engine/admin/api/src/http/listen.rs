@@ -13,9 +13,11 @@ use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::{IntoResponse, Response};
 use estafette_node::job::{Done, Job, Jobs};
+use estafette_proxy::forwarded_client;
+use estafette_types::Networks;
 use hyper::Request;
 use hyper::body::Incoming;
-use hyper::header::EXPECT;
+use hyper::header::{EXPECT, HeaderValue};
 use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -61,17 +63,24 @@ pub fn serve_local(server: &Arc<Server>, data: &Path, jobs: &mut Jobs) -> io::Re
     Ok(())
 }
 
-/// Serves a TCP listener, on which requests must authenticate.
-pub fn serve_network(server: &Arc<Server>, protocols: &WebProtocols, listener: TcpListener, jobs: &mut Jobs) {
+/// Serves a TCP listener, on which requests must authenticate. The hosts in `forwarded_from` may name
+/// the client in `X-Forwarded-For`.
+pub fn serve_network(
+    server: &Arc<Server>,
+    protocols: &WebProtocols,
+    listener: TcpListener,
+    forwarded_from: &Arc<Networks>,
+    jobs: &mut Jobs,
+) {
     let router = router(server, ListenerKind::Network, Some(protocols));
     jobs.add(
         Job::continuous("http-listener"),
-        &(Arc::new(listener), router),
-        |(listener, router)| async move {
+        &(Arc::new(listener), router, Arc::clone(forwarded_from)),
+        |(listener, router, forwarded_from)| async move {
             let accept = || async {
                 let (stream, address) = listener.accept().await?;
                 stream.set_nodelay(true)?;
-                Ok((stream, Peer::Client(address)))
+                Ok((stream, Peer::Client(address, Arc::clone(&forwarded_from))))
             };
             serve(accept, router).await;
             Ok(Done)
@@ -80,11 +89,16 @@ pub fn serve_network(server: &Arc<Server>, protocols: &WebProtocols, listener: T
 }
 
 /// The other end of a connection.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) enum Peer {
     Local,
-    Client(SocketAddr),
+    /// A host, and the reverse proxies whose `X-Forwarded-For` is believed.
+    Client(SocketAddr, Arc<Networks>),
 }
+
+/// Marks a request that comes from this host, or from a trusted proxy that has received it with TLS.
+#[derive(Clone, Copy)]
+pub(crate) struct Confidential;
 
 pub(crate) async fn serve<S, F, A>(accept: F, router: Router)
 where
@@ -120,7 +134,7 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 async fn connection(stream: Box<dyn Stream>, peer: Peer, router: Router) {
     let timeout = if matches!(peer, Peer::Local) { LOCAL_WRITE_TIMEOUT } else { WRITE_TIMEOUT };
     let stream = WriteTimeout::new(stream, timeout);
-    let service = service_fn(move |request| handle(request, peer, router.clone()));
+    let service = service_fn(move |request| handle(request, peer.clone(), router.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
@@ -136,8 +150,14 @@ pub(crate) async fn handle(
     let expects_continue = request.headers().contains_key(EXPECT);
     let (drain, limits) = (Drain::default(), AnonymousLimits::default());
     let mut request = request.map(|body| limits.wrap(drain.wrap(body)));
-    if let Peer::Client(address) = peer {
-        request.extensions_mut().insert(ConnectInfo(address));
+    if let Peer::Client(address, proxies) = peer {
+        let has_tls = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
+        if address.ip().to_canonical().is_loopback() || (has_tls && proxies.contain(address.ip())) {
+            request.extensions_mut().insert(Confidential);
+        }
+        let fields = request.headers().get_all("x-forwarded-for").into_iter().map(HeaderValue::as_bytes);
+        let client = forwarded_client(address, fields, |ip| proxies.contain(ip));
+        request.extensions_mut().insert(ConnectInfo(client));
         request.extensions_mut().insert(limits.clone());
     } else {
         limits.lift();

@@ -59,18 +59,20 @@ pub struct PublicServer {
     connections: ConnectionLimiter,
     handshake_timeout: Duration,
     proxy_from: Arc<Networks>,
+    forwarded_from: Arc<Networks>,
 }
 
 impl PublicServer {
     /// Prepares the routers and limits that all these listeners share. Connections from
-    /// `proxy_from` must begin with a PROXY protocol header. Browsers are told to use only HTTPS
-    /// for `hsts_max_age`.
+    /// `proxy_from` must begin with a PROXY protocol header, and those from `forwarded_from` may name
+    /// the client in `X-Forwarded-For`. Browsers are told to use only HTTPS for `hsts_max_age`.
     pub fn new(
         server: &Arc<Server>,
         protocols: &WebProtocols,
         certificates: &Certificates,
         sessions: &Sessions,
         proxy_from: Arc<Networks>,
+        forwarded_from: Arc<Networks>,
         hsts_max_age: Duration,
     ) -> PublicServer {
         let share = getrlimit(Resource::Nofile).current.map(|files| files / DESCRIPTOR_SHARE);
@@ -88,6 +90,7 @@ impl PublicServer {
             connections: ConnectionLimiter::new(limits),
             handshake_timeout: sessions.limits.handshake_timeout,
             proxy_from,
+            forwarded_from,
         }
     }
 
@@ -117,8 +120,10 @@ impl PublicServer {
         });
     }
 
-    /// Counts a connection, against the limits per address too if its client is known.
+    /// Counts a connection, against the limits per address too if its client is known. A reverse proxy
+    /// carries the requests of many clients.
     fn admit(&self, client: Option<SocketAddr>) -> Option<[ConnectionPermit; 2]> {
+        let client = client.filter(|client| !self.forwarded_from.contain(client.ip()));
         let acquire = |limiter: &ConnectionLimiter| match client {
             Some(client) => limiter.acquire(client.ip().to_canonical()).ok(),
             None => limiter.acquire_injected().ok(),
@@ -148,8 +153,9 @@ impl PublicServer {
         } else {
             permits
         };
+        let proxies = Arc::clone(&self.forwarded_from);
         if !tls {
-            return exchange(Box::new(stream), client, self.plain.clone(), None).await;
+            return exchange(Box::new(stream), client, proxies, self.plain.clone(), None).await;
         }
         match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
             // The handshake itself has answered the challenge (RFC 8737 §4).
@@ -157,7 +163,7 @@ impl PublicServer {
                 let _ = timeout(self.handshake_timeout, stream.shutdown()).await;
             }
             Ok(Ok(stream)) => {
-                exchange(Box::new(stream), client, self.secure.clone(), self.hsts.clone()).await
+                exchange(Box::new(stream), client, proxies, self.secure.clone(), self.hsts.clone()).await
             }
             Ok(Err(error)) => tracing::debug!(%client, %error, "HTTPS handshake failed"),
             Err(_) => tracing::debug!(%client, "HTTPS handshake timed out"),
@@ -180,9 +186,16 @@ async fn read_proxy_header(stream: &mut TcpStream) -> io::Result<Option<SocketAd
     }
 }
 
-async fn exchange(stream: Box<dyn Stream>, client: SocketAddr, router: Router, hsts: Option<HeaderValue>) {
+async fn exchange(
+    stream: Box<dyn Stream>,
+    client: SocketAddr,
+    proxies: Arc<Networks>,
+    router: Router,
+    hsts: Option<HeaderValue>,
+) {
     let stream = WriteTimeout::new(stream, WRITE_TIMEOUT);
-    let service = service_fn(move |request| respond(request, client, router.clone(), hsts.clone()));
+    let peer = Peer::Client(client, proxies);
+    let service = service_fn(move |request| respond(request, peer.clone(), router.clone(), hsts.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
@@ -192,12 +205,12 @@ async fn exchange(stream: Box<dyn Stream>, client: SocketAddr, router: Router, h
 
 async fn respond(
     request: Request<Incoming>,
-    client: SocketAddr,
+    peer: Peer,
     router: Router,
     hsts: Option<HeaderValue>,
 ) -> Result<Response, Infallible> {
     let limit = if is_service(request.uri().path()) { API_TIMEOUT } else { PAGE_TIMEOUT };
-    let mut response = match timeout(limit, handle(request, Peer::Client(client), router)).await {
+    let mut response = match timeout(limit, handle(request, peer, router)).await {
         Ok(response) => response?,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),
     };

@@ -2,6 +2,7 @@
 
 pub(crate) mod blocks;
 pub(crate) mod credentials;
+pub(crate) mod names;
 pub(crate) mod operators;
 pub(crate) mod passwords;
 pub(crate) mod permissions;

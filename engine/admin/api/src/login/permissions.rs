@@ -71,6 +71,7 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
         },
         domains,
         permissions: directory.permissions(id),
+        on_old_server: directory.account_home(account) != estafette_directory::AccountHome::Here,
     }
 }
 

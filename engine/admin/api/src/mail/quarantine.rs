@@ -199,6 +199,11 @@ pub(crate) async fn release_one(
     at: AccountRef,
     uid: Uid,
 ) -> Result<(MailboxRef, UidSet), ApiError> {
+    // The message would take a UID that the old server gives to another one.
+    crate::http::jmap::require_moved(&api.directory(), at.account).map_err(|_| {
+        let message = "the mailbox is still on its previous server; release the message after the move";
+        Coded::new(StatusCode::CONFLICT, "release-before-move", message)
+    })?;
     let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
     let inbox = mailbox(api, at, &MailboxName::inbox())?.ok_or(ApiError::UnknownMessage)?;
     let found = read::messages_of(api.mail.store(), quarantine, &[uid])?;

@@ -147,9 +147,10 @@ fn customer_pool(api: &Api, id: CustomerId) -> Option<String> {
 fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::DomainSending {
     let (sending, subject) = (api.directory().domain_sending(domain).clone(), Subject::Domain(domain));
     let customer = api.directory().customer_of_domain(domain);
+    let language = estafette_delivery::generated::language(&api.directory(), None, Some(domain));
     wire::DomainSending {
         domain: name,
-        language: sending.language.as_str().to_owned(),
+        language: language.as_str().to_owned(),
         pool: sending.pool,
         customer_pool: customer.and_then(|id| customer_pool(api, id)),
         mta_sts_mode: sending.mta_sts.mode.as_str().to_owned(),

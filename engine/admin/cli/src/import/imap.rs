@@ -11,7 +11,28 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The interval at which `--wait` asks for the progress.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+// The options that choose and name the folders of an old server.
+#[derive(Args, Debug)]
+pub(crate) struct FolderArguments {
+    /// Leave out a folder and its subfolders; `*` stands for any text; may be repeated
+    #[arg(long, value_name = "FOLDER")]
+    exclude: Vec<String>,
+    /// Copy a folder and its subfolders under another name; may be repeated
+    #[arg(long, value_name = "FROM=TO")]
+    map: Vec<wire::FolderMapping>,
+    /// Also copy the namespace with this prefix; may be repeated
+    #[arg(long, value_name = "PREFIX")]
+    namespace: Vec<String>,
+}
+
+impl FolderArguments {
+    pub(crate) fn rules(&self) -> wire::FolderRules {
+        let FolderArguments { exclude, map, namespace } = self;
+        wire::FolderRules { exclude: exclude.clone(), map: map.clone(), namespaces: namespace.clone() }
+    }
+}
 
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -45,6 +66,17 @@ pub struct ImapArguments {
     /// Keep the mail that the old server has lost since the previous pass
     #[arg(long)]
     keep_deleted: bool,
+    /// Read the POP3 unique IDs from the host's POP3 service
+    #[arg(long)]
+    pop3: bool,
+    /// The port of that service; implies --pop3 [default: 995, or 110 without implicit TLS]
+    #[arg(long, value_name = "PORT")]
+    pop3_port: Option<u16>,
+    /// The protection of that connection; implies --pop3 [default: the value of --security]
+    #[arg(long, value_enum, value_name = "SECURITY")]
+    pop3_security: Option<wire::ImapSecurity>,
+    #[command(flatten)]
+    folders: FolderArguments,
     /// Only try the logins, of at most 50 accounts
     #[arg(long)]
     test: bool,
@@ -91,7 +123,7 @@ const JOBS: [Column<wire::ImapImport>; 8] = [
     }),
 ];
 
-const FOLDERS: [Column<wire::FolderProgress>; 4] = [
+pub(crate) const FOLDERS: [Column<wire::FolderProgress>; 4] = [
     ("FOLDER", |v| v.name.clone()),
     ("COPIED", |v| format!("{}/{}", v.done, v.total)),
     ("UIDS KEPT", |v| yes_no(v.keeps_uids)),
@@ -105,6 +137,17 @@ fn job_path(account: &AccountArgument) -> String {
 fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
     let path = with_query("/imap-imports", &wire::ImapImportQuery { domain })?;
     Ok(client.get::<wire::Page<_>>(&path)?.items)
+}
+
+/// Prints jobs with their notes.
+fn show(context: &Context, jobs: &[wire::ImapImport]) -> Result<(), CliError> {
+    context.output.list(jobs, &JOBS)?;
+    for job in jobs {
+        for note in &job.notes {
+            context.output.line(&format!("note: {}: {note}", job.address))?;
+        }
+    }
+    Ok(())
 }
 
 impl JobCommand {
@@ -123,7 +166,7 @@ impl JobCommand {
         if context.output.is_json() {
             return context.output.done(&job, "");
         }
-        context.output.list(std::slice::from_ref(&job), &JOBS)?;
+        show(context, std::slice::from_ref(&job))?;
         context.output.line("")?;
         context.output.list(&job.folders, &FOLDERS)
     }
@@ -145,6 +188,10 @@ impl ImapArguments {
             master: self.master,
             password: password_from_stdin(self.password_stdin)?,
             keep_deleted: self.keep_deleted,
+            pop3: self.pop3,
+            pop3_port: self.pop3_port,
+            pop3_security: self.pop3_security,
+            folders: self.folders.rules(),
             test: self.test,
         };
         let rows = client.post::<wire::Page<wire::ImapImportStart>>("/imap-imports", &request)?.items;
@@ -152,7 +199,7 @@ impl ImapArguments {
         if self.wait && failed == 0 {
             let ended = wait(&mut client, rows)?;
             failed = all - ended.iter().filter(|job| job.state == wire::ImapImportState::Done).count();
-            context.output.list(&ended, &JOBS)?;
+            show(context, &ended)?;
         } else {
             context.output.list(&rows, &STARTS)?;
             if !self.test && failed < all {

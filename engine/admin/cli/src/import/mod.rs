@@ -1,5 +1,5 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account. The modules
-//! `dovecot`, `imap` and `tables` hold the commands that import from another server.
+//! `dovecot`, `imap`, `passwd` and `tables` hold the commands that import from another server.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
@@ -9,27 +9,27 @@
 //! - Batches are sent one at a time, so that UIDs follow the order of the source. The next batch is
 //!   read and hashed meanwhile.
 
-mod batch;
 mod dovecot;
 mod imap;
-mod pack;
-mod read;
+mod passwd;
 mod send;
+mod sieve_folders;
 mod tables;
 
-#[cfg(test)]
-mod tests;
+pub(crate) use imap::FOLDERS;
+pub(crate) use tables::read_text;
+
+pub(crate) use imap::FolderArguments;
 
 use super::client::Client;
 use super::{CliError, Context};
 use clap::{Args, Subcommand, ValueEnum};
 use estafette_api_types as wire;
+use estafette_mailfile::import::{self, Event, Format, Limits, Source, SourceError, Stopped};
 use estafette_mailfile::mbox::Quoting;
 use estafette_mailfile::names::Naming;
 use estafette_types::MailboxName;
 use indicatif::{ProgressBar, ProgressStyle};
-use pack::{Event, Limits};
-use read::{Format, Source};
 use send::Sender;
 use std::path::PathBuf;
 use tokio::sync::mpsc;
@@ -52,7 +52,7 @@ pub enum ImportCommand {
     },
     /// Import a Maildir with its subfolders (Dovecot, Courier, mbsync, OfflineIMAP), with new UIDs
     Maildir(ImportArguments),
-    /// Copy a Maildir of Dovecot, keeping UIDs, UIDVALIDITY and POP3 unique IDs
+    /// Copy a Maildir of Dovecot or Courier, keeping UIDs, UIDVALIDITY and POP3 unique IDs
     ///
     /// Run it again to carry over new mail, changed flags, moves and deletions. Only mail that came
     /// from this Maildir is ever expunged.
@@ -63,7 +63,7 @@ pub enum ImportCommand {
     /// again to carry over new mail, changed flags, moves and deletions.
     Imap(imap::ImapArguments),
     /// Create accounts with their password hashes from a passwd-file of Dovecot
-    Passwd(tables::PasswdArguments),
+    Passwd(passwd::PasswdArguments),
     /// Create aliases, forwards, catch-alls and domain aliases from Postfix's virtual alias table
     Virtual(tables::TableArguments),
     /// Store the Sieve scripts of an account
@@ -131,7 +131,7 @@ impl ImportArguments {
         let mut sender = Sender::new(&mut client, &self.account, naming.maps_special_names())?;
         let source = Source { path: self.path, format, naming };
         let (events, mut incoming) = mpsc::channel(BATCHES_AHEAD);
-        let reader = std::thread::spawn(move || read::read(&source, limits, &events));
+        let reader = std::thread::spawn(move || read(source, limits, &events));
         let bar = bar();
         let mut outcome = Ok(());
         while outcome.is_ok()
@@ -142,7 +142,7 @@ impl ImportArguments {
                     bar.set_length(amount);
                     bar.set_style(style(bytes));
                 }
-                Event::Skipped { what, reason } => sender.summary.skip(what, reason),
+                Event::Skipped { what, reason, .. } => sender.summary.skip(what, reason),
                 Event::Note { what, reason } => sender.summary.note(what, reason),
                 Event::Mailbox { mailbox, subscribe } => outcome = sender.create(&mailbox, subscribe),
                 Event::Batch { batch, position } => {
@@ -163,6 +163,16 @@ impl ImportArguments {
     }
 }
 
+fn read(source: Source, limits: Limits, events: &mpsc::Sender<Event>) -> Result<(), CliError> {
+    let outcome =
+        import::read(&source, limits, &mut |event| events.blocking_send(event).map_err(|_| Stopped));
+    let path = source.path;
+    outcome.map_err(|error| match error {
+        SourceError::Unreadable(source) => CliError::File { path, source },
+        SourceError::Format(reason) => CliError::Source { path, reason },
+    })
+}
+
 fn limits(client: &mut Client) -> Result<Limits, CliError> {
     let limits: wire::Limits = client.get("/limits")?;
     let size = |bytes| usize::try_from(bytes).unwrap_or(usize::MAX);
@@ -174,7 +184,7 @@ fn limits(client: &mut Client) -> Result<Limits, CliError> {
 }
 
 /// The progress bar is drawn on standard error, and only if that is a terminal.
-fn bar() -> ProgressBar {
+pub(crate) fn bar() -> ProgressBar {
     ProgressBar::new(0).with_style(style(false))
 }
 

@@ -1,9 +1,10 @@
 //! Sends import batches and summarizes the results.
 
-use super::batch::{Batch, Part, encode};
 use crate::client::{Client, escape, with_query};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_mailfile::import::{Batch, Part};
+use estafette_mailfile::names::SpecialMailboxes;
 use estafette_types::MailboxName;
 use hyper::Method;
 use serde::Serialize;
@@ -60,13 +61,29 @@ impl Summary {
     }
 }
 
+/// Encodes the body of a batch request.
+fn encode(parts: &[Part]) -> Vec<u8> {
+    let mut body = Vec::new();
+    for Part { id, message } in parts {
+        body.extend(wire::batch::header_line(&wire::BatchHeader {
+            id: hex::encode(id),
+            flags: message.flags.clone(),
+            date_ms: message.date_ms,
+            size: message.body.len() as u64,
+            uid: None,
+            unique_id: None,
+        }));
+        body.extend_from_slice(&message.body);
+    }
+    body
+}
+
 /// Sends batches to one account.
 pub(super) struct Sender<'a> {
     client: &'a mut Client,
     /// The API path of the account.
     path: String,
-    /// The default name of each special-use mailbox, with its name in this account.
-    special: Vec<(MailboxName, MailboxName)>,
+    special: SpecialMailboxes,
     pub(super) summary: Summary,
 }
 
@@ -80,24 +97,14 @@ impl<'a> Sender<'a> {
     ) -> Result<Sender<'a>, CliError> {
         let path = format!("/accounts/{}", escape(account));
         let list: wire::MailboxList = client.get(&format!("{path}/mailboxes"))?;
-        let names = |mailbox: &wire::MailboxInfo| {
-            let default = mailbox.special_use.as_ref().filter(|_| follow_special_use)?.strip_prefix('\\')?;
-            MailboxName::parse(default).ok().zip(MailboxName::parse(&mailbox.name).ok())
-        };
-        let special = list.items.iter().filter_map(names).collect();
+        let mailboxes = list.items.into_iter().filter(|_| follow_special_use);
+        let special = SpecialMailboxes::new(mailboxes.map(|mailbox| (mailbox.name, mailbox.special_use)));
         Ok(Sender { client, path, special, summary: Summary::default() })
-    }
-
-    fn target(&self, mailbox: &MailboxName) -> String {
-        let special =
-            self.special.iter().find(|(default, _)| mailbox == default || mailbox.is_below(default));
-        let moved = special.and_then(|(default, actual)| mailbox.moved(default, actual).ok());
-        moved.as_ref().unwrap_or(mailbox).to_string()
     }
 
     /// Creates a mailbox, unless it exists.
     pub(super) fn create(&mut self, mailbox: &MailboxName, subscribe: bool) -> Result<(), CliError> {
-        let request = wire::NewMailbox { name: self.target(mailbox), subscribe };
+        let request = wire::NewMailbox { name: self.special.target(mailbox).to_string(), subscribe };
         match self.client.post::<wire::CreatedMailbox>(&format!("{}/mailboxes", self.path), &request) {
             Ok(_) => Ok(()),
             Err(error) => Err(self.stop(format!("the mailbox {}", request.name), error)),
@@ -116,7 +123,7 @@ impl<'a> Sender<'a> {
         let refused = match self.post(&batch.mailbox, &batch.parts) {
             Err(error @ CliError::Refused { .. }) => error,
             Err(error) => {
-                let first = batch.parts.first().map(|part| part.place.clone());
+                let first = batch.parts.first().map(|part| part.message.place.clone());
                 return Err(self.stop(first.unwrap_or_default(), error));
             }
             Ok(()) => return Ok(()),
@@ -136,18 +143,18 @@ impl<'a> Sender<'a> {
     fn skip_or_fail(&mut self, error: CliError, part: &Part) -> Result<(), CliError> {
         match error {
             CliError::Refused { code, message } if PER_MESSAGE_ERRORS.contains(&code.as_str()) => {
-                self.summary.skip(part.place.clone(), message);
+                self.summary.skip(part.message.place.clone(), message);
                 Ok(())
             }
-            error => Err(self.stop(part.place.clone(), error)),
+            error => Err(self.stop(part.message.place.clone(), error)),
         }
     }
 
     fn post(&mut self, mailbox: &MailboxName, parts: &[Part]) -> Result<(), CliError> {
-        let query = wire::BatchQuery { mailbox: self.target(mailbox) };
+        let query = wire::BatchQuery { mailbox: self.special.target(mailbox).to_string() };
         let path = with_query(&format!("{}/messages/batch", self.path), &query)?;
         let response: wire::ImportedBatch =
-            self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts))?;
+            self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts).into())?;
         let of_mailbox = self.summary.mailboxes.entry(query.mailbox).or_insert(0);
         for item in response.items {
             if item.duplicate {

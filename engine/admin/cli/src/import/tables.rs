@@ -1,4 +1,4 @@
-//! `estafette import passwd`, `virtual` and `sieve`: the accounts, aliases and scripts of another server.
+//! `estafette import virtual` and `sieve`: the aliases and scripts of another server.
 //!
 //! Each entry is judged and reported by itself, so a bad one stops no other, and a file can be imported
 //! again after it has changed. Nothing is ever deleted, and no hash is printed.
@@ -8,7 +8,6 @@ use crate::output::{Column, optional};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
-use estafette_mailfile::dovecot::PasswdEntry;
 use estafette_mailfile::postfix::{self, TableEntry};
 use estafette_types::Address;
 use hyper::Method;
@@ -24,25 +23,13 @@ const FILE_MAX_BYTES: u64 = 64 << 20;
 #[derive(Args, Debug)]
 pub struct TableArguments {
     /// The file
-    file: PathBuf,
+    pub(super) file: PathBuf,
     /// The domain of the names that have none
     #[arg(long)]
     domain: Option<String>,
     /// Only report what would be done
     #[arg(long)]
-    dry_run: bool,
-}
-
-#[derive(Args, Debug)]
-pub struct PasswdArguments {
-    #[command(flatten)]
-    table: TableArguments,
-    /// The scheme of the hashes that name none
-    #[arg(long, default_value = "CRYPT")]
-    scheme: String,
-    /// Also replace passwords that were set or used here
-    #[arg(long)]
-    replace: bool,
+    pub(super) dry_run: bool,
 }
 
 #[derive(Args, Debug)]
@@ -74,7 +61,7 @@ const COLUMNS: [Column<Outcome>; 3] = [
     ("PROBLEM", |v| optional(v.problem.as_ref())),
 ];
 
-pub(super) fn read_text(path: &Path) -> Result<String, CliError> {
+pub(crate) fn read_text(path: &Path) -> Result<String, CliError> {
     let mut bytes = Vec::new();
     let read =
         std::fs::File::open(path).and_then(|file| file.take(FILE_MAX_BYTES + 1).read_to_end(&mut bytes));
@@ -85,35 +72,44 @@ pub(super) fn read_text(path: &Path) -> Result<String, CliError> {
     String::from_utf8(bytes).map_err(|_| wrong("the file is not in UTF-8; convert it with iconv"))
 }
 
-fn problem(message: impl ToString) -> CliError {
+pub(super) fn problem(message: impl ToString) -> CliError {
     CliError::Refused { code: "invalid-value".to_owned(), message: message.to_string() }
 }
 
 /// Sends the changes of an import, unless it is a dry run, and collects the outcomes.
-struct Session {
-    client: Client,
+pub(super) struct Session {
+    pub(super) client: Client,
     dry_run: bool,
     outcomes: Vec<Outcome>,
 }
 
 impl Session {
-    fn open(context: &Context, dry_run: bool) -> Result<Session, CliError> {
+    pub(super) fn open(context: &Context, dry_run: bool) -> Result<Session, CliError> {
         Ok(Session { client: context.client()?, dry_run, outcomes: Vec::new() })
     }
 
-    fn find<T: DeserializeOwned>(&mut self, kind: &str, name: &str) -> Result<Option<T>, CliError> {
+    pub(super) fn find<T: DeserializeOwned>(
+        &mut self,
+        kind: &str,
+        name: &str,
+    ) -> Result<Option<T>, CliError> {
         match self.client.get(&format!("/{kind}/{}", escape(name))) {
             Err(CliError::Refused { code, .. }) if code.starts_with("unknown-") => Ok(None),
             found => found.map(Some),
         }
     }
 
-    fn require_domain(&mut self, name: &str) -> Result<(), CliError> {
-        let found = self.find::<IgnoredAny>("domains", name)?;
-        found.map(drop).ok_or_else(|| problem(format!("the domain {name} does not exist; create it first")))
+    pub(super) fn require_domain(&mut self, name: &str) -> Result<wire::DomainInfo, CliError> {
+        let found = self.find::<wire::DomainDetails>("domains", name)?.map(|details| details.domain);
+        found.ok_or_else(|| problem(format!("the domain {name} does not exist; create it first")))
     }
 
-    fn change(&mut self, method: Method, path: &str, body: &impl Serialize) -> Result<(), CliError> {
+    pub(super) fn change(
+        &mut self,
+        method: Method,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<(), CliError> {
         if !self.dry_run {
             let body = serde_json::to_vec(body).map_err(problem)?;
             self.client.send::<IgnoredAny>(method, path, "application/json", body.into())?;
@@ -122,7 +118,7 @@ impl Session {
     }
 
     /// Records the outcome of an entry. Fails with an error that would also affect the following ones.
-    fn record(&mut self, entry: &str, result: Result<String, CliError>) -> Result<(), CliError> {
+    pub(super) fn record(&mut self, entry: &str, result: Result<String, CliError>) -> Result<(), CliError> {
         let (action, problem) = match result {
             Ok(action) => (Some(action), None),
             Err(error @ (CliError::Refused { .. } | CliError::File { .. } | CliError::Source { .. })) => {
@@ -134,7 +130,7 @@ impl Session {
         Ok(())
     }
 
-    fn finish(self, context: &Context) -> Result<(), CliError> {
+    pub(super) fn finish(self, context: &Context) -> Result<(), CliError> {
         context.output.list(&self.outcomes, &COLUMNS)?;
         if self.dry_run {
             context.output.line("this was a dry run; nothing was changed")?;
@@ -146,7 +142,7 @@ impl Session {
 }
 
 impl TableArguments {
-    fn address(&self, name: &str) -> Result<Address, CliError> {
+    pub(super) fn address(&self, name: &str) -> Result<Address, CliError> {
         let text = match &self.domain {
             _ if name.starts_with(['|', '/', ':']) => {
                 return Err(problem("commands and files are not supported"));
@@ -203,7 +199,7 @@ impl TableArguments {
     fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {
         let is_word = !entry.key.contains('@') && entry.key.contains('.');
         if is_word && (self.domain.is_none() || session.find::<IgnoredAny>("domains", entry.key)?.is_some()) {
-            return session.require_domain(entry.key).map(|()| "nothing: the domain exists".to_owned());
+            return session.require_domain(entry.key).map(|_| "nothing: the domain exists".to_owned());
         }
         let key = self.address(entry.key)?;
         session.require_domain(key.domain.as_str())?;
@@ -260,86 +256,6 @@ impl TableArguments {
     }
 }
 
-impl PasswdArguments {
-    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let text = read_text(&self.table.file)?;
-        let (mut session, mut seen) = (Session::open(context, self.table.dry_run)?, HashSet::new());
-        for entry in text.lines().filter_map(PasswdEntry::parse) {
-            let result = match seen.insert(entry.user.to_lowercase()) {
-                true => self.import(&mut session, &entry),
-                false => Ok("nothing: an earlier line has this user".to_owned()),
-            };
-            session.record(entry.user, result)?;
-        }
-        session.finish(context)
-    }
-
-    fn create(session: &mut Session, address: &str, entry: &PasswdEntry<'_>) -> Result<(), CliError> {
-        let alias = session.find::<wire::AliasInfo>("aliases", address)?;
-        if alias.is_some_and(|alias| !alias.options.deliver_locally) {
-            return Err(problem("an alias has this address; let it deliver locally, or delete it"));
-        }
-        let unlimited = wire::Quota::Named(wire::NamedQuota::Unlimited);
-        let account = wire::NewAccount {
-            address: address.to_owned(),
-            real_name: entry.real_name.to_owned(),
-            quota: entry
-                .quota_bytes
-                .map(|bytes| if bytes == 0 { unlimited } else { wire::Quota::Bytes(bytes) }),
-            password: Some(None),
-            role: None,
-            onboarding: None,
-        };
-        session.change(Method::POST, "/accounts", &account)
-    }
-
-    fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
-        let address = self.table.address(entry.user)?;
-        session.require_domain(address.domain.as_str())?;
-        let (address, mut actions) = (address.to_string(), Vec::new());
-        let path = format!("/accounts/{}", escape(&address));
-        let is_new = session.find::<IgnoredAny>("accounts", &address)?.is_none();
-        if is_new {
-            Self::create(session, &address, entry)?;
-            actions.push("create the account");
-        }
-        // This comes before the password, so that the account is never open.
-        if entry.is_disabled {
-            let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
-            session.change(Method::PATCH, &path, &update)?;
-            actions.push("disable it");
-        }
-        let hash = match entry.password {
-            "" => return Ok([actions, vec!["leave it without a password"]].concat().join(", ")),
-            hash if hash.starts_with('{') => hash.to_owned(),
-            hash => format!("{{{}}}{hash}", self.scheme),
-        };
-        let outcome = if is_new && session.dry_run {
-            let check = wire::ImportCheck { hash: Some(hash), script: None };
-            session
-                .client
-                .post("/import-checks", &check)
-                .map(|wire::Empty {}| wire::PasswordImportOutcome::Set)
-        } else {
-            let request = wire::PasswordImport { hash, replace: self.replace, dry_run: session.dry_run };
-            let imported = session.client.put(&format!("{path}/password/hash"), &request);
-            imported.map(|wire::ImportedPassword { outcome }| outcome)
-        };
-        actions.push(match outcome {
-            Ok(wire::PasswordImportOutcome::Set) => "set the password",
-            Ok(wire::PasswordImportOutcome::Unchanged) => {
-                "keep the imported hash, which awaits its first login"
-            }
-            Ok(wire::PasswordImportOutcome::Kept) => "keep the Argon2id hash",
-            Err(CliError::Refused { message, .. }) if is_new => {
-                return Err(problem(format!("the account is created without a password: {message}")));
-            }
-            Err(error) => return Err(error),
-        });
-        Ok(actions.join(", "))
-    }
-}
-
 impl SieveArguments {
     /// The scripts, each with whether it is the active one. Links in a directory are not followed.
     fn scripts(&self) -> std::io::Result<Vec<(PathBuf, bool)>> {
@@ -366,12 +282,13 @@ impl SieveArguments {
         let scripts = self.scripts().map_err(|source| CliError::File { path: self.path.clone(), source })?;
         let (account, mut session) =
             (format!("/accounts/{}", escape(&self.account)), Session::open(context, self.dry_run)?);
-        session.client.get::<IgnoredAny>(&account)?;
+        let folders = super::sieve_folders::Folders::read(&mut session.client, &account)?;
         for (path, is_active) in scripts {
             let name =
                 path.file_stem().unwrap_or_default().to_string_lossy().trim_start_matches('.').to_owned();
             let mut store = || {
                 let script = read_text(&path)?;
+                let warning = folders.warning(&script).map(|text| format!(" (warning: {text})"));
                 if self.dry_run {
                     let check = wire::ImportCheck { hash: None, script: Some(script) };
                     session.client.post::<IgnoredAny>("/import-checks", &check)?;
@@ -388,7 +305,8 @@ impl SieveArguments {
                     let active = wire::ActiveSieveScript { name: Some(name.clone()) };
                     session.change(Method::PUT, &format!("{account}/sieve/active"), &active)?;
                 }
-                Ok::<_, CliError>(if is_active { "store and activate" } else { "store" }.to_owned())
+                let action = if is_active { "store and activate" } else { "store" };
+                Ok::<_, CliError>(format!("{action}{}", warning.unwrap_or_default()))
             };
             let result = store();
             session.record(&name, result)?;

@@ -63,6 +63,9 @@ fn event_of(change: &Change, index: u32, recipient: &Recipient, time_ms: u64) ->
                     .map_or(phrase!("rerouted-normal"), |route| phrase!("rerouted", route = route)),
             )
         }
+        _ if is_for_owner(change, recipient) && entry.relayed(index).is_some() => {
+            event(Status::Notified, phrase!("old-server-kept"))
+        }
         _ if is_for_owner(change, recipient) => event(Status::Notified, phrase!("forward-returned")),
         Cause::DsnSent(kind) => {
             event(Status::Notified, phrase!("dsn", part = Phrase::coded(format!("dsn-{}", kind.word()))))

@@ -23,7 +23,12 @@ const PAUSE: Duration = Duration::from_millis(20);
 fn may_be_refused(change: &Change) -> bool {
     match change {
         Change::Credential(CredentialChange::Account(_, edit)) => {
-            matches!(edit, CredentialEdit::CreateAppPassword { .. } | CredentialEdit::AnnounceIdentity(_))
+            matches!(
+                edit,
+                CredentialEdit::CreateAppPassword { .. }
+                    | CredentialEdit::AnnounceIdentity(_)
+                    | CredentialEdit::AddLoginName(_)
+            )
         }
         Change::Credential(_)
         | Change::SetPassword { .. }

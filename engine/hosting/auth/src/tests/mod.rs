@@ -110,6 +110,7 @@ fn label(outcome: &Outcome) -> &'static str {
         Outcome::Disabled => "disabled",
         Outcome::NotAuthorized => "not authorized",
         Outcome::RateLimited => "rate limited",
+        Outcome::NotMoved => "not moved",
         Outcome::Unavailable => "unavailable",
     }
 }

@@ -71,9 +71,8 @@ impl Request {
 #[template(path = "autodiscover.xml")]
 struct Settings<'a> {
     address: &'a str,
-    hostname: &'a str,
-    /// The type, port and encryption of each protocol, in order of preference.
-    protocols: Vec<(&'static str, u16, &'static str)>,
+    /// The type, host name, port and encryption of each protocol, in order of preference.
+    protocols: Vec<(&'static str, &'a str, u16, &'static str)>,
 }
 
 /// An error, which is sent with the HTTP status 200 (MS-OXDSCLI §2.2.4.1.1.3).
@@ -93,18 +92,21 @@ pub(crate) async fn settings(State(public): State<Arc<Public>>, body: Bytes) -> 
     if !accepts_outlook_schema {
         return failure(601, "Provider is not available");
     }
-    if !public.hosts(&address.domain) {
+    let Some(hosts) = public.hosts_for(&address.domain) else {
         return failure(500, "This server does not host the domain.");
-    }
+    };
+    let (imap, pop, smtp) = (hosts.imap.as_str(), hosts.pop.as_str(), hosts.smtp.as_str());
     let Ports { imaps, pop3s, submissions, submission, .. } = public.ports();
     // For Outlook, "SSL" means implicit TLS and "TLS" means STARTTLS.
     let protocols = [
-        imaps.map(|port| ("IMAP", port, "SSL")),
-        pop3s.map(|port| ("POP3", port, "SSL")),
-        submissions.map(|port| ("SMTP", port, "SSL")).or(submission.map(|port| ("SMTP", port, "TLS"))),
+        imaps.map(|port| ("IMAP", imap, port, "SSL")),
+        pop3s.map(|port| ("POP3", pop, port, "SSL")),
+        submissions
+            .map(|port| ("SMTP", smtp, port, "SSL"))
+            .or(submission.map(|port| ("SMTP", smtp, port, "TLS"))),
     ];
     let protocols = protocols.into_iter().flatten().collect();
-    document(XML, &Settings { address: &address.to_string(), hostname: public.hostname(), protocols })
+    document(XML, &Settings { address: &address.to_string(), protocols })
 }
 
 /// Answers `autodiscover.json?Email=…&Protocol=…`.

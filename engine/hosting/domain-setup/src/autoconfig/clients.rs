@@ -1,6 +1,8 @@
 //! Thunderbird's autoconfig (draft-ietf-mailmaint-autoconfig) and Apple's configuration profile.
 
-use crate::autoconfig::{Ports, Public, XML, document, domain_after, host, not_hosted, parse_address};
+use crate::autoconfig::{
+    ClientHosts, Ports, Public, XML, document, domain_after, host, not_hosted, parse_address,
+};
 use askama::Template;
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
@@ -20,7 +22,7 @@ pub(crate) struct Parameters {
 #[template(path = "autoconfig.xml")]
 struct Autoconfig<'a> {
     domain: &'a str,
-    hostname: &'a str,
+    hosts: &'a ClientHosts,
     ports: Ports,
     dav_url: Option<String>,
 }
@@ -29,7 +31,8 @@ struct Autoconfig<'a> {
 #[template(path = "profile.xml")]
 struct Profile<'a> {
     address: &'a str,
-    hostname: &'a str,
+    hosts: &'a ClientHosts,
+    incoming_host: &'a str,
     incoming_type: &'a str,
     incoming_port: u16,
     outgoing_port: u16,
@@ -50,14 +53,15 @@ pub(crate) async fn autoconfig(
         Some((_, domain)) => Domain::parse(domain.trim()).ok(),
         None => host(&headers).map(|host| domain_after("autoconfig.", &host).unwrap_or(host)),
     };
-    let Some(domain) = domain.filter(|domain| public.hosts(domain)) else { return not_hosted() };
+    let hosts = domain.as_ref().and_then(|domain| public.hosts_for(domain));
+    let Some((domain, hosts)) = domain.zip(hosts) else { return not_hosted() };
     document(
         XML,
         &Autoconfig {
             domain: &domain.to_ascii(),
-            hostname: public.hostname(),
+            hosts: &hosts,
             ports: public.ports(),
-            dav_url: public.url("/dav/"),
+            dav_url: public.url_at(&hosts.web, "/dav/"),
         },
     )
 }
@@ -74,9 +78,7 @@ pub(crate) async fn apple_profile(
         let hint = "Add your address to the URL: ?emailaddress=name@example.org\n";
         return (StatusCode::BAD_REQUEST, hint).into_response();
     };
-    if !public.hosts(&address.domain) {
-        return not_hosted();
-    }
+    let Some(hosts) = public.hosts_for(&address.domain) else { return not_hosted() };
     let (ports, address) = (public.ports(), address.to_string());
     let imap = ports.imaps.map(|port| ("EmailTypeIMAP", port));
     let incoming = imap.or(ports.pop3s.map(|port| ("EmailTypePOP", port)));
@@ -87,7 +89,8 @@ pub(crate) async fn apple_profile(
     };
     let profile = Profile {
         address: &address,
-        hostname: public.hostname(),
+        hosts: &hosts,
+        incoming_host: if imap.is_some() { &hosts.imap } else { &hosts.pop },
         incoming_type,
         incoming_port,
         outgoing_port,

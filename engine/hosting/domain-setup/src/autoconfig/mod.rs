@@ -13,7 +13,7 @@ mod public;
 mod tests;
 
 pub use mta_sts::MtaStsPolicy;
-pub use public::{Ports, Public, Settings};
+pub use public::{ClientHosts, Ports, Public, Settings};
 
 use askama::Template;
 use axum::Router;

@@ -1,8 +1,8 @@
 //! The `[public]` section of the settings, and the names and ports that follow from it.
 
 use crate::autoconfig::MtaStsPolicy;
-use estafette_directory::View;
-use estafette_types::{Domain, OutOfRange, check_range};
+use estafette_directory::{Directory, HostService, View};
+use estafette_types::{Domain, DomainId, OutOfRange, check_range};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -109,6 +109,19 @@ pub struct Ports {
     pub https: Option<u16>,
 }
 
+/// The host names that the users of one domain are given, in lower-case ASCII.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientHosts {
+    /// The name for IMAP.
+    pub imap: String,
+    /// The name for POP3.
+    pub pop: String,
+    /// The name for submission.
+    pub smtp: String,
+    /// The name for HTTPS.
+    pub web: String,
+}
+
 /// The public names of the server, in lower-case ASCII without a final dot. The methods that read
 /// the directory must not be called under its lock.
 #[derive(Debug)]
@@ -198,10 +211,30 @@ impl Public {
 
     /// The HTTPS URL of an absolute path; `None` if HTTPS is not offered.
     pub fn url(&self, path: &str) -> Option<String> {
+        self.url_at(&self.hostname, path)
+    }
+
+    /// Like [`Public::url`], under another host name of this server.
+    pub fn url_at(&self, host: &str, path: &str) -> Option<String> {
         Some(match self.ports.https? {
-            HTTPS_PORT => format!("https://{}{path}", self.hostname),
-            port => format!("https://{}:{port}{path}", self.hostname),
+            HTTPS_PORT => format!("https://{host}{path}"),
+            port => format!("https://{host}:{port}{path}"),
         })
+    }
+
+    /// Returns for each service the domain's own host name if that works, and else the server's.
+    pub fn client_hosts(&self, directory: &Directory, domain: Option<DomainId>) -> ClientHosts {
+        let [web, imap, pop, smtp] = HostService::ALL.map(|service| {
+            let own = domain.and_then(|domain| directory.working_host(domain, service));
+            own.map_or_else(|| self.hostname.clone(), |own| own.name.to_ascii())
+        });
+        ClientHosts { imap, pop, smtp, web }
+    }
+
+    /// The host names for a domain or domain alias; `None` if it is not hosted.
+    pub(crate) fn hosts_for(&self, name: &Domain) -> Option<ClientHosts> {
+        let directory = self.directory.read();
+        Some(self.client_hosts(&directory, Some(directory.domain_named(name)?.id)))
     }
 
     pub(crate) fn hosts(&self, domain: &Domain) -> bool {

@@ -4,8 +4,9 @@
 
 use super::{Checker, RECORDS_MAX, Report, joined, kind};
 use crate::syntax::policy_fields;
-use estafette_api_types::{DnsRecord, DnsStatus};
-use estafette_egress::{DnsError, Mx};
+use estafette_api_types::{DnsPurpose, DnsRecord, DnsStatus};
+use estafette_egress::{Answer, DnsError, Mx};
+use estafette_model::DomainState;
 use futures_util::future::try_join_all;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -54,6 +55,8 @@ impl Checker<'_> {
             } else if self.are_ours(&answer.records)? {
                 best = best.or(Some(*preference));
                 self.outside_policy(host, report).await?;
+            } else if self.setup.state == DomainState::Migrating {
+                self.old_mx(host, report).await?;
             } else if best.is_some_and(|best| best < *preference) {
                 let message = format!("The backup MX host {host} is not this server.");
                 report.warn(
@@ -70,16 +73,73 @@ impl Checker<'_> {
                 );
             }
         }
+        if best.is_some() {
+            self.omitted_mx(&answers, report);
+        }
+        Ok(())
+    }
+
+    /// Reports those of the server's MX hosts that are not among the published ones.
+    fn omitted_mx(&self, answers: &[Answer<IpAddr>], report: &mut Report) {
         let is_listed = |own: &&String| {
             let addresses = self.addresses(own).unwrap_or_default();
             answers
                 .iter()
                 .any(|answer| answer.name == **own || answer.records.iter().any(|a| addresses.contains(a)))
         };
-        for host in self.setup.mx_hosts.iter().filter(|own| best.is_some() && !is_listed(own)) {
+        for host in self.setup.mx_hosts.iter().filter(|own| !is_listed(own)) {
             let fix = "Add it, so that mail arrives when a node is down.";
             let message = format!("{host} is not among the MX hosts.");
             report.warn(kind("mx-omitted").with("host", host), message, fix);
+        }
+    }
+
+    /// The old server of a migrating domain may still be its MX, because mail is collected there.
+    async fn old_mx(&self, host: &str, report: &mut Report) -> Result<(), DnsError> {
+        let message = format!("Mail still goes to {host}, and reaches moved accounts late.");
+        report.warn(
+            kind("mx-old").with("host", host),
+            message,
+            "Replace the record before the migration ends.",
+        );
+        self.outside_policy(host, report).await
+    }
+
+    /// Checks a record that still belongs to the old server. Its only fault is an MX that leads here.
+    pub(super) async fn later(&self, record: &DnsRecord, report: &mut Report) -> Result<(), DnsError> {
+        if record.purpose == DnsPurpose::Mx {
+            let found = self.net.resolver().mx(&record.name).await?.records;
+            for Mx { preference, host } in found.iter().take(RECORDS_MAX) {
+                report.0.found.push(format!("{preference} {host}."));
+                if !host.is_empty() && self.are_ours(&self.net.resolver().ips(host).await?.records)? {
+                    report.wrong(
+                        kind("mx-early").with("host", host),
+                        format!(
+                            "Mail goes to {host}, which does not accept it while the domain is preparing."
+                        ),
+                        "Make the domain migrating or live, or name the old server again.",
+                    );
+                }
+            }
+        }
+        if report.0.problems.is_empty() {
+            let fix = "Publish the record once the domain is migrating or live.";
+            report.add(DnsStatus::Ok, kind("later"), "The domain is still preparing.", fix);
+        }
+        Ok(())
+    }
+
+    /// Checks one of the domain's own host names.
+    pub(super) async fn domain_host(&self, record: &DnsRecord, report: &mut Report) -> Result<(), DnsError> {
+        self.alias(record, report).await?;
+        let works =
+            self.setup.own_hosts.iter().any(|host| host.name == record.name && host.working.is_some());
+        if report.0.problems.is_empty() && !works {
+            report.warn(
+                kind("uncertified"),
+                "The name is not given to users yet, because it needs a certificate.",
+                "Request the domain's certificates, or ask the operator to import one.",
+            );
         }
         Ok(())
     }

@@ -133,6 +133,7 @@ impl Checker<'_> {
         let check = Box::pin(async {
             let report = &mut report;
             match record.purpose {
+                _ if record.later => self.later(record, report).await,
                 DnsPurpose::Mx => self.mx(record, report).await,
                 DnsPurpose::Spf => self.spf(record, report).await,
                 DnsPurpose::Dkim => self.dkim(record, report).await,
@@ -140,9 +141,8 @@ impl Checker<'_> {
                 DnsPurpose::MtaSts => self.mta_sts(record, report).await,
                 DnsPurpose::MtaStsHost => self.policy_host(record, report).await,
                 DnsPurpose::TlsRpt => self.tls_rpt(record, report).await,
-                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover | DnsPurpose::Manager => {
-                    self.alias(record, report).await
-                }
+                DnsPurpose::Autoconfig | DnsPurpose::Autodiscover => self.alias(record, report).await,
+                DnsPurpose::Manager | DnsPurpose::MailHost => self.domain_host(record, report).await,
                 DnsPurpose::Tlsa => self.tlsa(record, report).await,
                 DnsPurpose::Srv => self.srv(record, report).await,
             }

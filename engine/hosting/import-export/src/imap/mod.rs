@@ -1,28 +1,35 @@
 //! A read-only IMAP client that needs nothing beyond RFC 3501.
 
 mod connection;
+mod folders;
 pub(crate) mod response;
+mod session;
 
-pub(crate) use connection::Client;
+pub(crate) use folders::{Folder, Survey};
+pub(crate) use session::{Bodies, Session};
 
 use crate::Error;
+use crate::pass::derive_key;
 use bytes::Bytes;
-use connection::quote;
-use estafette_imap::codec::{date::DateTime, utf7};
-use estafette_mailbox::{Flags, KEYWORDS_MAX, MAILBOXES_MAX, MailboxName, SUBSCRIPTIONS_MAX, SpecialUse};
-use estafette_mailfile::names;
+use connection::{Client, quote};
+use estafette_imap::codec::date::DateTime;
+use estafette_mailbox::{ADOPTED_UID_NEXT_MAX, Flags, KEYWORDS_MAX, MirrorKey};
 use estafette_types::{Uid, UidValidity};
 use response::{Response, Value};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// The most messages that are listed at once.
 pub(crate) const WINDOW_MAX: u32 = 1024;
-/// The longest name of a folder, in bytes as the server sends it.
-const NAME_MAX_BYTES: usize = 2048;
 /// The maximum total size of a message's keywords. They are stored again for later passes, outside the quota.
 const KEYWORDS_MAX_BYTES: usize = 2048;
-/// The amount by which the messages of a batch may exceed the size limit of one.
-const BATCH_MORE_BYTES: u64 = 16 << 20;
+/// The most characters of a lost keyword that are shown.
+const SHOWN_MAX_CHARS: usize = 40;
+/// The most messages of a batch, and the size in bytes from which it takes no more.
+const BATCH_MESSAGES: usize = 256;
+const BATCH_BYTES: u64 = 4 << 20;
+/// The number of bits of a message's key below its UID.
+const DIGEST_BITS: u32 = 96;
 
 /// The counters of a folder.
 #[derive(Clone, Copy, Debug)]
@@ -32,33 +39,65 @@ pub(crate) struct Status {
     pub(crate) uid_next: Uid,
 }
 
-/// A folder in the personal namespace.
-#[derive(Debug)]
-pub(crate) struct Folder {
-    /// The name as the server sends it.
-    pub(crate) raw: Bytes,
-    /// The name for people, even if it is no valid mailbox name.
-    pub(crate) shown: String,
-    /// The mailbox and the counters, or the reason why the folder cannot be copied.
-    pub(crate) state: Result<(MailboxName, Status), String>,
-    pub(crate) special_use: Option<SpecialUse>,
-    pub(crate) subscribed: bool,
-}
-
 /// A message without its content.
 #[derive(Debug)]
 pub(crate) struct Listed {
     pub(crate) uid: Uid,
+    /// The UID, and a digest of the size, the date and the folder's MAILBOXID (RFC 8474). The UID alone
+    /// is not enough, because a folder can replace another one that has the same UIDVALIDITY.
+    pub(crate) key: MirrorKey,
     pub(crate) flags: Flags,
+    /// The first keyword that is invalid or beyond the limits, and therefore not in `flags`.
+    pub(crate) lost_keyword: Option<String>,
     pub(crate) size: u64,
+    pub(crate) date_ms: Option<i64>,
 }
 
-/// A `LIST` or `LSUB` response.
-struct Name {
-    raw: Bytes,
-    separator: Option<char>,
-    is_selectable: bool,
-    special_use: Option<SpecialUse>,
+/// The messages within a range of UIDs, in ascending order.
+pub(crate) struct Window {
+    pub(crate) uids: RangeInclusive<u32>,
+    pub(crate) messages: Vec<Listed>,
+    /// An explanation for each message that the server could not describe.
+    pub(crate) unreadable: Vec<String>,
+}
+
+/// An open folder, which is listed in windows, so that memory does not depend on its size.
+pub(crate) struct Cursor<'a> {
+    pub(crate) folder: &'a Folder,
+    pub(crate) status: Status,
+    /// The number of messages in the windows so far.
+    pub(crate) listed: u64,
+    mailbox_id: String,
+    /// The first UID and the width of the next window.
+    from: u32,
+    width: u32,
+    /// The messages of that window, if they came with the opening.
+    ready: Option<BTreeMap<Uid, Listed>>,
+}
+
+/// The UID in the key of a message.
+pub(crate) fn uid_of(key: &MirrorKey) -> u32 {
+    key.first_chunk().copied().map_or(0, u32::from_be_bytes)
+}
+
+/// The key of a message. Only the low bits of `digest` count.
+pub(crate) fn message_key(uid: u32, digest: u128) -> MirrorKey {
+    ((u128::from(uid) << DIGEST_BITS) | (digest % (1 << DIGEST_BITS))).to_be_bytes()
+}
+
+/// Splits messages into the batches that are fetched at once.
+pub(crate) fn batches(messages: Vec<&Listed>) -> Vec<Vec<&Listed>> {
+    let (mut all, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
+    for message in messages {
+        batch.push(message);
+        bytes = bytes.saturating_add(message.size);
+        if batch.len() == BATCH_MESSAGES || bytes >= BATCH_BYTES {
+            all.push(std::mem::take(&mut batch));
+            bytes = 0;
+        }
+    }
+    all.extend((!batch.is_empty()).then_some(batch));
+    all
 }
 
 /// The values of an untagged response after its name, if it has that name.
@@ -74,205 +113,152 @@ fn fetched(response: &Response) -> Option<(Uid, &Value)> {
     Some((Uid::new(items.number("UID")?)?, items))
 }
 
-/// The flags of a message. `\Recent`, unknown system flags, and keywords beyond the limits are left out.
-fn flags_of(names: &[Value]) -> Flags {
-    let (mut flags, mut bytes) = (Flags::default(), 0);
-    for name in names.iter().filter_map(Value::text) {
+fn status_command(raw: &[u8]) -> Vec<u8> {
+    [b"STATUS ", &quote(raw)[..], b" (MESSAGES UIDNEXT UIDVALIDITY)"].concat()
+}
+
+/// The name and the counters of a `STATUS` response.
+fn status_of(response: &Response) -> Option<(&Bytes, Status)> {
+    let [name, items] = data(response, "STATUS")? else { return None };
+    let (uid_validity, uid_next) = (UidValidity(items.number("UIDVALIDITY")?), Uid(items.number("UIDNEXT")?));
+    Some((name.bytes()?, Status { messages: items.number("MESSAGES")?, uid_validity, uid_next }))
+}
+
+/// The flags of a message, and the first keyword that it cannot keep. `\Recent` and unknown system
+/// flags are left out.
+fn flags_of(names: &[Value]) -> (Flags, Option<String>) {
+    let (mut flags, mut bytes, mut lost) = (Flags::default(), 0, None);
+    for name in names.iter().filter_map(Value::bytes).map(|name| String::from_utf8_lossy(name)) {
+        if name.starts_with('\\') {
+            flags.add(&name).unwrap_or_default();
+            continue;
+        }
         bytes += name.len();
-        if name.starts_with('\\') || (bytes <= KEYWORDS_MAX_BYTES && flags.keywords.len() < KEYWORDS_MAX) {
-            flags.add(name).unwrap_or_default();
+        if bytes > KEYWORDS_MAX_BYTES || flags.keywords.len() == KEYWORDS_MAX || flags.add(&name).is_err() {
+            lost.get_or_insert_with(|| format!("{name:.SHOWN_MAX_CHARS$}").replace(char::is_control, "?"));
         }
     }
-    flags
+    (flags, lost)
 }
 
-impl Name {
-    fn of(values: &[Value]) -> Option<Name> {
-        let [attributes, separator, name, ..] = values else { return None };
-        let has = |attribute: &str| attributes.items().iter().any(|one| one.is(attribute));
-        let separator = separator.text().filter(|_| !separator.is("NIL"));
-        Some(Name {
-            raw: Bytes::copy_from_slice(name.bytes().filter(|name| name.len() <= NAME_MAX_BYTES)?),
-            separator: separator.and_then(|text| text.chars().next()),
-            is_selectable: !has("\\Noselect") && !has("\\NonExistent"),
-            special_use: SpecialUse::ALL.into_iter().find(|one| has(one.attribute())),
-        })
+/// Copies a message. Courier serves a file that has CRLF with CR CR LF, so that its header has no end;
+/// such a message gets the line ends of its file back.
+fn repaired(body: &[u8]) -> Bytes {
+    let lines = body.split_inclusive(|byte| *byte == b'\n');
+    let first_empty = lines.clone().find(|line| line.iter().all(|byte| b"\r\n".contains(byte)));
+    if !matches!(first_empty, Some(b"\r\r\n")) {
+        // A slice would keep the whole response alive, whatever else the server has put in it.
+        return Bytes::copy_from_slice(body);
     }
-
-    /// The name with `/` between its levels, and without the prefix of the personal namespace.
-    fn path(&self, prefix: &[u8]) -> String {
-        let raw = self.raw.strip_prefix(prefix).filter(|rest| !rest.is_empty()).unwrap_or(&self.raw);
-        let text = utf7::decode(raw).unwrap_or_else(|| String::from_utf8_lossy(raw).into_owned());
-        let levels = text.split(|c| Some(c) == self.separator).map(|level| level.replace('/', "_"));
-        levels.collect::<Vec<_>>().join("/")
-    }
-}
-
-impl Client {
-    async fn names(&mut self, command: &'static str, max: usize) -> Result<Vec<Name>, Error> {
-        let mut names = Vec::new();
-        self.run(format!("{command} \"\" \"*\"").as_bytes(), |response| {
-            let Some(values) = data(&response, command) else { return Ok(()) };
-            names.push(Name::of(values).ok_or(Error::Protocol("a malformed folder name"))?);
-            if names.len() > max { Err(Error::Protocol("too many folders")) } else { Ok(()) }
-        })
-        .await?;
-        Ok(names)
-    }
-
-    /// The prefix of the first personal namespace, and the prefixes of the others (RFC 2342).
-    async fn namespaces(&mut self) -> Result<(Bytes, Vec<Bytes>), Error> {
-        let mut found = (Bytes::new(), Vec::new());
-        let prefix = |namespace: &Value| namespace.items().first()?.bytes().cloned();
-        let asked = self.run(b"NAMESPACE", |response| {
-            if let Some([personal, others @ ..]) = data(&response, "NAMESPACE") {
-                let others = others.iter().flat_map(Value::items).filter_map(prefix);
-                let personal = personal.items().first().and_then(prefix).unwrap_or_default();
-                found = (personal, others.filter(|prefix| !prefix.is_empty()).collect());
-            }
-            Ok(())
-        });
-        match asked.await {
-            Ok(()) | Err(Error::Rejected(_)) => Ok(found),
-            Err(error) => Err(error),
+    let mut copy = Vec::with_capacity(body.len());
+    for line in lines {
+        match line.strip_suffix(b"\r\r\n") {
+            Some(text) => copy.extend(text.iter().chain(b"\r\n").copied()),
+            None => copy.extend_from_slice(line),
         }
     }
+    copy.into()
+}
 
-    /// Lists the user's own folders, INBOX first and parents before their children.
-    pub(crate) async fn folders(&mut self) -> Result<Vec<Folder>, Error> {
-        let (prefix, foreign) = self.namespaces().await?;
-        let subscribed = match self.names("LSUB", SUBSCRIPTIONS_MAX).await {
-            // IMAP4rev2 has no LSUB.
-            Err(Error::Rejected(_)) => None,
-            names => Some(names?.into_iter().map(|name| name.raw).collect::<BTreeSet<_>>()),
+impl Folder {
+    fn open_command(&self) -> Vec<u8> {
+        let verb = if self.needs_select { "SELECT " } else { "EXAMINE " };
+        [verb.as_bytes(), &quote(&self.raw)].concat()
+    }
+}
+
+impl<'a> Cursor<'a> {
+    fn new(folder: &'a Folder, from: u32) -> Result<Cursor<'a>, Error> {
+        let status = folder.status.clone().map_err(Error::Rejected)?;
+        let width = if status.messages < WINDOW_MAX { u32::MAX } else { WINDOW_MAX };
+        Ok(Cursor { folder, status, listed: 0, mailbox_id: String::new(), from, width, ready: None })
+    }
+
+    /// The UIDVALIDITY, unless the UIDs leave too little room for new mail.
+    pub(crate) fn uid_validity(&self) -> Option<UidValidity> {
+        (self.status.uid_next.value() <= ADOPTED_UID_NEXT_MAX).then_some(self.status.uid_validity)
+    }
+
+    /// Whether a copy can have all UIDs of the folder.
+    pub(crate) fn keeps_uids(&self) -> bool {
+        self.uid_validity().is_some() && !self.folder.is_merged
+    }
+
+    /// Whether the server is certainly not Dovecot, so that its POP3 unique IDs have another format.
+    pub(crate) fn has_other_unique_ids(&self) -> bool {
+        self.folder.needs_select || !self.mailbox_id.is_empty()
+    }
+
+    /// Whether all windows were returned.
+    pub(crate) fn is_at_end(&self) -> bool {
+        self.from >= self.status.uid_next.value()
+    }
+
+    pub(crate) fn rewind(&mut self) {
+        (self.from, self.width, self.listed, self.ready) = (1, WINDOW_MAX, 0, None);
+    }
+
+    /// The [`Listed::key`] of a message of this folder.
+    pub(crate) fn key(&self, uid: Uid, size: u64, date_ms: i64) -> MirrorKey {
+        let digest = derive_key(&[self.mailbox_id.as_bytes(), &size.to_le_bytes(), &date_ms.to_le_bytes()]);
+        message_key(uid.value(), u128::from_be_bytes(digest))
+    }
+
+    /// The UID after the next window.
+    fn end(&self) -> u32 {
+        self.from.saturating_add(self.width).min(self.status.uid_next.value())
+    }
+
+    fn list_command(&self, items: &str) -> Vec<u8> {
+        let end = self.from.checked_add(self.width).filter(|end| *end < self.status.uid_next.value());
+        let to = end.map_or("*".to_owned(), |end| (end - 1).to_string());
+        format!("UID FETCH {}:{to} ({items})", self.from).into_bytes()
+    }
+
+    /// The UID and the items of a `FETCH` response within the next window.
+    fn in_window<'r>(&self, response: &'r Response) -> Option<(Uid, &'r Value)> {
+        fetched(response).filter(|(uid, _)| (self.from..self.end()).contains(&uid.value()))
+    }
+
+    /// Keeps the lowest [`WINDOW_MAX`] messages of the next window in `found`.
+    fn note_message(&self, response: &Response, found: &mut BTreeMap<Uid, Listed>) -> Option<Uid> {
+        let (uid, items) = self.in_window(response)?;
+        let (flags, lost_keyword) = flags_of(items.get("FLAGS")?.items());
+        let Some(size) = items.number::<u64>("RFC822.SIZE") else {
+            // Another session has changed the flags.
+            let known = found.get_mut(&uid)?;
+            (known.flags, known.lost_keyword) = (flags, lost_keyword);
+            return None;
         };
-        let mut folders = Vec::new();
-        for name in self.names("LIST", MAILBOXES_MAX as usize).await? {
-            if !name.is_selectable || foreign.iter().any(|prefix| name.raw.starts_with(prefix)) {
-                continue;
-            }
-            let path = name.path(&prefix);
-            let state = match MailboxName::parse(&path) {
-                Ok(mailbox) => match self.status(&name.raw).await {
-                    Ok(status) => Ok((mailbox, status)),
-                    Err(error @ Error::Rejected(_)) => Err(error.to_string()),
-                    Err(error) => return Err(error),
-                },
-                Err(error) => Err(format!("{error}; rename the folder on the old server")),
-            };
-            let is_inbox = name.raw.eq_ignore_ascii_case(b"INBOX");
-            let subscribed = is_inbox || subscribed.as_ref().is_none_or(|all| all.contains(&name.raw));
-            let shown = path.replace(char::is_control, "?");
-            folders.push(Folder { raw: name.raw, shown, state, special_use: name.special_use, subscribed });
+        let date = items.get("INTERNALDATE").and_then(Value::text).and_then(DateTime::parse);
+        let date_ms = date.map(|date| date.unix_seconds.saturating_mul(1000));
+        let key = self.key(uid, size, date_ms.unwrap_or(0));
+        found.insert(uid, Listed { uid, key, flags, lost_keyword, size, date_ms });
+        if found.len() > WINDOW_MAX as usize {
+            found.pop_last();
         }
-        folders
-            .sort_by_cached_key(|folder| (!folder.raw.eq_ignore_ascii_case(b"INBOX"), folder.shown.clone()));
-        let all: BTreeSet<String> = folders.iter().map(|folder| folder.shown.clone()).collect();
-        for folder in &mut folders {
-            let customary = names::special_name(&folder.shown);
-            let named = SpecialUse::ALL.into_iter().find(|one| Some(one.default_name()) == customary);
-            // A folder with the default name has the first claim.
-            folder.special_use = folder.special_use.or(named).filter(|special_use| {
-                special_use.default_name() == folder.shown || !all.contains(special_use.default_name())
-            });
-        }
-        Ok(folders)
+        Some(uid)
     }
 
-    async fn status(&mut self, raw: &[u8]) -> Result<Status, Error> {
-        if raw.iter().any(u8::is_ascii_control) {
-            return Err(Error::Rejected("a folder name with a control character".into()));
+    /// Takes the counters from a response to the opening.
+    fn note_counters(&mut self, response: &Response) {
+        let status = &mut self.status;
+        match response {
+            Response::Status { text, .. } => {
+                let code = |name: &str| text.strip_prefix(name)?.split(']').next();
+                let number = |name: &str| code(name)?.parse().ok();
+                status.uid_validity = number("[UIDVALIDITY ").map_or(status.uid_validity, UidValidity);
+                status.uid_next = number("[UIDNEXT ").map_or(status.uid_next, Uid);
+                if let Some(id) = code("[MAILBOXID ") {
+                    self.mailbox_id = id.to_owned();
+                }
+            }
+            Response::Data(values) if values.get(1).is_some_and(|name| name.is("EXISTS")) => {
+                let count = values.first().and_then(Value::text).and_then(|text| text.parse().ok());
+                status.messages = count.unwrap_or(status.messages);
+            }
+            _ => *status = status_of(response).map_or(*status, |(_, status)| status),
         }
-        let mut status = None;
-        let command = [b"STATUS ", &quote(raw)[..], b" (MESSAGES UIDNEXT UIDVALIDITY)"].concat();
-        self.run(&command, |response| {
-            if let Some([_, items]) = data(&response, "STATUS")
-                && let Some(((messages, validity), next)) =
-                    items.number("MESSAGES").zip(items.number("UIDVALIDITY")).zip(items.number("UIDNEXT"))
-            {
-                status = Some(Status { messages, uid_validity: UidValidity(validity), uid_next: Uid(next) });
-            }
-            Ok(())
-        })
-        .await?;
-        status.ok_or_else(|| Error::Rejected("a status without UIDVALIDITY or UIDNEXT".into()))
-    }
-
-    /// Opens a folder for reading. Old servers report UIDNEXT only in `STATUS`, so that comes first.
-    pub(crate) async fn examine(&mut self, raw: &[u8]) -> Result<Status, Error> {
-        let mut status = self.status(raw).await?;
-        self.run(&[b"EXAMINE ", &quote(raw)[..]].concat(), |response| {
-            match &response {
-                Response::Status { text, .. } => {
-                    let code = |name| text.strip_prefix(name)?.split(']').next()?.parse().ok();
-                    status.uid_validity = code("[UIDVALIDITY ").map_or(status.uid_validity, UidValidity);
-                    status.uid_next = code("[UIDNEXT ").map_or(status.uid_next, Uid);
-                }
-                Response::Data(values) if values.get(1).is_some_and(|name| name.is("EXISTS")) => {
-                    let count = values.first().and_then(Value::text).and_then(|text| text.parse().ok());
-                    status.messages = count.unwrap_or(status.messages);
-                }
-                _ => {}
-            }
-            Ok(())
-        })
-        .await?;
-        Ok(status)
-    }
-
-    /// Lists the lowest [`WINDOW_MAX`] messages with UIDs from `from` to `to`, in ascending order.
-    pub(crate) async fn list(&mut self, from: u32, to: u32) -> Result<Vec<Listed>, Error> {
-        let mut found = BTreeMap::<Uid, Listed>::new();
-        self.run(format!("UID FETCH {from}:{to} (UID FLAGS RFC822.SIZE)").as_bytes(), |response| {
-            if let Some((uid, items)) =
-                fetched(&response).filter(|(uid, _)| (from..=to).contains(&uid.value()))
-                && let Some(names) = items.get("FLAGS")
-            {
-                let flags = flags_of(names.items());
-                let size = items.number("RFC822.SIZE").or(found.get(&uid).map(|known| known.size));
-                found.insert(uid, Listed { uid, flags, size: size.unwrap_or(0) });
-                if found.len() > WINDOW_MAX as usize {
-                    found.pop_last();
-                }
-            }
-            Ok(())
-        })
-        .await?;
-        Ok(found.into_values().collect())
-    }
-
-    /// Fetches the dates and contents of messages. Those that the server cannot send are left out.
-    pub(crate) async fn fetch(&mut self, uids: &[Uid]) -> Result<BTreeMap<Uid, (Option<i64>, Bytes)>, Error> {
-        let (mut found, mut room) =
-            (BTreeMap::new(), self.literals_max_bytes.saturating_add(BATCH_MORE_BYTES));
-        let mut sets = vec![uids.to_vec()];
-        while let Some(set) = sets.pop() {
-            let text: Vec<String> = set.iter().map(Uid::to_string).collect();
-            let command = format!("UID FETCH {} (UID INTERNALDATE BODY.PEEK[])", text.join(","));
-            let outcome = self.run(command.as_bytes(), |response| {
-                if let Some((uid, items)) = fetched(&response).filter(|(uid, _)| set.contains(uid))
-                    && let Some(Value::Text(body)) = items.get("BODY[]")
-                    && !body.is_empty()
-                {
-                    let excess = Error::Protocol("messages that are far larger than it has announced");
-                    room = room.checked_sub(body.len() as u64).ok_or(excess)?;
-                    let date = items.get("INTERNALDATE").and_then(Value::text).and_then(DateTime::parse);
-                    // A slice would keep the whole response alive, whatever else the server has put in it.
-                    let body = Bytes::copy_from_slice(body);
-                    found.insert(uid, (date.map(|date| date.unix_seconds.saturating_mul(1000)), body));
-                }
-                Ok(())
-            });
-            match outcome.await {
-                // One unreadable message can make a server give up the whole command.
-                Err(Error::Rejected(_)) if set.len() > 1 => {
-                    sets.extend(set.iter().filter(|uid| !found.contains_key(*uid)).map(|uid| vec![*uid]));
-                }
-                Ok(()) | Err(Error::Rejected(_)) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(found)
     }
 }
 
@@ -286,8 +272,14 @@ mod tests {
         for (width, kept) in [(4, KEYWORDS_MAX), (64, KEYWORDS_MAX_BYTES / 64)] {
             let names = (0..200).map(|number| format!("{number:0width$}"));
             let names = names.chain(["\\Recent".into(), "\\Seen".into()]);
-            let flags = flags_of(&names.map(|name| Value::Atom(name.into())).collect::<Vec<_>>());
-            assert_eq!((flags.system, flags.keywords.len()), (SystemFlags::SEEN, kept));
+            let (flags, lost) = flags_of(&names.map(|name| Value::Atom(name.into())).collect::<Vec<_>>());
+            assert_eq!((flags.system, flags.keywords.len(), lost.is_some()), (SystemFlags::SEEN, kept, true));
         }
+    }
+
+    #[test]
+    fn line_ends_are_repaired_only_if_the_header_has_no_end() {
+        assert_eq!(repaired(b"A: b\r\nC: d\r\r\n\r\r\ne\r\r\nf"), "A: b\r\nC: d\r\n\r\ne\r\nf");
+        assert_eq!(repaired(b"A: b\r\r\n\r\n\r\r\n"), "A: b\r\r\n\r\n\r\r\n");
     }
 }

@@ -26,8 +26,8 @@ pub enum Value {
 pub enum Response {
     /// A status response.
     Status {
-        /// Whether it completes the command.
-        is_tagged: bool,
+        /// The tag of the command that it completes; `None` if it is untagged.
+        tag: Option<Bytes>,
         /// `OK`, `NO`, `BAD`, `BYE` or `PREAUTH`.
         status: &'static str,
         /// The start of its response code and text, without control characters.
@@ -102,7 +102,8 @@ impl Response {
         if let Some((tag, status, text)) = status_of(&bytes) {
             let text = String::from_utf8_lossy(text);
             let text = text.chars().filter(|c| !c.is_control()).take(TEXT_MAX_CHARS).collect();
-            return Some(Response::Status { is_tagged: tag != b"*", status, text });
+            let tag = (tag != b"*").then(|| Bytes::copy_from_slice(tag));
+            return Some(Response::Status { tag, status, text });
         }
         bytes.starts_with(b"* ").then(|| bytes.advance(2))?;
         values(&mut bytes, 0).map(Response::Data)

@@ -95,7 +95,7 @@ impl Acceptor {
         incoming.author().account().or_else(|| {
             let ForwardPath::Address(to) = &incoming.envelope.recipients.first()?.path else { return None };
             let directory = self.directory().read();
-            Some(directory.account(directory.domain_named(&to.domain)?.administrator)?.id)
+            Some(directory.account(directory.receiving_domain(&to.domain)?.administrator)?.id)
         })
     }
 

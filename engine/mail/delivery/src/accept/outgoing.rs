@@ -93,7 +93,7 @@ impl Incoming {
     pub(super) fn author(&self) -> Author {
         match self.source {
             Source::Received { .. } => self.submitter.map_or(Author::Nobody, Author::Submitter),
-            Source::Generated { author, .. } => author,
+            Source::Generated { author, .. } | Source::Requeued { author, .. } => author,
         }
     }
 }

@@ -66,7 +66,9 @@ impl Acceptor {
             && ReportAddress::of(&self.directory().read(), address) == Some(ReportAddress::Implicit));
         let has_mailbox = targets.mailboxes.iter().any(|mailbox| !mailbox.is_bcc);
         let is_forwarded = targets.outside.iter().any(|target| !target.is_bcc);
-        if is_report || is_forwarded || !has_mailbox || targets.is_last_resort {
+        let is_relayed =
+            targets.mailboxes.iter().any(|to| !to.is_bcc && targets.unmoved.contains(&to.account));
+        if is_report || is_forwarded || is_relayed || !has_mailbox || targets.is_last_resort {
             return Ok(());
         }
         let mut own =
@@ -177,7 +179,7 @@ impl Acceptor {
         mailboxes.retain(|_, of_shard| !of_shard.is_empty());
     }
 
-    /// Queues the copies that found no room or are held, in one entry for each shard and version.
+    /// Queues the copies that found no room, are held or are relayed, in one entry for each shard and version.
     pub(super) async fn enqueue_waiting(
         &self,
         job: &Job<'_>,
@@ -200,7 +202,11 @@ impl Acceptor {
             let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
             let (mut entry, first) = (job.entry(version, recipients), job.options.first);
             // The ID follows from the copies, so that a retry or another variant does not add them again.
-            (entry.message, entry.part) = (first.0, first.derived("waiting", &copies).spread(0));
+            let id = match mailboxes.iter().any(|to| to.relayed.is_some()) {
+                true => job.options.relayed_as.derived("relayed", &copies),
+                false => first.derived("waiting", &copies),
+            };
+            (entry.message, entry.part) = (first.0, id.spread(0));
             (entry.shard, entry.clearance) = (Some(shard), clearance.clone());
             let bodies = vec![job.body(version).clone()];
             if let Err(error) =
@@ -215,6 +221,9 @@ impl Acceptor {
     /// Turns a mailbox into a queue recipient. The sender learns nothing of spam, of a Bcc recipient,
     /// or of the further copies of a Sieve script, on which no outcome depends.
     fn waiting(&self, job: &Job<'_>, to: &Mailbox, may_notify: bool) -> Option<(NewRecipient, Owners)> {
+        if let Some(new) = &to.relayed {
+            return Some((NewRecipient::clone(new), to.owners.clone()));
+        }
         let (place, is_first) = (&job.options.place, to.filing.copy == 0);
         let mut new = plan::queued(to, *to.owners.first()?, job.envelope, place, &self.directory().read())?;
         let tells_owner = is_first && *to.place(place) == Place::Inbox;

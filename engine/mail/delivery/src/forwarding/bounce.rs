@@ -8,7 +8,7 @@ use super::owning_account;
 use super::token::{TOKEN_HEADER, Token};
 use crate::accept::fault;
 use crate::compose::header_address;
-use crate::generated::{Composer, Mail, Part, quotable_id, translate};
+use crate::generated::{Composer, Mail, Part, language_at, quotable_id, translate};
 use crate::plan::Plan;
 use crate::{Acceptor, Author, Incoming, Place, Problem, srs};
 use estafette_directory::{MailboxTarget, Targets, View};
@@ -175,8 +175,8 @@ impl Acceptor {
     /// Composes a DSN (RFC 3464), or a plain notice if the address that was written to is unknown.
     fn late_dsn(&self, id: EntryId, sender: &Address, written_to: Option<Address>, message_id: &str) -> Mail {
         let host = self.hostname().map_or_else(|| "localhost".to_owned(), Domain::to_ascii);
-        let language = self.directory().read().sending_of(&sender.domain).map(|sending| sending.language);
-        let words = |id: &str| translate(language.unwrap_or_default(), id, &[("host", host.as_str())]);
+        let language = language_at(&self.directory().read(), sender);
+        let words = |id: &str| translate(language, id, &[("host", host.as_str())]);
         let composer = Composer::new(
             &format!("{id}@{host}"),
             estafette_storage::now_ms(),

@@ -1,4 +1,5 @@
-//! Keeps a forwarded copy that was refused or has expired, and tells its owner.
+//! Keeps a forwarded copy that was refused or has expired, and tells its owner. A copy for an old server
+//! is kept in the quarantine, unless its sender gets a DSN.
 //!
 //! Invariants:
 //! - Neither the message nor the notice is routed, so neither can enter the failing forward again.
@@ -8,8 +9,9 @@ use super::owning_account;
 use crate::accept::low;
 use crate::notices::Daily;
 use crate::{Acceptor, delivery_quota, summary_of_blob};
+use estafette_mailbox::{MailboxName, Target};
 use estafette_mailstore::{Clearance, Error, NewQueueEntry, NewRecipient};
-use estafette_queue::{Entry, EntryId, Fallback, LocalAction, Recipient, WaitingCopy};
+use estafette_queue::{Entry, EntryId, Fallback, FileTarget, LocalAction, Recipient, WaitingCopy};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, DsnNotify};
 use std::collections::BTreeMap;
@@ -43,6 +45,11 @@ impl Acceptor {
         indexes: &[u32],
         body: &NewBlob,
     ) -> Result<(), Error> {
+        for index in indexes {
+            if let Some(copy) = self.quarantined_copy(entry, *index) {
+                self.queue().enqueue(copy, vec![body.clone()]).await?;
+            }
+        }
         let mut owners: BTreeMap<AccountId, (Option<Address>, Vec<&Recipient>)> = BTreeMap::new();
         for index in indexes {
             let hops = entry.control.forwarders.get(index);
@@ -66,7 +73,7 @@ impl Acceptor {
         }
         for (account, (kept, failed)) in owners {
             if let Some(address) = &kept {
-                let copy = self.kept_copy(entry, account, address);
+                let copy = self.kept_copy(entry, account, address, None);
                 self.queue().enqueue(copy, vec![body.clone()]).await?;
             }
             let failure = Failure {
@@ -82,7 +89,22 @@ impl Acceptor {
         Ok(())
     }
 
-    fn kept_copy(&self, entry: &Entry, account: AccountId, address: &Address) -> NewQueueEntry {
+    /// The administrator of the domain keeps the mail of an address without an account.
+    fn quarantined_copy(&self, entry: &Entry, index: u32) -> Option<NewQueueEntry> {
+        let (copy, to) = entry.relayed(index).zip(entry.recipients.get(usize::try_from(index).ok()?))?;
+        let administrator = || Some(self.directory().read().domain_named(&copy.to.domain)?.administrator);
+        let account = to.local.or_else(administrator).filter(|_| entry.owed(to, to.state).is_none())?;
+        let quarantine = Target::Name { name: MailboxName::quarantine(), create: true };
+        Some(self.kept_copy(entry, account, &to.address, Some(quarantine)))
+    }
+
+    fn kept_copy(
+        &self,
+        entry: &Entry,
+        account: AccountId,
+        address: &Address,
+        target: Option<Target>,
+    ) -> NewQueueEntry {
         let recipient = NewRecipient {
             address: address.clone(),
             local: Some(account),
@@ -90,7 +112,8 @@ impl Acceptor {
             original: None,
             forwarded: false,
             local_action: Some(LocalAction::Wait(WaitingCopy {
-                tells_owner: true,
+                tells_owner: target.is_none(),
+                filing: FileTarget { target, ..FileTarget::default() },
                 ..WaitingCopy::default()
             })),
         };

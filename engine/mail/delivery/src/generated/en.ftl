@@ -45,6 +45,10 @@ undelivered-body =
     lists all messages that were not delivered. To free space, empty Trash and
     Junk, or ask your administrator for a larger quota.
 
+ticket-news-subject = [Ticket { $number }] News
+ticket-news-body =
+    There is news in a support ticket. Read it here:
+    { $url }
 ticket-opened-subject = [Ticket { $number }] { $subject }
 ticket-opened-body =
     { $author } has opened a support ticket:
@@ -274,3 +278,26 @@ not-sent-body =
 
     { $recipients }
     The reason: { $reply }
+
+## An alert for the operator
+
+hold-subject = Outgoing mail of { $username } is held
+hold-body =
+    The account { $name } may have been hijacked:
+
+        { $reasons }
+
+    Its mail to other servers is accepted, but stays in the queue. To inspect it:
+
+        estafette sender show { $username }
+        estafette queue list --account { $username }
+
+    If the mail is legitimate:
+
+        estafette sender release { $username }
+
+    Otherwise change the password, delete the mail, and end the hold:
+
+        estafette account password { $username }
+        estafette sender purge { $username }
+        estafette sender release { $username }

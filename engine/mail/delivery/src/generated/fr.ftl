@@ -48,6 +48,10 @@ undelivered-body =
     place, videz la corbeille et les indésirables, ou demandez un quota plus
     élevé à votre administrateur.
 
+ticket-news-subject = [Ticket { $number }] Du nouveau
+ticket-news-body =
+    Il y a du nouveau dans un ticket d’assistance. Lisez-le ici :
+    { $url }
 ticket-opened-subject = [Ticket { $number }] { $subject }
 ticket-opened-body =
     { $author } a ouvert un ticket d’assistance :
@@ -284,3 +288,26 @@ not-sent-body =
 
     { $recipients }
     Motif : { $reply }
+
+## An alert for the operator
+
+hold-subject = Le courrier sortant de { $username } est retenu
+hold-body =
+    Le compte { $name } a peut-être été piraté :
+
+        { $reasons }
+
+    Son courrier vers d’autres serveurs reste en file d’attente. Pour l’examiner :
+
+        estafette sender show { $username }
+        estafette queue list --account { $username }
+
+    Si ce courrier est légitime :
+
+        estafette sender release { $username }
+
+    Sinon, changez le mot de passe, supprimez le courrier et levez la retenue :
+
+        estafette account password { $username }
+        estafette sender purge { $username }
+        estafette sender release { $username }

@@ -8,10 +8,12 @@
 //! - Mail from [`Composer::with_envelope`] has the null sender, so it causes no DSN and no auto-reply.
 
 mod part;
+mod sender;
 mod texts;
 
 pub use part::Part;
-pub use texts::{english, language, translate};
+pub use sender::ServiceSender;
+pub use texts::{english, language, language_at, translate};
 
 use crate::compose;
 use bytes::Bytes;

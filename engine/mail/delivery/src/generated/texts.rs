@@ -1,7 +1,7 @@
 //! The Fluent texts of generated mail, and the choice of their language.
 
 use estafette_directory::{Directory, Language};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, Address, DomainId};
 use fluent_bundle::concurrent::FluentBundle;
 use fluent_bundle::{FluentArgs, FluentResource};
 use std::sync::LazyLock;
@@ -41,15 +41,22 @@ pub fn translate(language: Language, id: &str, variables: &[(&str, &str)]) -> St
     bundle.format_pattern(pattern, Some(&variables), &mut Vec::new()).into_owned()
 }
 
-/// Formats a Fluent message for an operator, or for a reader whose language is unknown.
+/// Formats a Fluent message for a reader whose language is unknown.
 pub fn english(id: &str, variables: &[(&str, &str)]) -> String {
     translate(Language::En, id, variables)
 }
 
-/// Returns the language that an account prefers, or else that of the domain.
+/// Returns the language that an account prefers, or else that of the domain, or else the server's.
 pub fn language(directory: &Directory, account: Option<AccountId>, domain: Option<DomainId>) -> Language {
-    let of_domain = || Some(directory.sending_of(&directory.domain(domain?)?.name)?.language);
-    account.and_then(|account| directory.preferences(account).language).or_else(of_domain).unwrap_or_default()
+    let preferred = account.and_then(|account| directory.preferences(account).language);
+    let chosen = preferred.or_else(|| directory.domain_sending(domain?).language);
+    chosen.unwrap_or(directory.service_mail().language)
+}
+
+/// Returns the language for the reader of an address, which is English if its domain is not hosted.
+pub fn language_at(directory: &Directory, address: &Address) -> Language {
+    let Some(domain) = directory.domain_named(&address.domain) else { return Language::En };
+    language(directory, directory.owners(address).first().copied(), Some(domain.id))
 }
 
 #[cfg(test)]

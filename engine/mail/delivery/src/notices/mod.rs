@@ -1,12 +1,13 @@
 //! The mail that the server writes to its users: welcome mail, single-use links, quota warnings and
 //! news of support tickets. DSNs belong to `estafette-outbound`.
 //!
-//! A notice is a plain-text message from the postmaster of its domain. Its texts are the Fluent
+//! A notice is a plain-text message from the [`ServiceSender`]. Its texts are the Fluent
 //! messages `TEMPLATE-subject` and `TEMPLATE-body` of [`crate::generated`].
 //!
 //! Invariants:
 //! - A notice has the null sender and `Auto-Submitted`, so it causes no DSN and no auto-reply.
 //! - Links are built from the settings and the directory, never from a request.
+//! - A customer's text leaves under the provider's address only for the provider's own help desk.
 //! - A notice without an author is never held, and may exceed the quota by 1 MiB.
 
 mod hold;
@@ -17,8 +18,9 @@ mod undelivered;
 
 pub(crate) use undelivered::Daily;
 
-use crate::generated::language;
+use crate::generated::{ServiceSender, language};
 use crate::{Acceptor, Author, Incoming};
+use estafette_directory::{Directory, DomainState, HostService, Language, Resolution};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
 use estafette_queue::EntryId;
@@ -27,6 +29,8 @@ use estafette_types::{AccountId, Address, DomainId};
 use std::sync::Arc;
 
 const HTTPS_PORT: u16 = 443;
+/// The template that replaces one with a customer's text. Only news of tickets have such text.
+const WITHOUT_TEXT: &str = "ticket-news";
 
 /// Why a notice was not sent.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +50,7 @@ pub struct Notice {
     pub to: Address,
     /// The account whose preferred language is used, and whose erasure removes a notice to a remote address.
     pub about: Option<AccountId>,
-    /// The domain that sends the notice, and whose language is the default.
+    /// The domain whose language is the default.
     pub domain: Option<DomainId>,
     /// The common prefix of the Fluent messages.
     pub template: &'static str,
@@ -81,11 +85,17 @@ impl Notifier {
         &self.acceptor
     }
 
-    /// Returns the URL of an absolute path of the manager, under the domain's own host name if it
-    /// has one. It must not be called under the directory's lock.
+    /// Returns the provider's sender of notices.
+    pub fn sender(&self, directory: &Directory) -> ServiceSender {
+        ServiceSender::of(directory, &self.hostname)
+    }
+
+    /// Returns the URL of an absolute path of the manager, under the domain's own host name if that
+    /// works. It must not be called under the directory's lock.
     pub fn url(&self, domain: Option<DomainId>, path: &str) -> String {
-        let own =
-            domain.and_then(|domain| Some(self.mail.directory().read().manager_host(domain)?.to_ascii()));
+        let own = domain.and_then(|domain| {
+            Some(self.mail.directory().read().working_host(domain, HostService::Webmail)?.name.to_ascii())
+        });
         let host = own.as_deref().unwrap_or(&self.hostname);
         match self.https_port {
             HTTPS_PORT => format!("https://{host}{path}"),
@@ -108,22 +118,53 @@ impl Notifier {
     /// As [`Notifier::send`]; [`Error::Deferred`] also at a sending limit.
     #[crate::boxed]
     pub async fn send_for(&self, author: Author, notice: Notice) -> Result<(), Error> {
-        self.send_as(EntryId(queue_id()?), author, notice).await
+        let id = EntryId(queue_id()?);
+        let Some((account, language)) = self.early_welcome(&notice) else {
+            return self.send_as(id, author, notice).await;
+        };
+        self.store_in_inbox(account, &notice, language, &id.to_string()).await.map_err(|_| Error::Deferred)
+    }
+
+    /// Returns the reader of a welcome mail for a new mailbox in a preparing domain. Routing would
+    /// take that mail to the old server, where its settings are premature.
+    fn early_welcome(&self, notice: &Notice) -> Option<(AccountId, Language)> {
+        let directory = self.mail.directory().read();
+        let account = directory.account_at(&notice.to).filter(|_| notice.template == "welcome")?;
+        let is_early = directory.domain_state(account.domain?) == DomainState::Preparing;
+        (is_early && account.services.mailbox && notice.about == Some(account.id))
+            .then(|| (account.id, language(&directory, notice.about, notice.domain)))
+    }
+
+    /// Returns the sender of a notice, and whether the notice may be forwarded. An account's text that
+    /// could leave the server is sent in the name of that account's domain, or else is removed.
+    fn attribute(&self, directory: &Directory, author: Author, notice: &mut Notice) -> (ServiceSender, bool) {
+        let (Author::Account(writer), Some(reader)) = (author, notice.about) else {
+            return (self.sender(directory), true);
+        };
+        if stays_here(directory, reader, &notice.to) {
+            return (self.sender(directory), false);
+        }
+        let domain = directory.account(writer).and_then(|account| directory.domain(account.domain?));
+        if let Some(domain) = domain.filter(|domain| domain.state == DomainState::Live) {
+            return (ServiceSender::postmaster(&domain.name.to_ascii()), true);
+        }
+        notice.template = WITHOUT_TEXT;
+        (self.sender(directory), true)
     }
 
     /// Mailboxes and the queue ignore a notice whose `id` they know.
-    async fn send_as(&self, id: EntryId, author: Author, notice: Notice) -> Result<(), Error> {
-        let (language, domain, shard) = {
+    async fn send_as(&self, id: EntryId, author: Author, mut notice: Notice) -> Result<(), Error> {
+        let (language, (from, may_forward), shard) = {
             let directory = self.mail.directory().read();
-            let domain =
-                notice.domain.and_then(|id| directory.domain(id)).map(|domain| domain.name.to_ascii());
+            let sender = self.attribute(&directory, author, &mut notice);
             let shard = notice.about.and_then(|id| directory.account(id)?.shard);
             let shard = shard.or(directory.shards().first().copied()).ok_or(Error::Deferred)?;
-            (language(&directory, notice.about, notice.domain), domain, shard)
+            (language(&directory, notice.about, notice.domain), sender, shard)
         };
-        let mail = text::compose(&notice, language, domain.as_deref().unwrap_or(&self.hostname), id);
+        let mail = text::compose(&notice, language, &from, id);
         let mut incoming = Incoming::generated(id, shard, author, mail);
         incoming.log.about = notice.about;
+        incoming.may_forward = may_forward;
         match self.acceptor.accept(incoming).await.problem() {
             Some(problem) if problem.is_transient() => Err(Error::Deferred),
             Some(_) => Err(Error::Rejected(notice.to)),
@@ -133,6 +174,15 @@ impl Notifier {
             }
         }
     }
+}
+
+/// Whether mail to an address of `reader` reaches only that account's mailbox on this server.
+fn stays_here(directory: &Directory, reader: AccountId, to: &Address) -> bool {
+    let Resolution::Deliver(targets) = directory.resolve(to) else { return false };
+    directory.domain_named(&to.domain).is_some_and(|domain| domain.state == DomainState::Live)
+        && targets.outside.is_empty()
+        && targets.mailboxes.iter().all(|mailbox| mailbox.account == reader)
+        && directory.user_rules(reader).is_none_or(|own| own.rules.is_none() && own.bcc.is_empty())
 }
 
 /// Makes a queue ID for the current time.

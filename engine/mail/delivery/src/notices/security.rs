@@ -135,7 +135,8 @@ impl Notifier {
         let Some(at) = self.mail.account_ref(account) else { return Ok(()) };
         let mut name = [0; 16];
         blake3::Hasher::new().update(seed.as_bytes()).finalize_xof().fill(&mut name);
-        let (_, pieces) = text::compose(notice, language, &notice.to.domain.to_ascii(), EntryId(name));
+        let from = self.sender(&self.mail.directory().read());
+        let (_, pieces) = text::compose(notice, language, &from, EntryId(name));
         let blob = NewBlob::of(pieces);
         let message = NewMessage::of(&blob, Flags::default(), None).map_err(|error| error.to_string())?;
         let id = DeliveryId { message: name, recipient: 0 };

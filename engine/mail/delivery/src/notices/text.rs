@@ -1,23 +1,20 @@
 //! Translates a notice and builds its message.
 
 use crate::compose::header_address;
-use crate::generated::{Composer, Mail, Part, translate};
+use crate::generated::{Mail, Part, ServiceSender, translate};
 use crate::notices::Notice;
 use estafette_directory::Language;
 use estafette_queue::EntryId;
 use estafette_storage::now_ms;
 use estafette_types::ForwardPath;
 
-/// Builds the message (RFC 5322) that the postmaster of `domain` sends.
-pub(crate) fn compose(notice: &Notice, language: Language, domain: &str, id: EntryId) -> Mail {
+/// Builds the message (RFC 5322).
+pub(crate) fn compose(notice: &Notice, language: Language, from: &ServiceSender, id: EntryId) -> Mail {
     let values: Vec<_> = notice.values.iter().map(|(name, value)| (*name, value.as_str())).collect();
     let part = |name: &str| translate(language, &format!("{}-{name}", notice.template), &values);
     let body: String = part("body").lines().flat_map(|line| [line.trim_end(), "\r\n"]).collect();
-    Composer::new(&format!("{id}@{domain}"), now_ms(), &part("subject"))
-        .address("From", &translate(language, "sender-name", &[]), &format!("postmaster@{domain}"))
+    from.compose(&id.to_string(), now_ms(), language, &part("subject"))
         .address("To", "", &header_address(&notice.to))
-        .auto_generated()
-        .field("Content-Language", language.as_str())
         .with_envelope(ForwardPath::Address(notice.to.clone()), Part::text(&body))
 }
 
@@ -31,9 +28,9 @@ mod tests {
         let values = vec![("number", "7".to_owned()), ("subject", "a\r\nBcc: b@example.org".to_owned())];
         let to = Address::parse("a@example.org").unwrap();
         let notice = Notice { to, about: None, domain: None, template: "ticket-comment", values };
+        let from = ServiceSender::postmaster("example.org");
         let text =
-            String::from_utf8(compose(&notice, Language::En, "example.org", EntryId([1; 16])).1.concat())
-                .unwrap();
+            String::from_utf8(compose(&notice, Language::En, &from, EntryId([1; 16])).1.concat()).unwrap();
         let (header, _) = text.split_once("\r\n\r\n").unwrap();
         assert!(header.contains("Bcc:") && !header.contains("\nBcc:"), "{header}");
     }

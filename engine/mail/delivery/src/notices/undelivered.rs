@@ -3,7 +3,7 @@
 //! The notice is stored directly, because the mailbox accepts no mail. It takes space beyond the quota,
 //! so the account's shard allows one in 24 hours. The message log lists every message.
 
-use super::{Notice, language, text};
+use super::{Notice, ServiceSender, language, text};
 use crate::{Acceptor, delivery, summary_of_blob};
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response, Target, ThreadLinks};
 use estafette_mailstore::Error;
@@ -68,6 +68,7 @@ impl Acceptor {
         let (to, about, domain) = (directory.primary_address(account)?, Some(to), account.domain);
         let notice = Notice { to, about, domain, template, values };
         let language = language(&directory, about, domain);
-        Some(NewBlob::of(text::compose(&notice, language, &notice.to.domain.to_ascii(), id).1))
+        let from = ServiceSender::of(&directory, &self.hostname().unwrap_or(&notice.to.domain).to_ascii());
+        Some(NewBlob::of(text::compose(&notice, language, &from, id).1))
     }
 }

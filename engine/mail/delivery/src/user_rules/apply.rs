@@ -73,7 +73,9 @@ impl Acceptor {
             is_copy_clean: None,
         };
         for (owner, account) in evaluation.addressees.clone() {
-            evaluation.evaluate_auto_replies(owner, account, plan).await;
+            if !plan.unmoved.contains_key(&account) {
+                evaluation.evaluate_auto_replies(owner, account, plan).await;
+            }
         }
         loop {
             reception.filter_mailboxes(&incoming.body, plan).await;
@@ -244,7 +246,7 @@ impl Evaluation<'_> {
         let address = directory.destination_address(to)?;
         match directory.resolve_redirect(&address) {
             Resolution::Deliver(targets) => Some((address, targets)),
-            Resolution::NotLocal => Some((address, Targets::default())),
+            Resolution::NotLocal | Resolution::OldServer => Some((address, Targets::default())),
             _ => None,
         }
     }
@@ -337,7 +339,8 @@ impl Evaluation<'_> {
     async fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
         let Some((user_rules, services)) = self.user_rules(account) else { return };
         let Some(script) = user_rules.rules.as_ref().and_then(|rules| rules.script()) else { return };
-        let Some(mailbox) = plan.mailbox_of(account) else { return };
+        let mailbox = plan.mailbox_of(account).filter(|_| !plan.unmoved.contains_key(&account));
+        let Some(mailbox) = mailbox else { return };
         let is_unfiltered = plan.unfiltered.iter().any(|(other, _)| *other == account);
         if is_unfiltered || mailbox.place(&self.incoming.place).target() != Target::Inbox {
             return;

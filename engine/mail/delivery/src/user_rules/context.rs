@@ -10,7 +10,7 @@ use crate::Acceptor;
 use estafette_directory::SieveScripts;
 use estafette_mailbox::{Lookup, MailboxName, SeenId, SpecialUse};
 use estafette_sieve::{Context, Outcome, Problem, Script, TrackedId};
-use estafette_types::{AccountId, Domain, ShardId};
+use estafette_types::{AccountId, Domain, FolderNaming, ShardId};
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
@@ -78,12 +78,13 @@ impl Runner<'_> {
         work: &mut usize,
     ) -> (Outcome, Vec<SeenId>) {
         let mut answers = Answers::new();
+        let naming = self.acceptor.directory().read().folder_naming(account).clone();
         // The runs share one allowance, so that repetitions do not spend that of other recipients.
         let mut allowance = estafette_sieve::WORK_MAX.min(*work);
         for _ in 0..RUNS_MAX {
             let (outcome, open) = {
                 let (facts, host, open) = (self.facts, self.acceptor.hostname(), RefCell::default());
-                let context = Account { scripts, facts, host, answers: &answers, open };
+                let context = Account { scripts, naming: &naming, facts, host, answers: &answers, open };
                 let before = allowance;
                 let outcome = sieve::run(script, environment, &context, &mut allowance);
                 *work -= before - allowance;
@@ -135,6 +136,7 @@ fn seen(tracked: &TrackedId) -> SeenId {
 /// The context of one run.
 struct Account<'a> {
     scripts: &'a SieveScripts,
+    naming: &'a FolderNaming,
     facts: SieveFacts,
     host: Option<&'a Domain>,
     answers: &'a Answers,
@@ -186,6 +188,10 @@ impl Context for Account<'_> {
 
     fn is_virus_free(&self) -> bool {
         self.facts.is_virus_free
+    }
+
+    fn stored_name(&self, mailbox: String) -> String {
+        self.naming.resolve(&mailbox, |name| self.mailbox_exists(name) == Ok(true))
     }
 
     fn mailbox_exists(&self, mailbox: &str) -> Result<bool, Problem> {

@@ -49,10 +49,10 @@ pub(crate) struct Inputs<'a> {
     pub(crate) language: Language,
 }
 
-/// Returns the language of the sender's domain if that is hosted, and English otherwise.
+/// Returns the language of the sender if its domain is hosted, and English otherwise.
 pub(crate) fn language(directory: &Directory, entry: &Entry) -> Language {
     let ReversePath::Address(sender) = &entry.reverse_path else { return Language::default() };
-    directory.sending_of(&sender.domain).map(|sending| sending.language).unwrap_or_default()
+    estafette_delivery::generated::language_at(directory, sender)
 }
 
 impl Inputs<'_> {

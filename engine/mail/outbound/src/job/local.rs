@@ -28,7 +28,7 @@ impl Job<'_> {
         for (index, recipient) in self.order.recipients() {
             let Some(account) = recipient.local else { continue };
             let (state, reply) = match entry.local_actions.get(&index) {
-                None | Some(LocalAction::Forward(_)) => {
+                None | Some(LocalAction::Forward(_) | LocalAction::Relay(_)) => {
                     self.deliver(entry, account, &FileTarget::default(), has_grace).await?
                 }
                 Some(LocalAction::File(filing)) => self.deliver(entry, account, filing, has_grace).await?,

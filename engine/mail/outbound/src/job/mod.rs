@@ -1,8 +1,10 @@
 //! A job: the work for some recipients of one queue entry at one destination.
 //!
 //! A job changes no queue row. It returns the commands that record its results, and the scheduler
-//! commits them. `local` serves local recipients and DSNs, and `remote` speaks SMTP.
+//! commits them. `local` serves local recipients and DSNs, and `remote` speaks SMTP. `hosted` first
+//! decides anew on the recipients in hosted domains.
 
+mod hosted;
 mod local;
 mod remote;
 
@@ -94,6 +96,8 @@ pub(crate) struct Job<'a> {
     order: &'a Order,
     link: Option<Link>,
     reach: Reach,
+    /// Whether the mail goes to the old server of a hosted domain.
+    to_old_server: bool,
 }
 
 impl Order {
@@ -115,10 +119,17 @@ impl Context {
 
     /// Carries out an order, on a cached connection if there is one.
     pub(crate) async fn work(self: Arc<Context>, order: Order, link: Option<Link>) -> Done {
-        let mut job = Job { context: &self, key: order.key, order: &order, link, reach: Reach::Unknown };
+        let mut job = Job {
+            context: &self,
+            key: order.key,
+            order: &order,
+            link,
+            reach: Reach::Unknown,
+            to_old_server: false,
+        };
         let end = match &order.lane.lane.destination {
             Destination::Local => Box::pin(job.run_local()).await,
-            Destination::Remote { domain, via } => job.run_remote(domain, via.as_deref()).await,
+            Destination::Remote { domain, via } => job.run_routed(domain, via.as_deref()).await,
         };
         Done { link: job.link.filter(|link| link.connection.is_open()), reach: job.reach, end }
     }
@@ -149,6 +160,7 @@ impl Context {
         let attempts = order.indexes.iter().map(|index| entry.retry(*index).attempts).max();
         let attempt = attempts.unwrap_or(0).saturating_add(1);
         let next_ms = if is_deferred { schedule.next_ms(key.id, entry, attempt, now_ms) } else { now_ms };
+        let next_ms = next_ms.min(now_ms.saturating_add(hosted::pause_max_ms(entry, &results, now_ms)));
         let mut commands = Command::attempted(key.id, attempt, next_ms, results);
         if let (Some(text), Destination::Remote { domain, .. }) = (transcript, &order.lane.lane.destination) {
             commands.push(Command::Transcribe { id: key.id, destination: domain.to_string(), text });

@@ -15,7 +15,7 @@ use crate::scheduler::Place;
 use crate::shaping::{Claim, Flow, Scope, SiteKey};
 use crate::{Error, Route, Source, TlsRequirement, Transcript, Undeliverable};
 use estafette_delivery::forwarding::mark_forward;
-use estafette_delivery::forwarding_headers;
+use estafette_delivery::{forwarding_headers, relay_header};
 use estafette_node::admission::Claimant;
 use estafette_queue::{EntryId, LastReply, Recipient, State};
 use estafette_smtp::client::Outcome;
@@ -131,8 +131,12 @@ impl Job<'_> {
         transcript: &mut Transcript,
     ) -> Result<Outcomes, Error> {
         let (settings, site) = (&self.context.settings, self.order.place.site());
-        let sources =
-            site.map(|site| settings.shaper.best_sources(site, &settings.hostname)).unwrap_or_default();
+        let sources = match site {
+            // An old server trusts the addresses of the nodes, from which the callouts come too.
+            _ if self.to_old_server => vec![Source::default()],
+            Some(site) => settings.shaper.best_sources(site, &settings.hostname),
+            None => Vec::new(),
+        };
         let cached = self.link.as_ref().map(|link| &link.source).filter(|source| sources.contains(source));
         // Mail from another address could harm the reputation that pools are meant to separate.
         let Some(source) = cached.or_else(|| settings.shaper.next_source(&sources)).cloned() else {
@@ -281,7 +285,8 @@ impl Job<'_> {
         }
         let (message, reader) = MessageReader::open(body, envelope(self.order, indexes))?;
         let recipient_index = indexes.first().copied().unwrap_or(0);
-        let origin = Origin { entry, recipient_index, keyring: context.settings.keyring.as_deref() };
+        let keyring = context.settings.keyring.as_deref();
+        let origin = Origin { entry, recipient_index, keyring, keeps_sender: self.to_old_server };
         let prepared =
             prepare(message, &reader, connection.extensions(), (&context.converting, claimant), origin).await;
         let Prepared { mut message, memory: _memory } = match prepared {
@@ -302,6 +307,10 @@ impl Job<'_> {
         if let Some(forwarder) = entry.written_to(recipient_index) {
             let headers = forwarding_headers(context.acceptor.directory(), forwarder, message.body.clone());
             message.body.insert(0, headers);
+        }
+        if let Some(copy) = entry.relayed(recipient_index) {
+            let header = relay_header(context.acceptor.directory(), &copy.to, message.body.clone());
+            message.body.insert(0, header);
         }
         let sent = connection.send((message, reader), hold, transcript).await;
         if sent.lost { Err(Error::LeaseLost(self.key)) } else { Ok(sent) }
@@ -350,7 +359,8 @@ impl Job<'_> {
                 _ if state.is_delivered() => "sent",
                 _ => "bounced",
             };
-            if let (Some(account), Some(observer)) = (entry.submitter, &self.context.settings.observer) {
+            let submitter = entry.submitter.filter(|_| recipient.local.is_none());
+            if let (Some(account), Some(observer)) = (submitter, &self.context.settings.observer) {
                 if state != State::Pending && !recipient.forwarded {
                     observer.concluded(account, &reply.server, state.is_delivered());
                 }
@@ -374,10 +384,14 @@ fn is_deferred(outcome: &Option<(State, LastReply)>) -> bool {
 }
 
 fn envelope(order: &Order, indexes: &[u32]) -> Envelope {
-    let recipient = |(_, recipient): (u32, &Recipient)| EnvelopeRecipient {
-        path: ForwardPath::Address(recipient.address.clone()),
-        notify: recipient.notify,
-        original: recipient.original.clone(),
+    let recipient = |(index, to): (u32, &Recipient)| {
+        let (address, notify) =
+            order.entry.relayed(index).map_or((&to.address, to.notify), |copy| (&copy.to, copy.notify));
+        EnvelopeRecipient {
+            path: ForwardPath::Address(address.clone()),
+            notify,
+            original: to.original.clone(),
+        }
     };
     let entry = &order.entry;
     Envelope {

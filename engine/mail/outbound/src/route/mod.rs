@@ -25,6 +25,7 @@ pub use target::Route;
 
 use crate::connection::Connection;
 use crate::{Error, TlsObserver, TlsRequirement, Transcript, tls};
+use estafette_directory::Directory;
 use estafette_egress::Net;
 use estafette_smtp::Reply;
 use estafette_types::Domain;
@@ -39,6 +40,8 @@ use unreachable::Unreachable;
 /// The reply text for mail that has no route. It is stored in queue entries, and identifies them
 /// when the settings change.
 const UNROUTED: &str = "Unable to route: no relay is configured, and delivery.direct is off";
+/// The connections of a node to one old server. Postfix allows a client 50.
+const OLD_SERVER_CONNECTIONS: usize = 10;
 
 /// The local end of a connection. If neither address is set, the system chooses. If only one is
 /// set, only that IP version is used.
@@ -172,6 +175,29 @@ impl Router {
             })
         });
         known.cloned().or_else(|| Route::relay(&self.net, target).ok())
+    }
+
+    /// Returns the route to the other server of a hosted domain: its old server, or else the relay host
+    /// of a rule that names it. It performs no I/O.
+    pub(crate) fn old_server(&self, directory: &Directory, name: &Domain) -> Option<Route> {
+        let domain = directory.receiving_domain(name)?;
+        let Some(old) = directory.old_server(domain.id).filter(|_| directory.relays_unknown(domain)) else {
+            return self.named_relay(name);
+        };
+        let target = RelayTarget {
+            is_guarded: !old.by_operator,
+            connections_max: OLD_SERVER_CONNECTIONS,
+            connect_timeout: self.delivery().connect_timeout.get(),
+            times: self.delivery().times(),
+            ..RelayTarget::new(&old.smtp_host, old.smtp_port, &self.table.routing.hostname)
+        };
+        Route::relay(&self.net, target).ok()
+    }
+
+    /// Returns the relay host of the first rule that names `domain` for all senders.
+    pub(crate) fn named_relay(&self, domain: &Domain) -> Option<Route> {
+        let Table { routing, relays } = &*self.table;
+        relays.get(routing.rules.iter().position(|rule| rule.names(domain))?)?.clone()
     }
 
     /// Finds the hosts for mail to `domain`. The other arguments are those of

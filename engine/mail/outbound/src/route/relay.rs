@@ -1,7 +1,8 @@
 //! Relay hosts, and the rules that choose among them.
 //!
 //! The operator names a relay host, so it is exempt from the guard, and its name is looked up by
-//! the system, which also reads `/etc/hosts`. DANE and MTA-STS do not apply to it.
+//! the system, which also reads `/etc/hosts`. DANE and MTA-STS do not apply to it. An old server
+//! that a customer has named is looked up and guarded like an MX host.
 
 use crate::policy::Level;
 use crate::{Error, tls};
@@ -53,6 +54,8 @@ pub struct RelayTarget {
     pub connect_timeout: Duration,
     /// The timeouts for the server's replies.
     pub times: ClientTimes,
+    /// Whether a customer has named the host, so that the guard applies.
+    pub is_guarded: bool,
 }
 
 /// Omits the password.
@@ -85,6 +88,7 @@ impl RelayTarget {
             hostname: hostname.into(),
             connect_timeout: Duration::from_secs(30),
             times: ClientTimes::default(),
+            is_guarded: false,
         }
     }
 
@@ -171,6 +175,11 @@ pub struct RelayRule {
 }
 
 impl RelayRule {
+    /// Returns whether the rule names `domain` without a wildcard, and applies to all senders.
+    pub(super) fn names(&self, domain: &Domain) -> bool {
+        self.senders.is_empty() && self.recipients.iter().any(|one| !one.is_parent && one.domain == *domain)
+    }
+
     pub(super) fn matches(&self, recipient: &Domain, sender: Option<&Domain>) -> bool {
         let lists = |patterns: &[DomainPattern], domain: Option<&Domain>| {
             patterns.is_empty()

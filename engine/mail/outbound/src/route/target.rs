@@ -75,6 +75,8 @@ impl Route {
         let roots = relay.load()?.map(Arc::new).map_or_else(OnceLock::new, OnceLock::from);
         let site = match &relay.login {
             Some((user, _)) => format!("{user}@{}", relay.address()),
+            // A refusal by the guard must not suspend the operator's route to the same host.
+            None if relay.is_guarded => format!("{} (guarded)", relay.address()),
             None => relay.address(),
         };
         Ok(Route(Arc::new(Inner { site, target: Target::Relay(relay), net: net.clone(), roots })))
@@ -110,6 +112,11 @@ impl Route {
     /// Returns whether the mail goes to a relay host.
     pub fn is_relay(&self) -> bool {
         self.as_relay().is_some()
+    }
+
+    /// Returns whether the operator has named the host, which exempts it from the guard.
+    pub(super) fn is_trusted(&self) -> bool {
+        self.as_relay().is_some_and(|relay| !relay.is_guarded)
     }
 
     /// Returns the configured limit on connections to a relay host, which is at least 1.

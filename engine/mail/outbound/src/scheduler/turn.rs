@@ -64,7 +64,10 @@ fn choose(
     if is_local && claimed.contains(&DSNS) {
         return Choice { has_more: true, ..choice };
     }
-    let origin = |index: u32| (entry.written_to(index), entry.control.forwarders.get(&index));
+    // A copy for an old server names its recipient in a header, and so needs a transaction of its own.
+    let origin = |index: u32| {
+        (entry.written_to(index), entry.control.forwarders.get(&index), entry.relayed(index).map(|_| index))
+    };
     let fits = |indexes: &[u32], index| {
         let is_alike = indexes.first().is_none_or(|first| origin(*first) == origin(index));
         !claimed.contains(&index) && (is_local || (is_alike && indexes.len() < TRANSACTION_RECIPIENTS))
@@ -122,6 +125,11 @@ impl Scheduler {
         let settings = &self.context.settings;
         let pool = {
             let directory = self.context.acceptor.directory().read();
+            if let Some(route) = settings.router.old_server(&directory, domain).filter(|_| via.is_none()) {
+                let pool = settings.shaper.settings().pool_of(None, false).to_owned();
+                let site = Arc::new(SiteKey { name: route.site().to_owned(), pool });
+                return (Place::Relay(site, route.max_connections().unwrap_or(1)), Some(route));
+            }
             let own = lane.sender.as_ref().and_then(|sender| directory.sending_of(sender)?.pool.as_deref());
             let imposed = directory.customer_pool(lane.sender.as_ref(), lane.account);
             imposed.unwrap_or(settings.shaper.settings().pool_of(own, lane.forwarded)).to_owned()
@@ -289,6 +297,9 @@ impl Scheduler {
                 None => self.settle(ticket),
             };
         }
+        // A recipient that has moved here does not wait for its old server to come back.
+        let is_exempt = matches!(verdict, Verdict::Defer) && self.context.has_moved(&order);
+        let verdict = if is_exempt { Verdict::Send } else { verdict };
         self.backoffs.apply(&target, verdict);
         if ticket.lane.is_late || matches!(verdict, Verdict::Defer) {
             let commands = self.deferral(&order, self.backoffs.reply(&target));

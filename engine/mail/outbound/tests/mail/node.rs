@@ -129,6 +129,7 @@ impl Node {
             contact: None,
             default_quota_bytes: None,
             administrator: Administrator::New(account("admin", 1)),
+            state: estafette_directory::DomainState::Live,
         };
         let Reply::Domain { id, .. } = self.change(Change::CreateDomain(domain)).await else { panic!() };
         for (name, shard) in [("a", 1), ("b", 2), ("c", 1)] {

@@ -3,6 +3,7 @@
 
 use super::ImapService;
 use crate::proxy;
+use estafette_auth::old_server::MailLogin;
 use estafette_auth::{Credentials, Outcome};
 use estafette_directory::Account;
 use estafette_imap::session::Response;
@@ -21,9 +22,15 @@ impl ImapService {
         // Invalid UTF-8 is verified like any wrong password, so that it takes equally long.
         let password = String::from_utf8_lossy(password);
         let credentials = Credentials { authzid: authorization, authcid: user, password: &password };
-        let outcome =
-            self.imap_pop3.auth.login_session(&mut self.login, self.name, &self.peer, credentials).await;
-        self.complete_login(outcome).await
+        let login = self.imap_pop3.auth.login_mail(&mut self.login, self.name, &self.peer, credentials).await;
+        match login {
+            MailLogin::Local(outcome) => self.complete_login(outcome).await,
+            MailLogin::Proxied(old) => {
+                self.proxy_target =
+                    Some(proxy::target(old.stream, proxy::Protocol::Imap { jmap_access: false }, self.name));
+                Ok(Response::LoggedInElsewhere(old.capabilities))
+            }
+        }
     }
 
     pub(super) async fn complete_login(&mut self, outcome: Outcome) -> Result<Response, Error> {
@@ -39,7 +46,7 @@ impl ImapService {
             Outcome::InvalidCredentials => Refusal::Credentials,
             Outcome::Disabled => Refusal::Disabled,
             Outcome::RateLimited => Refusal::TooMany,
-            Outcome::Unavailable => return Ok(Response::Failed(Failure::Unavailable)),
+            Outcome::Unavailable | Outcome::NotMoved => return Ok(Response::Failed(Failure::Unavailable)),
         };
         Ok(Response::Refused(refusal))
     }
@@ -49,6 +56,7 @@ impl ImapService {
         let at = AccountRef { shard, account: account.id };
         let mail = &self.imap_pop3.mail;
         let jmap_access = self.login.is_valid_for_jmap(&mail.peers().directory().read());
+        let naming = mail.peers().directory().read().folder_naming(account.id).clone();
         let location = match mail.stale_location(at) {
             Some(at) => Location::Local(at),
             None => mail.open_account(at).await?,
@@ -56,7 +64,11 @@ impl ImapService {
         Ok(match location {
             Location::Local(at) => {
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
-                Response::LoggedIn { append_limit: self.imap_pop3.imap.max_append_size.bytes(), jmap_access }
+                Response::LoggedIn {
+                    append_limit: self.imap_pop3.imap.max_append_size.bytes(),
+                    jmap_access,
+                    naming,
+                }
             }
             Location::Remote(at) => {
                 match proxy::connect(mail, proxy::Protocol::Imap { jmap_access }, self.name, self.peer, at)
@@ -64,7 +76,7 @@ impl ImapService {
                 {
                     Some(proxy::Backend { append_max_bytes, proxy_target }) => {
                         self.proxy_target = Some(proxy_target);
-                        Response::LoggedIn { append_limit: append_max_bytes, jmap_access }
+                        Response::LoggedIn { append_limit: append_max_bytes, jmap_access, naming }
                     }
                     None => Response::Failed(Failure::Unavailable),
                 }

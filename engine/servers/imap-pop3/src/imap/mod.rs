@@ -51,7 +51,11 @@ impl Protocol for ImapProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, ImapService) {
-        (Session::new(Arc::clone(&self.config)), self.service(peer, None))
+        let mut config = Arc::clone(&self.config);
+        if self.imap_pop3.auth.suspends_scram() {
+            Arc::make_mut(&mut config).offer_scram = false;
+        }
+        (Session::new(config), self.service(peer, None))
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {
@@ -66,7 +70,8 @@ impl ImapProtocol {
     /// Creates a proxied session, which was authenticated by another node.
     pub(crate) fn proxied(&self, peer: Peer, at: AccountRef, jmap_access: bool) -> (Session, ImapService) {
         let append_limit = self.imap_pop3.imap.max_append_size.bytes();
-        let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access);
+        let naming = self.imap_pop3.mail.peers().directory().read().folder_naming(at.account).clone();
+        let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access, naming);
         (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.imap_pop3.mail), at))))
     }
 
@@ -199,6 +204,10 @@ impl Service<Session> for ImapService {
             session.acknowledge(modseq);
         }
         response
+    }
+
+    fn set_client(&mut self, client: std::net::SocketAddr) {
+        self.peer.remote = client;
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

@@ -2,7 +2,7 @@
 //!
 //! The first node relays bytes over a mesh stream ([`connect`]); `acceptor` is the backend's side.
 //! The relay only tracks where responses end, so that it can send a last response when the backend
-//! is lost or the login is revoked.
+//! is lost or the login is revoked. The old server of a migrating domain is a backend too.
 //!
 //! Invariant: a proxied session is never proxied again (decision 017).
 
@@ -16,7 +16,7 @@ use estafette_imap::codec::boundary::Boundary;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_node::PeerStream;
-use estafette_reactor::{Peer, ProxyEnd, ProxyObserver, ProxyTarget};
+use estafette_reactor::{Duplex, Peer, ProxyEnd, ProxyObserver, ProxyTarget};
 use estafette_record::{Decode, Encode};
 use std::net::SocketAddr;
 
@@ -74,11 +74,16 @@ pub(crate) async fn connect(
     let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local };
     let (response, stream) = mail.open_proxy(SESSION.head(&head), listener, at).await?;
     let HandshakeReply { append_max_bytes } = SESSION.reply(&response)?;
-    let observer = Box::new(ResponseTracker::new(protocol, listener));
-    Some(Backend {
-        append_max_bytes,
-        proxy_target: Box::new(ProxyTarget { stream: Box::new(stream), observer }),
-    })
+    Some(Backend { append_max_bytes, proxy_target: target(Box::new(stream), protocol, listener) })
+}
+
+/// Relays the rest of a session over `stream`.
+pub(crate) fn target(
+    stream: Box<dyn Duplex>,
+    protocol: Protocol,
+    listener: &'static str,
+) -> Box<ProxyTarget> {
+    Box::new(ProxyTarget { stream, observer: Box::new(ResponseTracker::new(protocol, listener)) })
 }
 
 /// Tracks the response boundaries in the bytes that are relayed to the client.

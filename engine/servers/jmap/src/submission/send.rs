@@ -6,7 +6,7 @@ use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, unavailable};
 use crate::{identity, random};
-use estafette_delivery::generated::{Composer, Part, language, translate};
+use estafette_delivery::generated::{Part, language, translate};
 use estafette_jmap::email::{chunks, header_block};
 use estafette_jmap::submission::{Envelope, addresses_in};
 use estafette_jmap::{Capability, Error, Fields, Id, Object};
@@ -245,11 +245,14 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
     let date = estafette_jmap::date::utc(record.send_ms);
     let text =
         |id| translate(language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
-    let hostname = context.jmap.inbound.get().hostname.to_string();
-    let message_id = format!("{:032x}@{hostname}", u128::from_be_bytes(queue_id));
-    let pieces = Composer::new(&message_id, now_ms(), &text("not-sent-subject"))
-        .address("From", "Mail Delivery System", &format!("MAILER-DAEMON@{hostname}"))
-        .auto_generated()
+    let from = context.jmap.inbound.get().notifier.sender(&context.jmap.mail.directory().read());
+    let pieces = from
+        .compose(
+            &format!("{:032x}", u128::from_be_bytes(queue_id)),
+            now_ms(),
+            language,
+            &text("not-sent-subject"),
+        )
         .finish(Part::text(&(text("not-sent-body") + "\n")));
     let id = DeliveryId { message: queue_id, recipient: u32::MAX };
     let (at, message) = (

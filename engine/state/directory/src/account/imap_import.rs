@@ -7,7 +7,7 @@
 //! - Each start and each resumption has a new `run`, and reports of other runs are ignored.
 
 use crate::store::tables::Directory;
-pub use estafette_model::{FolderProgress, ImapImportState, ImapSecurity};
+pub use estafette_model::{FolderMapping, FolderProgress, FolderRules, ImapImportState, ImapSecurity};
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::AccountId;
 
@@ -27,6 +27,10 @@ pub struct ImapSource {
     #[n(4)] pub master: Option<String>,
     /// Whether an operator has named the server, which may therefore be in a private network.
     #[n(5)] pub by_operator: bool,
+    /// The port and the protection of the host's POP3 service, if unique IDs are read from it.
+    #[n(6)] pub pop3: Option<(u16, ImapSecurity)>,
+    /// The choice and the names of the folders.
+    #[cbor(n(7), default)] pub folders: FolderRules,
 }
 
 /// An encrypted password.
@@ -57,6 +61,8 @@ pub struct ImapProgress {
     #[n(5)] pub folders: Vec<FolderProgress>,
     /// An error that concerns the whole account.
     #[n(6)] pub error: Option<String>,
+    /// Remarks that are no errors, such as the folders that were left out on purpose.
+    #[cbor(n(7), default)] pub notes: Vec<String>,
 }
 
 /// A job.

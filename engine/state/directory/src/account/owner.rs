@@ -12,7 +12,7 @@ use crate::model::{Alias, AliasId, Forwarding};
 use crate::store::tables::Directory;
 pub use estafette_model::{Preferences, Theme};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, LocalPart};
+use estafette_types::{AccountId, FolderNaming, LocalPart};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -73,6 +73,8 @@ pub(crate) struct OwnerSettings {
     #[n(0)] pub(crate) preferences: Preferences,
     #[n(1)] pub(crate) paused_forwarding: Option<Forwarding>,
     #[n(2)] pub(crate) webmail: Option<WebmailPreferences>,
+    /// `None` until somebody chooses one, even the default.
+    #[n(3)] pub(crate) folder_naming: Option<FolderNaming>,
 }
 
 /// A change to the settings that an owner manages.
@@ -125,12 +127,15 @@ pub enum OwnerChange {
     #[n(8)] Acl(#[n(0)] AclChange),
     /// Sets these webmail preferences, and keeps the others. The audit log does not record this.
     #[n(9)] ChangeWebmail(#[n(0)] WebmailPreferences),
+    /// Sets the separator and prefix of mailbox names in IMAP and Sieve.
+    #[n(10)] SetFolderNaming(#[n(0)] FolderNaming),
 }
 
 impl OwnerChange {
     pub(crate) fn code(&self) -> &'static str {
         match self {
             OwnerChange::SetPreferences(_) | OwnerChange::ChangeWebmail(_) => "account.preferences",
+            OwnerChange::SetFolderNaming(_) => "account.folder-naming",
             OwnerChange::CreateDisposable { .. } => "account.disposable.create",
             OwnerChange::ChangeDisposable { .. } => "account.disposable.change",
             OwnerChange::DeleteDisposable { .. } => "account.disposable.delete",
@@ -235,6 +240,24 @@ impl Directory {
     /// The preferences of an account; the defaults if it has set none.
     pub fn preferences(&self, account: AccountId) -> &Preferences {
         self.owner_settings.get(&account).map_or(&*NO_PREFERENCES, |settings| &settings.preferences)
+    }
+
+    /// The separator and prefix with which IMAP clients and Sieve scripts name an account's mailboxes.
+    pub fn folder_naming(&self, account: AccountId) -> &FolderNaming {
+        self.chosen_folder_naming(account).unwrap_or(FolderNaming::stored())
+    }
+
+    /// Whether an import gives an account the naming of its old server. It replaces no earlier choice,
+    /// and spares an account that `is_in_use` here. Logins count only once the account has moved.
+    pub fn adopts_folder_naming(&self, account: AccountId, is_in_use: bool) -> bool {
+        let is_moved = self
+            .account(account)
+            .is_some_and(|one| self.migration_phase(one) == crate::MigrationPhase::Moved);
+        self.chosen_folder_naming(account).is_none() && !(is_in_use && is_moved)
+    }
+
+    fn chosen_folder_naming(&self, account: AccountId) -> Option<&FolderNaming> {
+        self.owner_settings.get(&account)?.folder_naming.as_ref()
     }
 
     /// The webmail preferences of an account; `None` if it has set none.

@@ -150,6 +150,7 @@ pub(crate) struct ClusterOptions {
     #[n(1)] pub(crate) shard_move_rate_kib: u32,
     #[n(2)] pub(crate) rebalancing: Rebalancing,
     #[n(3)] pub(crate) keep_deleted_ms: u64,
+    #[cbor(n(4), default)] pub(crate) service_mail: crate::ServiceMail,
 }
 
 impl Default for ClusterOptions {
@@ -159,6 +160,7 @@ impl Default for ClusterOptions {
             shard_move_rate_kib: SHARD_MOVE_RATE_KIB,
             rebalancing: Rebalancing::default(),
             keep_deleted_ms: KEEP_DEFAULT_MS,
+            service_mail: crate::ServiceMail::default(),
         }
     }
 }

@@ -195,6 +195,9 @@ impl Directory {
         if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
+        if matches!(&command.change, Change::Migration(change) if change.is_bookkeeping()) {
+            return Ok(Ok(reply));
+        }
         if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
@@ -281,6 +284,8 @@ impl Directory {
         draft.end_sign_ins(command);
         draft.announce(command);
         draft.keep_identities();
+        draft.track_old_logins();
+        draft.end_idle_finishing();
         Ok((draft, reply))
     }
 
@@ -345,6 +350,7 @@ impl Draft<'_> {
             Change::Hosting(change) => self.change_hosting(change),
             Change::Permissions(change) => self.change_access(change),
             Change::Customer(change) => self.change_customer(change),
+            Change::Migration(change) => self.change_migration(change),
             Change::Erasure(subject, step) => self.change_erasure(*subject, step),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),

@@ -93,6 +93,10 @@ impl Directory {
         found
             .names
             .extend(before.symmetric_difference(&after).map(|name| (name.clone(), FormerName::default())));
+        for alias in after.difference(&before).filter_map(|(domain, local)| self.holder(*domain, local).alias)
+        {
+            found.lists.extend(nodes(self.alias_referrers.get(&alias)));
+        }
         if old.as_ref().is_some_and(|old| old.domain == account.domain) {
             return;
         }

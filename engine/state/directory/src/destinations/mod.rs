@@ -5,6 +5,7 @@
 //!   destination is text, which is never checked.
 //! - Text that names an account or alias of the own customer is bound as soon as it does.
 //! - A binding to an alias outlives the alias. It is then dead, and never passes to a later holder.
+//! - A binding to a default alias passes to an account that takes the address while the alias exists.
 
 pub(crate) mod follow;
 pub(crate) mod names;
@@ -162,6 +163,9 @@ impl Directory {
                     Node::Alias(_) => Destination::Bound(Box::new(binding)),
                 })
             }
+            Destination::Bound(binding) if there == customer => {
+                self.heir_of_default_alias(binding).map(Box::new).map(Destination::Bound)
+            }
             _ if there == customer || to.target().is_none() => None,
             Destination::Successor(_, of) => self
                 .destination_address(to)
@@ -171,10 +175,20 @@ impl Directory {
         changed.unwrap_or_else(|| to.clone())
     }
 
-    /// Whether a destination is an address in a domain of `customer` that no account or alias has.
+    /// Binds a destination to the account that shares its default alias, so that the alias can go.
+    fn heir_of_default_alias(&self, binding: &Binding) -> Option<Binding> {
+        let Node::Alias(id) = binding.target else { return None };
+        let alias = self.alias(id).filter(|alias| alias.is_default())?;
+        let account = self.holder(alias.domain, &alias.local.folded()).account?;
+        Some(Binding { target: Node::Account(account), ..binding.clone() })
+    }
+
+    /// Whether a destination is an address in a domain of `customer` that no account or alias has,
+    /// and that cannot exist on an old server either.
     pub fn is_mistyped(&self, customer: CustomerId, to: &Destination) -> bool {
         matches!(to, Destination::Address(address)
             if self.customer_of_destination(to) == Some(customer) && self.binding(address).is_none())
+            && !self.may_exist_elsewhere(to)
     }
 
     /// The customer that receives the mail of a destination; `None` for an external one.

@@ -1,5 +1,5 @@
 //! What a provider offers around plans and domains: deletions that can be undone, overcommitted
-//! plans, and a domain's own host name for the manager.
+//! plans, a domain's own host names, and the sender of service mail.
 //!
 //! Invariants:
 //! - A deleted account or domain is in no index, so its names are free and nothing resolves to it.
@@ -8,12 +8,16 @@
 
 pub(crate) mod decide;
 mod deleted;
+mod hosts;
 mod places;
 mod references;
+mod service_mail;
 
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionNote};
+pub use hosts::{HostService, WorkingHost};
 pub(crate) use places::places_in;
 pub(crate) use references::{Place, Reference, in_account, in_alias, in_user_rules};
+pub use service_mail::ServiceMail;
 
 use crate::command::{Change, NewAccount, QuotaChoice};
 use crate::image::InstallStep;
@@ -59,12 +63,14 @@ pub enum HostingChange {
         /// Whether incoming mail is to be deferred.
         #[n(1)] full: bool,
     },
-    /// Sets or removes a domain's own host name for the manager.
-    #[n(8)] ManagerHost {
+    /// Sets or removes a domain's own host name for a service.
+    #[n(8)] Host {
         /// The domain.
         #[n(0)] domain: DomainId,
         /// A name directly below the domain or one of its domain aliases.
         #[n(1)] host: Option<Domain>,
+        /// The service.
+        #[cbor(n(2), default)] service: HostService,
     },
     /// Chooses whether the accounts of a domain see each other in an address book.
     #[n(9)] AddressBook {
@@ -104,6 +110,15 @@ pub enum HostingChange {
         /// False once their shards have their data.
         #[n(1)] awaits: bool,
     },
+    /// Records the result of a check of a domain's own host names.
+    #[n(20)] WorkingHosts {
+        /// The domain.
+        #[n(0)] domain: DomainId,
+        /// The names that work. Those that the domain no longer has are ignored.
+        #[n(1)] hosts: Vec<WorkingHost>,
+    },
+    /// Replaces the settings of service mail.
+    #[n(21)] ServiceMail(#[n(0)] ServiceMail),
 }
 
 impl HostingChange {
@@ -122,7 +137,9 @@ impl HostingChange {
             HostingChange::PurgeDomain(_) => "domain.purge",
             HostingChange::KeepDeleted { .. } => "cluster.keep-deleted",
             HostingChange::StorageFull { .. } => "domain.storage-full",
-            HostingChange::ManagerHost { .. } => "domain.manager-host",
+            HostingChange::Host { service: HostService::Webmail, .. } => "domain.manager-host",
+            HostingChange::Host { .. } | HostingChange::WorkingHosts { .. } => "domain.mail-host",
+            HostingChange::ServiceMail(_) => "cluster.service-mail",
             HostingChange::AddressBook { .. } => "domain.address-book",
         }
     }
@@ -142,7 +159,7 @@ impl HostingChange {
     pub(crate) fn is_bookkeeping(&self) -> bool {
         match self {
             HostingChange::Install { step, .. } => step.is_staging(),
-            _ => matches!(self, HostingChange::AwaitData { .. }),
+            _ => matches!(self, HostingChange::AwaitData { .. } | HostingChange::WorkingHosts { .. }),
         }
     }
 
@@ -177,23 +194,6 @@ impl Directory {
         self.domain(domain).is_none_or(|domain| domain.address_book)
     }
 
-    /// A domain's own host name for the manager. The customer controls where it leads.
-    pub fn manager_host(&self, domain: DomainId) -> Option<&Domain> {
-        self.domain(domain)?.manager_host.as_ref().filter(|host| self.controls_host(domain, host))
-    }
-
-    /// All host names that [`Directory::manager_host`] returns.
-    pub fn manager_hosts(&self) -> impl Iterator<Item = (DomainId, &Domain)> {
-        self.manager_domains.iter().filter_map(|id| Some((*id, self.manager_host(*id)?)))
-    }
-
-    /// Whether `host` is directly below one of the domain's names, and is no other hosted domain.
-    pub fn controls_host(&self, domain: DomainId, host: &Domain) -> bool {
-        let parent = host.as_str().split_once('.').and_then(|(_, parent)| Domain::parse(parent).ok());
-        parent.is_some_and(|parent| self.names.get(&parent) == Some(&domain))
-            && self.names.get(host).is_none_or(|owner| *owner == domain)
-    }
-
     /// The domain under which the audit log lists a change.
     pub(crate) fn domain_of_hosting(&self, change: &HostingChange) -> Option<DomainId> {
         match *change {
@@ -209,11 +209,13 @@ impl Directory {
             | HostingChange::Install { step: InstallStep::CommitDomain(domain), .. }
             | HostingChange::SetRestrictions { owner: Owner::Domain(domain), .. }
             | HostingChange::AddressBook { domain, .. }
-            | HostingChange::ManagerHost { domain, .. } => Some(domain),
+            | HostingChange::WorkingHosts { domain, .. }
+            | HostingChange::Host { domain, .. } => Some(domain),
             HostingChange::StorageFull { .. }
             | HostingChange::Install { .. }
             | HostingChange::AwaitData { .. }
             | HostingChange::SetRestrictions { owner: Owner::Customer(_), .. }
+            | HostingChange::ServiceMail(_)
             | HostingChange::KeepDeleted { .. } => None,
         }
     }
@@ -243,7 +245,7 @@ impl Directory {
                         && deleted.domain.parent.is_some_and(|of| self.administers(actor, of))
                 })
             }
-            HostingChange::ManagerHost { domain, .. } | HostingChange::AddressBook { domain, .. } => {
+            HostingChange::Host { domain, .. } | HostingChange::AddressBook { domain, .. } => {
                 self.administers(actor, domain)
             }
             _ => false,

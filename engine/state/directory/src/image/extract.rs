@@ -79,7 +79,11 @@ impl Directory {
         );
 
         let (named, mut rows) = (Named::default(), BTreeMap::from([Record::Counters(self.counters).row()]));
-        for record in owners.iter().flat_map(|owner| self.image_records(*owner)) {
+        for mut record in owners.iter().flat_map(|owner| self.image_records(*owner)) {
+            // The master user may open the accounts of other customers.
+            if let Record::OldServer(_, server) = &mut record {
+                server.master = None;
+            }
             rows.extend([record.row()]);
             record.translated(&named);
         }

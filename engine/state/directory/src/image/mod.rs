@@ -13,6 +13,7 @@
 mod decide;
 mod extract;
 mod ids;
+pub(crate) mod migration;
 mod planner;
 pub(crate) mod provenance;
 pub(crate) mod readable;

@@ -108,6 +108,8 @@ impl Directory {
             Record::Filter(_, policy) => filter(policy),
             Record::OwnerSettings(_, own) => json!({
                 "preferences": own.preferences, "webmail": own.webmail,
+                "folder_separator": own.folder_naming.as_ref().map(|naming| naming.separator()),
+                "folder_prefix": own.folder_naming.as_ref().map(|naming| naming.prefix()),
                 "paused_forward": own.paused_forwarding.as_ref().map(|one| self.forward_json(one)),
             }),
             Record::UserRules(_, rules) => self.rules_json(rules),
@@ -125,6 +127,7 @@ impl Directory {
             Record::Delegated(_, set) => {
                 json!({"has_set_password": set.password, "forwards": self.addresses_json(&set.forwards)})
             }
+            Record::LoginNames(_, names) => json!({"names": names}),
             Record::SendAs(_, grants) => json!({"senders": texts(grants.keys())}),
             Record::Acl(_, acl) => self.acl_json(acl),
             Record::Credentials(_, all) => credentials(all),
@@ -137,6 +140,7 @@ impl Directory {
                 "host": job.source.host, "port": job.source.port, "login": job.source.login,
                 "state": job.state, "started_ms": job.started_ms,
             }),
+            Record::Migration(_, row) => json!({"phase": row.phase, "login": row.login}),
             Record::Redirects(_, all) => json!({"addresses": texts(all.keys())}),
             Record::Restrictions(_, all) => json!({"restrictions": texts(all)}),
             // These describe pending work of the server, and may name the records of others.

@@ -300,6 +300,10 @@ impl Planner<'_> {
                 true
             }
             Record::Dkim(name, _) => names.contains(name),
+            Record::OldServer(..) if self.request.is_import => {
+                self.problem(owner, "its old server is not imported; use `estafette migration server`");
+                false
+            }
             Record::Alias(alias, _) => self.ids.aliases.contains_key(alias),
             Record::FormerName(_, former) if id != old.id => {
                 former.alias = None;
@@ -353,6 +357,7 @@ impl Planner<'_> {
                         grants.insert(self.now.read().renamed_pattern(&pattern, domain), grant);
                     }
                 }
+                Record::LoginNames(_, names) => return self.select_login_names(old, names),
                 Record::Disposable(alias, _) => return self.ids.aliases.contains_key(alias),
                 Record::SignIn(_, sign_in) if !sign_in.links.is_empty() => {
                     sign_in.links.clear();
@@ -362,6 +367,9 @@ impl Planner<'_> {
             }
             live == id || self.survives_new_id(owner, record)
         });
+        if self.request.is_import {
+            self.import_move(old, &mut records);
+        }
         if self.old.imap_import(id).is_some() {
             self.problem(owner, "its migration from another IMAP server does not return");
         }
@@ -376,6 +384,27 @@ impl Planner<'_> {
         self.plan.created.push(format!("account {}", self.old.label_of(owner)));
         let records = Image::of(records.chain(places.map(|list| Record::Detached(live, list))));
         Some(StagedAccount { account, keeps_username, records })
+    }
+
+    /// Keeps the login names that are free, and returns whether any is left. A stranger's image must not
+    /// claim names that only an operator assigns.
+    fn select_login_names(&mut self, account: &Account, names: &mut Vec<String>) -> bool {
+        names.retain(|name| {
+            let is_taken = {
+                let (now, live) = (self.now.read(), self.ids.account(account.id));
+                now.login(name).is_some() || now.holders_of_login_name(name).any(|id| Some(id) != live)
+            };
+            let why = if is_taken {
+                "now belongs to another account"
+            } else if self.request.is_import && !self.old.is_in_domain_of(account, name) {
+                "is not imported; add it with `estafette account login-name add`"
+            } else {
+                return true;
+            };
+            self.problem(Owner::Account(account.id), format!("its login name {name} {why}"));
+            false
+        });
+        !names.is_empty()
     }
 
     /// Removes the parts of a record that belong to the account's former ID or cluster.

@@ -52,6 +52,7 @@ pub(crate) fn customer(_: &CustomerId, slot: &mut Option<Customer>, review: &mut
 pub(crate) fn domain(_: &DomainId, slot: &mut Option<HostedDomain>, review: &mut Review<'_>) {
     let Some(domain) = slot else { return };
     review.held(("name", &domain.name), true);
+    super::migration::review_state(domain, review);
     domain.suspended = review.restricts("suspended", domain.suspended, "it was suspended");
     let latest = review.latest("administrator", Some(domain.administrator.0));
     domain.administrator = latest.map_or(domain.administrator, AccountId);
@@ -283,6 +284,13 @@ pub(crate) fn send_as(&holder: &AccountId, slot: &mut Option<Grants>, review: &m
             ("send as", grant.domain, lasting_part(pattern, grant)),
             format_args!("the grant to send as {pattern}"),
         ),
+    });
+}
+
+pub(crate) fn login_names(_: &AccountId, slot: &mut Option<Vec<String>>, review: &mut Review<'_>) {
+    slot.take_if(|names| {
+        names.retain(|name| review.keeps(("login name", name), format_args!("the login name {name}")));
+        names.is_empty()
     });
 }
 

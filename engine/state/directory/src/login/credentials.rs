@@ -217,6 +217,17 @@ pub enum CredentialEdit {
     #[n(15)] TakeBack(#[n(0)] PasswordHash),
     /// Announces new Bcc or Reply-To addresses of a JMAP identity, which the account's shard stores.
     #[n(16)] AnnounceIdentity(#[n(0)] Vec<Address>),
+    /// Adds one of [`Directory::login_names`], unless the account has it already.
+    #[n(17)] AddLoginName(#[n(0)] String),
+    /// Removes one of [`Directory::login_names`].
+    #[n(18)] RemoveLoginName(#[n(0)] String),
+    /// Sets the password that the old server has accepted; see [`Directory::learns_password`].
+    #[n(19)] LearnPassword {
+        /// The hash of the password, or `None` if the stored hash matches it.
+        #[n(0)] hash: Option<PasswordHash>,
+        /// The time of the account's password before the old server was asked. A newer password stays.
+        #[n(1)] replaces_ms: u64,
+    },
 }
 
 impl CredentialChange {
@@ -269,6 +280,9 @@ impl CredentialChange {
             CredentialEdit::ReplacePassword(_) => "account.password",
             CredentialEdit::TakeBack(_) => "account.take-back",
             CredentialEdit::AnnounceIdentity(_) => "account.identity",
+            CredentialEdit::AddLoginName(_) => "account.login-name.add",
+            CredentialEdit::RemoveLoginName(_) => "account.login-name.remove",
+            CredentialEdit::LearnPassword { .. } => "account.password.learn",
         }
     }
 }
@@ -306,6 +320,15 @@ pub enum CredentialRefusal {
     /// An app password would work nowhere.
     #[error("choose at least one protocol")]
     #[n(6)] NoProtocols,
+    /// A login name is empty or too long, or has a space or a control character.
+    #[error("a login name has 1 to 255 bytes, without spaces or control characters")]
+    #[n(7)] InvalidLoginName,
+    /// The account does not have the login name.
+    #[error("the account has no such login name")]
+    #[n(8)] UnknownLoginName,
+    /// The old server still decides on the account's password.
+    #[error("the account is still on its previous server; change the password there")]
+    #[n(9)] PasswordOnOldServer,
 }
 
 impl CredentialRefusal {
@@ -319,6 +342,9 @@ impl CredentialRefusal {
             CredentialRefusal::WrongCode => "wrong-code",
             CredentialRefusal::UnknownAppPassword => "unknown-app-password",
             CredentialRefusal::NoProtocols => "no-protocols",
+            CredentialRefusal::InvalidLoginName => "invalid-login-name",
+            CredentialRefusal::UnknownLoginName => "unknown-login-name",
+            CredentialRefusal::PasswordOnOldServer => "password-on-old-server",
         }
     }
 }
@@ -429,7 +455,13 @@ impl Directory {
                     // An invitation to oneself would replace the password without the current one.
                     RequirePasswordChange(_) | Invite(..) | TakeBack(_) => manages,
                     ReplacePassword(_) => return self.allowed(actor, &set_password),
-                    RequestReset(..) => false,
+                    // A login name chooses the mailbox on the old server, which may be a closed account's.
+                    AddLoginName(_) | RemoveLoginName(_) => {
+                        let home = self.account(*account).and_then(|account| account.domain);
+                        self.account(actor).is_some_and(|actor| actor.role == Role::Operator)
+                            || ((own || manages) && home.is_some_and(|home| self.administers(actor, home)))
+                    }
+                    RequestReset(..) | LearnPassword { .. } => false,
                 }
             }
             CredentialChange::RequireSecondFactor(_) | CredentialChange::Scram(ScramChange::DeleteAll) => {

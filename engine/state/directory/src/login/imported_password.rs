@@ -1,4 +1,4 @@
-//! Password hashes in Dovecot's schemes, which are verified until the first login replaces them.
+//! Password hashes of Dovecot and OpenLDAP, which are verified until the first login replaces them.
 //!
 //! The cost of a hash is checked before any work is done, so an imported hash cannot tie up a node.
 //! A password is taken as its UTF-8 bytes, without normalization, as Dovecot takes it.
@@ -45,7 +45,8 @@ pub(crate) enum Imported<'a> {
     /// The digest of password and salt, followed by the salt. `None` stands for MD5.
     Digest(Option<&'static digest::Algorithm>, Vec<u8>),
     Pbkdf2 {
-        salt: &'a str,
+        algorithm: pbkdf2::Algorithm,
+        salt: Vec<u8>,
         rounds: NonZeroU32,
         key: Vec<u8>,
     },
@@ -101,6 +102,8 @@ impl<'a> Imported<'a> {
                 return Imported::crypt(data);
             }
             "ARGON2" | "ARGON2I" | "ARGON2ID" => return Imported::argon2(data),
+            "PBKDF2" if !data.starts_with('$') => return Imported::openldap(scheme, data),
+            "PBKDF2-SHA1" | "PBKDF2-SHA256" | "PBKDF2-SHA512" => return Imported::openldap(scheme, data),
             "PBKDF2" | "SCRAM-SHA-1" | "SCRAM-SHA-256" => return Imported::derived(scheme, data),
             "MD5" | "PLAIN-MD5" | "LDAP-MD5" | "SMD5" => (None, scheme == "SMD5"),
             "SHA" | "SHA1" | "SSHA" => (Some(&digest::SHA1_FOR_LEGACY_USE_ONLY), scheme == "SSHA"),
@@ -157,12 +160,27 @@ impl<'a> Imported<'a> {
         if is_affordable { Ok(Imported::Argon2(data)) } else { Err(TooCostly) }
     }
 
-    /// Parses the schemes that are built on PBKDF2.
+    /// Parses `rounds$salt$key` of OpenLDAP's PBKDF2 module, whose base64 has `.` for `+`.
+    fn openldap(scheme: &str, data: &str) -> Result<Imported<'a>, ImportedPasswordError> {
+        let (algorithm, length) = match scheme {
+            "PBKDF2-SHA512" => (pbkdf2::PBKDF2_HMAC_SHA512, digest::SHA512_OUTPUT_LEN),
+            "PBKDF2-SHA256" => (pbkdf2::PBKDF2_HMAC_SHA256, digest::SHA256_OUTPUT_LEN),
+            _ => (pbkdf2::PBKDF2_HMAC_SHA1, digest::SHA1_OUTPUT_LEN),
+        };
+        let data = data.replace('.', "+");
+        let fields: Vec<&str> = data.split('$').collect();
+        let [rounds, salt, key] = *fields.as_slice() else { return Err(Malformed) };
+        let key = Some(base64(key)?).filter(|key| key.len() == length).ok_or(Malformed)?;
+        Ok(Imported::Pbkdf2 { algorithm, salt: base64(salt)?, rounds: at_most(rounds, ROUNDS_MAX)?, key })
+    }
+
+    /// Parses Dovecot's schemes that are built on PBKDF2.
     fn derived(scheme: &str, data: &'a str) -> Result<Imported<'a>, ImportedPasswordError> {
         let fields: Vec<&str> = data.split(['$', ',']).collect();
         match *fields.as_slice() {
             ["", "1", salt, rounds, key] if scheme == "PBKDF2" && key.len() == 40 => {
-                Ok(Imported::Pbkdf2 { salt, rounds: at_most(rounds, ROUNDS_MAX)?, key: hex(key)? })
+                let (algorithm, rounds) = (pbkdf2::PBKDF2_HMAC_SHA1, at_most(rounds, ROUNDS_MAX)?);
+                Ok(Imported::Pbkdf2 { algorithm, salt: salt.into(), rounds, key: hex(key)? })
             }
             [rounds, salt, stored_key, _] if scheme != "PBKDF2" => Ok(Imported::Scram {
                 is_sha256: scheme == "SCRAM-SHA-256",
@@ -194,8 +212,8 @@ impl<'a> Imported<'a> {
                     None => is_equal(&Md5::digest(&salted), expected),
                 }
             }
-            Imported::Pbkdf2 { salt, rounds, key } => {
-                pbkdf2::verify(pbkdf2::PBKDF2_HMAC_SHA1, *rounds, salt.as_bytes(), password, key).is_ok()
+            Imported::Pbkdf2 { algorithm, salt, rounds, key } => {
+                pbkdf2::verify(*algorithm, *rounds, salt, password, key).is_ok()
             }
             // RFC 5802 §3.
             Imported::Scram { is_sha256, salt, rounds, stored_key } => {

@@ -4,6 +4,8 @@ pub(crate) mod announcements;
 pub(crate) mod credentials;
 pub(crate) mod decide;
 pub(crate) mod imported_password;
+mod learned;
+pub(crate) mod names;
 pub mod password;
 pub(crate) mod scram;
 pub(crate) mod sign_in;

@@ -52,6 +52,7 @@ impl Directory {
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
             Change::Hosting(change) => self.domain_of_hosting(change),
+            Change::Migration(change) if change.account().is_none() => change.domain(),
             Change::Permissions(
                 PermissionsChange::AssignAdministrator { domain, .. }
                 | PermissionsChange::SetDelegate { domain, .. }
@@ -135,6 +136,12 @@ impl Directory {
         }
         permit(Permission::Manager)?;
         match change {
+            Change::SetPassword { .. }
+                if self.learns_password(account)
+                    && self.account_home(account) != crate::AccountHome::Here =>
+            {
+                Err(crate::CredentialRefusal::PasswordOnOldServer.into())
+            }
             Change::SetPassword { .. } => permit(Permission::ChangePassword),
             Change::ChangeFilter { .. } => permit(Permission::ChangeFilter),
             Change::SetServices { services, .. } => {
@@ -168,6 +175,13 @@ impl Directory {
                 let mut hosted = parents
                     .filter_map(|parent| self.names.get(&estafette_types::Domain::parse(parent).ok()?));
                 require(hosted.next().is_none_or(|nearest| self.administers(actor, *nearest)))
+            }
+            // The old server gets the mail and the passwords of all unmoved accounts.
+            Change::Migration(change) => {
+                let Some(domain) = change.domain().and_then(|id| self.domain(id)) else { return Ok(()) };
+                self.migration_phases(domain)
+                    .filter(|(id, phase, _)| *id != actor && *phase != crate::MigrationPhase::Moved)
+                    .try_for_each(|(id, ..)| opens(id))
             }
             Change::DeleteDomain { domain } => {
                 let entry = self.domains.get(domain).ok_or(Refusal::NotAllowed)?;
@@ -266,6 +280,7 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::ReleaseSending { account }
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         Change::Credential(change) => change.account(),
+        Change::Migration(change) => change.account(),
         _ => None,
     }
 }
@@ -297,6 +312,7 @@ fn administrator_may(change: &Change) -> bool {
         Change::ChangeDomainSending { change, .. } => change.pool.is_none(),
         Change::Permissions(change) => !matches!(change, PermissionsChange::AssignAdministrator { .. }),
         Change::ImapImport { change, .. } => !change.is_bookkeeping(),
+        Change::Migration(change) => !change.is_internal(),
         // Only subdomains: see `domain_of` and `check_reach`.
         Change::CreateDomain(_) | Change::DeleteDomain { .. } => true,
         Change::CreateAccount { .. }

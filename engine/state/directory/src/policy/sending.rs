@@ -152,8 +152,8 @@ pub struct MtaSts {
 pub struct DomainSending {
     /// The limits on the domain and its subdomains together, and on the message size.
     #[n(0)] pub limits: SendingLimits,
-    /// The language of DSNs.
-    #[n(1)] pub language: Language,
+    /// The default language of DSNs and service mail; `None` for the server's.
+    #[n(1)] pub language: Option<Language>,
     /// The name of the source address pool; `None` for the default pool.
     #[n(2)] pub pool: Option<String>,
     /// The published MTA-STS policy.
@@ -163,7 +163,7 @@ pub struct DomainSending {
 impl DomainSending {
     const DEFAULT: DomainSending = DomainSending {
         limits: SendingLimits::NONE,
-        language: Language::En,
+        language: None,
         pool: None,
         mta_sts: MtaSts { mode: MtaStsMode::Testing, max_age_seconds: 7 * 24 * 3600 },
     };
@@ -181,7 +181,7 @@ impl Default for DomainSending {
 pub struct DomainSendingChange {
     /// The limits to set or remove.
     #[n(0)] pub limits: LimitChanges,
-    /// The language of DSNs.
+    /// The default language of DSNs and service mail.
     #[n(1)] pub language: Option<Language>,
     /// The source address pool, which only an operator may choose. `Some(None)` is the default pool.
     #[cbor(n(2), with = "nested_option")] pub pool: Option<Option<String>>,

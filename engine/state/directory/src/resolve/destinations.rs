@@ -12,6 +12,10 @@ impl Overlay<'_> {
     pub(super) fn locate(&self, to: &Destination) -> Found {
         let binding = match to {
             Destination::Account(id) | Destination::Successor(id, _) => {
+                let domain = self.account(*id).and_then(|account| account.domain);
+                if domain.is_some_and(|domain| self.is_preparing(domain)) {
+                    return Found::NotLocal;
+                }
                 return Found::Node(Node::Account(*id), Name::default());
             }
             Destination::Address(address) => return self.find(address),
@@ -23,6 +27,9 @@ impl Overlay<'_> {
             return Found::Node(binding.target, Name::default());
         }
         let Some((local, domain)) = self.directory.bound_name(binding) else { return Found::Nobody };
+        if self.is_preparing(domain.id) {
+            return Found::NotLocal;
+        }
         let waits = self.is_suspended(domain.id) || self.directory.changing.contains(&domain.id);
         if waits && !self.all_on {
             return Found::Suspended;
@@ -38,8 +45,9 @@ impl Overlay<'_> {
     /// Whether a destination itself refuses all mail. The lists behind it are not examined.
     pub(crate) fn is_dead(&self, to: &Destination) -> bool {
         match self.locate(to) {
-            Found::Nobody | Found::Disabled => true,
-            Found::NotLocal | Found::Suspended => false,
+            Found::Nobody => !self.directory.may_exist_elsewhere(to),
+            Found::Disabled => true,
+            Found::NotLocal | Found::OldServer | Found::Suspended => false,
             Found::Node(Node::Alias(id), _) => self.alias(id).is_none_or(|alias| alias.options.bounce),
             Found::Node(Node::Account(id), _) => self
                 .account(id)
@@ -68,7 +76,7 @@ impl Directory {
     /// `postmaster`, and mail to another default address whose destinations are gone.
     pub(super) fn last_resort(&self, address: &Address, resolution: &Resolution) -> Option<Targets> {
         let applies = match resolution {
-            Resolution::Deliver(_) | Resolution::NotLocal => false,
+            Resolution::Deliver(_) | Resolution::NotLocal | Resolution::OldServer => false,
             Resolution::Suspended if !self.changing.is_empty() => false,
             Resolution::Unknown => is_default_name(&address.local),
             _ => address.local.as_str().eq_ignore_ascii_case("postmaster"),

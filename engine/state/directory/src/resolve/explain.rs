@@ -4,6 +4,7 @@
 //! checks. It ends after [`ROUTE_STEPS_MAX`] steps.
 
 use super::{DEPTH_MAX, Found, Name, Node, Overlay, Resolution};
+use crate::AccountHome;
 use crate::model::{Account, Alias, Destination, Pass};
 use crate::store::tables::Directory;
 pub use estafette_model::{RouteMatch, RouteOutcome, RouteReason};
@@ -49,7 +50,17 @@ struct Explanation<'a> {
 impl Directory {
     /// The steps by which mail to an address reaches its recipients, and whether some are left out.
     pub fn explain(&self, address: &Address) -> (Vec<RouteStep>, bool) {
-        let resolution = self.expand(address);
+        self.explain_from(address, true)
+    }
+
+    /// Like [`Directory::explain`], for an address that no other server takes.
+    pub fn explain_here(&self, address: &Address) -> (Vec<RouteStep>, bool) {
+        self.explain_from(address, false)
+    }
+
+    fn explain_from(&self, address: &Address, by_state: bool) -> (Vec<RouteStep>, bool) {
+        let find = |overlay: &Overlay<'_>| Overlay { by_state, ..*overlay }.find(address);
+        let resolution = self.expand_found(&find, false);
         let stored = match &resolution {
             Resolution::Deliver(targets) => targets.mailboxes.iter().map(|target| target.account).collect(),
             _ => HashSet::new(),
@@ -58,6 +69,7 @@ impl Directory {
             stored,
             overlay: Overlay {
                 past_suspension: matches!(resolution, Resolution::Deliver(_)),
+                by_state: true,
                 ..Overlay::plain(self)
             },
             steps: Vec::new(),
@@ -67,7 +79,7 @@ impl Directory {
             copied: Vec::new(),
             truncated: false,
         };
-        walk.address(None, RouteReason::Tested, address, walk.overlay.find(address));
+        walk.address(None, RouteReason::Tested, address, find(&walk.overlay));
         while let Some((step, id, local)) = walk.copied.pop() {
             for to in self.user_rules(id).and_then(|rules| rules.bcc.get(&local)).into_iter().flatten() {
                 walk.destination(step, RouteReason::Bcc, to);
@@ -114,7 +126,12 @@ impl<'a> Explanation<'a> {
     fn destination(&mut self, parent: usize, reason: RouteReason, to: &'a Destination) {
         match to {
             Destination::Account(id) | Destination::Successor(id, _) => {
-                self.by_username(parent, reason, *id, Name::default())
+                match (self.overlay.locate(to), self.overlay.directory.destination_address(to)) {
+                    (Found::NotLocal, Some(address)) => {
+                        self.address(Some(parent), reason, &address, Found::NotLocal);
+                    }
+                    _ => self.by_username(parent, reason, *id, Name::default()),
+                }
             }
             Destination::Address(address) => {
                 self.address(Some(parent), reason, address, self.overlay.locate(to))
@@ -152,7 +169,7 @@ impl<'a> Explanation<'a> {
 
     fn address(&mut self, parent: Option<usize>, reason: RouteReason, address: &Address, found: Found) {
         let Some(step) = self.push(parent, reason, address.to_string()) else { return };
-        let domain = self.overlay.domain_named(&address.domain);
+        let domain = self.overlay.directory.receiving_domain(&address.domain).map(|domain| domain.id);
         self.update(step, |step| step.domain = domain);
         let outcome = match found {
             Found::Node(node, name) => {
@@ -168,7 +185,8 @@ impl<'a> Explanation<'a> {
                 return self.node(step, node, name);
             }
             Found::NotLocal if self.outside.insert(address.clone()) => RouteOutcome::Outside,
-            Found::NotLocal => RouteOutcome::Duplicate,
+            Found::OldServer if self.outside.insert(address.clone()) => RouteOutcome::OldServer,
+            Found::NotLocal | Found::OldServer => RouteOutcome::Duplicate,
             Found::Nobody => RouteOutcome::Unknown,
             Found::Disabled => RouteOutcome::Disabled,
             Found::Suspended => RouteOutcome::Suspended,
@@ -204,6 +222,10 @@ impl<'a> Explanation<'a> {
         if alias.options.bounce {
             return RouteOutcome::Rejected;
         }
+        if let Some(id) = self.overlay.unmoved_namesake(alias) {
+            self.by_username(step, RouteReason::SameName, id, name);
+            return RouteOutcome::Passed;
+        }
         for to in &alias.destinations {
             self.destination(step, RouteReason::Alias, to);
         }
@@ -231,6 +253,11 @@ impl<'a> Explanation<'a> {
             .is_none_or(|domain| self.overlay.is_suspended(domain.id))
         {
             return RouteOutcome::Suspended;
+        }
+        match self.overlay.directory.account_home(account) {
+            AccountHome::Here => {}
+            AccountHome::Old => return RouteOutcome::OldServer,
+            AccountHome::Wait => return RouteOutcome::Switching,
         }
         let mut passed = false;
         for (to, pass) in account.passes_to() {

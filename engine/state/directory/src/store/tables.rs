@@ -22,14 +22,17 @@ use crate::domain::srs::SrsSettings;
 use crate::erasure::Erasure;
 use crate::error::Error;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
+use crate::image::migration::{review_move, review_server, without_master};
 use crate::image::provenance::Provenance;
 use crate::image::review;
 use crate::image::secrets::{self, only_secrets};
 use crate::image::tombstone::{Review, Tombstone};
 use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
+use crate::login::names::{self as login_names, LoginNames};
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
+use crate::migration::{AccountMigration, OldPassword, OldServer};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::policy::imposed::Restriction;
@@ -66,10 +69,12 @@ tables! {
         pub(crate) names: HashMap<Domain, DomainId>,
         /// The customers whose storage is full.
         pub(crate) full_customers: BTreeSet<CustomerId>,
-        /// The domains that have a host name for the manager.
-        pub(crate) manager_domains: BTreeSet<DomainId>,
+        /// The domains that have host names of their own.
+        pub(crate) domains_with_hosts: BTreeSet<DomainId>,
         /// Accounts by username.
         pub(crate) usernames: NameIndex,
+        /// Each further login name in lower case, with its account, which may be deleted.
+        pub(crate) login_name_holders: BTreeSet<(String, AccountId)>,
         /// Accounts by domain ID and lower-case local part.
         pub(crate) account_addresses: NameIndex,
         /// Aliases, likewise.
@@ -197,6 +202,10 @@ tables! {
             owner: names::of_domain, lifetime: UntilPurge, restore: Copied,
             references: None, index: Some(names::index), secrets: None, review: None,
         }
+        69 OldServer(DomainId => OldServer) in old_servers: Shared<DomainId, OldServer> {
+            owner: domain, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None, secrets: Some(without_master), review: Some(review_server),
+        }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
@@ -319,6 +328,20 @@ tables! {
         }
         126 Erasure(Owner => Erasure) in erasures: BTreeMap<Owner, Erasure> {
             index: Some(Erasure::index), ..Table::SERVER
+        }
+        127 Migration(AccountId => AccountMigration) in migrations: BTreeMap<AccountId, AccountMigration> {
+            owner: account, lifetime: UntilMove, restore: Copied,
+            references: None, index: None, secrets: None, review: Some(review_move),
+        }
+        /// A password must not return on its own, because the domain may have another old server by then.
+        128 OldPassword(AccountId => OldPassword) in old_passwords: BTreeMap<AccountId, OldPassword> {
+            owner: account, lifetime: UntilMove, restore: WithServer,
+            references: None, index: None, secrets: Some(only_secrets), review: None,
+        }
+        129 LoginNames(AccountId => LoginNames) in login_names: BTreeMap<AccountId, LoginNames> {
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: None, index: Some(login_names::index),
+            secrets: None, review: Some(review::login_names),
         }
     }
 }

@@ -6,6 +6,7 @@
 mod administration;
 mod customers;
 mod erasure;
+mod migration;
 
 use super::*;
 use crate::account::send_as::SenderPattern;
@@ -99,9 +100,13 @@ fn domain() -> HostedDomain {
         created_ms: 7,
         created_by: "console".into(),
         manager_host: Some(name("mail.example.org")),
+        mail_hosts: [(crate::HostService::Imap, name("imap.example.org"))].into(),
+        working_hosts: vec![crate::WorkingHost { name: name("imap.example.org"), is_alias: true }],
         address_book: false,
         session_epoch: 300,
         former_names: vec![(name("example.edu"), 9)],
+        state: crate::DomainState::Migrating,
+        live_until_ms: Some(300),
     }
 }
 
@@ -220,6 +225,7 @@ fn records_of_cluster() -> Vec<Record> {
             shard_move_rate_kib: 200,
             rebalancing: crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] },
             keep_deleted_ms: 70_000,
+            service_mail: crate::ServiceMail::default(),
         }),
         Record::Filter(FilterScope::Account(AccountId(258)), filter_policy()),
         Record::UserRules(AccountId(258), user_rules()),
@@ -248,7 +254,7 @@ fn sending() -> Vec<Record> {
     };
     let customer = Record::CustomerSending(estafette_types::CustomerId(300), limits.clone());
     let mta_sts = MtaSts { mode: MtaStsMode::Enforce, max_age_seconds: 300 };
-    let domain = DomainSending { limits, language: Language::Fr, pool: Some("p".into()), mta_sts };
+    let domain = DomainSending { limits, language: Some(Language::Fr), pool: Some("p".into()), mta_sts };
     let hold = Some(SendingHold { since_ms: 300, by: "a".into(), reason: "b".into(), confirmable: true });
     let confirmed = Some(crate::MailingEnd { slot_ms: 6, new_recipients: 7 });
     let account = AccountSending {
@@ -357,11 +363,13 @@ fn all_records() -> Vec<Record> {
     [
         records(),
         records_of_cluster(),
+        vec![Record::LoginNames(AccountId(258), vec!["Web12p3".to_owned()])],
         vec![send_as()],
         sending(),
         signing(),
         administration::records(),
         erasure::records(),
+        migration::records(),
     ]
     .concat()
 }
@@ -435,6 +443,7 @@ fn changes_of_domains() -> Vec<Change> {
         contact: Some(address("c@example.com")),
         default_quota_bytes: Some(300),
         administrator: Administrator::Existing(AccountId(9)),
+        state: crate::DomainState::Preparing,
         ..new_domain("sub.example.org", PlanSource::Subdomain { of: DomainId(3) })
     };
     let change = DomainChange {
@@ -444,6 +453,8 @@ fn changes_of_domains() -> Vec<Change> {
         plan: Some(PlanId(2)),
         suspended: Some(true),
         administrator: Some(AccountId(9)),
+        state: Some(crate::DomainState::Live),
+        force: true,
     };
     vec![
         Change::CreatePlan(plan_fields()),
@@ -625,6 +636,7 @@ fn commands() {
         changes_of_manager(),
         customers::changes(),
         erasure::changes(),
+        migration::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
@@ -738,7 +750,7 @@ fn refusals() -> Vec<Refusal> {
         InvalidSuccessor,
         Erased,
     ];
-    all.extend(customer_refusals().map(Customer));
+    all.extend(customer_refusals().map(Customer).into_iter().chain(migration::refusals()));
     all
 }
 

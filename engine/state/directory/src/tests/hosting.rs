@@ -121,11 +121,13 @@ fn a_domain_comes_back_whole_and_is_purged_when_due() {
     bench.done(Change::AddDomainAlias { domain, name: name("z.test") });
     bench.alias(other, "partner", &[Destination::Account(admin)]).unwrap();
     bench.done(Change::SetSieve { account: admin, rules: Some("keep;".into()) });
-    bench.host(ManagerHost { domain, host: Some(name("mail.z.test")) }).unwrap();
+    bench
+        .host(Host { domain, service: crate::HostService::Webmail, host: Some(name("mail.z.test")) })
+        .unwrap();
     let before = bench.state();
     bench.host(DeleteDomain(domain)).unwrap();
     assert_eq!(bench.targets("admin@z.test"), ["NotLocal"]);
-    assert_eq!(bench.directory.manager_hosts().count(), 0);
+    assert_eq!(bench.directory.domains_with_hosts().len(), 0);
     bench.host(RestoreDomain { domain, plan: None }).unwrap();
     assert_eq!(bench.state(), before);
 
@@ -153,7 +155,7 @@ fn administrators_undo_only_deletions_of_their_own_side() {
     assert!(!run(admin, RestoreAccount(bob)) && !run(admin, PurgeAccount(bob)));
     assert!(!run(admin, DeleteDomain(domain)) && !run(admin, KeepDeleted { keep_ms: 0 }));
     assert!(!run(admin, StorageFull { customer: estafette_types::CustomerId(1), full: false }));
-    let host = |text| ManagerHost { domain, host: Some(name(text)) };
+    let host = |text| Host { domain, service: crate::HostService::Imap, host: Some(name(text)) };
     assert!(run(admin, host("mail.x.test")) && !run(stranger, host("mail.x.test")));
     assert!(
         !run(admin, host("mail.y.test")) && !run(admin, host("a.b.x.test")) && !run(admin, host("x.test"))

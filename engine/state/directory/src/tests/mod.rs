@@ -16,6 +16,7 @@ mod fixtures;
 mod hosting;
 mod image;
 mod machine;
+mod migration;
 mod moving_in;
 mod owner;
 mod permissions;
@@ -294,5 +295,6 @@ pub(crate) fn new_domain(domain: &str, plan_source: PlanSource) -> NewDomain {
         contact: None,
         default_quota_bytes: None,
         administrator: Administrator::New(new_account("admin")),
+        state: crate::DomainState::Live,
     }
 }

@@ -13,7 +13,8 @@ fn job(account: AccountId, change: ImapImportChange) -> Change {
 
 fn start(account: AccountId, security: ImapSecurity, by_operator: bool) -> Change {
     let (host, login) = ("old.example".into(), "ann".into());
-    let source = ImapSource { host, port: 993, security, login, master: None, by_operator };
+    let (pop3, folders) = (None, crate::FolderRules::default());
+    let source = ImapSource { host, port: 993, security, login, master: None, by_operator, pop3, folders };
     let password = SealedPassword { key_id: [7; 32], ciphertext: vec![1] };
     job(account, ImapImportChange::Start { source, password, deletions: true })
 }

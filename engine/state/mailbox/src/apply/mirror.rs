@@ -2,23 +2,22 @@
 
 use super::{Abort, Applier, Arrival, Open};
 use crate::command::{COMMAND_MESSAGES_MAX, FlagChange, MAILBOXES_MAX, Refusal, Response};
-use crate::email::Copies;
 use crate::flags::Flags;
 use crate::key::{Kind, after};
 use crate::mirror::{
     ADOPTED_UID_NEXT_MAX, FolderRow, Mirror, MirrorFolder, MirrorKey, MirrorMessage, MirrorStep, Mirrored,
-    OriginRow, UNIQUE_ID_MAX_BYTES, decode, encode, folder_key, origin_key, unique_id_key,
+    OriginRow, UNIQUE_ID_MAX_BYTES, decode, encode, folder_key, folder_rows, origin_key, uid_of_copy,
+    unique_id_key,
 };
-use crate::pages::Paged;
 use crate::read;
 use crate::rows::{MessageState, NameRow, SpecialUse};
 use crate::watch::Notification;
 use estafette_storage::Family;
-use estafette_types::{EmailId, MailboxId, MailboxName, ModSeq, Uid, UidSet, UidValidity};
+use estafette_types::{MailboxId, MailboxName, ModSeq, Uid, UidSet, UidValidity};
 
 /// The most folders that an account remembers.
 const FOLDERS_MAX: usize = 4 * MAILBOXES_MAX as usize;
-/// The most messages that one `Close` renumbers.
+/// The most messages that one `Close` renumbers, or one `Restart` moves.
 const RENUMBERED_MAX: u32 = 1024;
 /// The mod-sequence at which a mailbox with a foreign UIDVALIDITY starts. It is above those that
 /// clients remember of the source, so they learn of every difference (RFC 7162 §3.2.5).
@@ -73,15 +72,17 @@ impl Applier<'_> {
                 return Ok(Response::Mirrored(Box::new(Mirrored { folders, ..Mirrored::default() })));
             }
             (MirrorStep::Open(folder), stored) => self.begin_pass(&key, folder, stored)?,
-            (MirrorStep::Remove, Some(row)) => {
-                FolderRow { pass: row.pass.wrapping_add(1), swept: MirrorKey::default(), ..row }
+            (MirrorStep::Resume(folder), stored) => self.resume(&key, folder, stored)?,
+            (MirrorStep::Inherit { source, from, keys }, stored) => {
+                FolderRow { source: Some(*source), ..self.heir(from, stored, keys.is_empty())? }
             }
+            (MirrorStep::Remove, Some(row)) => FolderRow { pass: row.pass.wrapping_add(1), ..row },
             (_, Some(row)) if row.pass == mirror.pass => row,
             _ => return Err(Refusal::StateMismatch.into()),
         };
         let mut pass = Pass { key, row };
         let done = match step {
-            MirrorStep::List(_) | MirrorStep::Open(_) => {
+            MirrorStep::List(_) | MirrorStep::Open(_) | MirrorStep::Resume(_) => {
                 let start = origin_key(self.at, &key, &[]);
                 let is_new =
                     read::scan(&*self.tx, start.clone()..after(start))?.next().transpose()?.is_none();
@@ -91,21 +92,51 @@ impl Applier<'_> {
             MirrorStep::Compare(messages) => self.compare(&pass, messages)?,
             MirrorStep::Add { messages, quota } => self.add_mirrored(&mut pass, messages, *quota)?,
             MirrorStep::Close(uid_next) => self.close_pass(&mut pass.row, *uid_next)?,
-            MirrorStep::Sweep => self.sweep(&mut pass)?,
+            MirrorStep::Sweep => self.sweep(&mut pass, false)?,
             MirrorStep::Remove => self.remove_mirrored(&mut pass)?,
+            MirrorStep::Restart { name, aside } => self.restart(&mut pass, name, aside.as_ref())?,
+            MirrorStep::SetUniqueIds(ids) => self.set_unique_ids(pass.row.mailbox, ids)?,
+            MirrorStep::Inherit { from, keys, .. } => self.inherit_origins(&pass, from, keys)?,
         };
         self.put(folder_key(self.at, &key), encode(&pass.row));
         Ok(Response::Mirrored(Box::new(Mirrored { pass: pass.row.pass, ..done })))
     }
 
     fn mirrored_folders(&self) -> Result<Vec<(MirrorKey, FolderRow)>, Abort> {
-        let (start, mut folders) = (folder_key(self.at, &[]), Vec::new());
-        for row in read::scan(&*self.tx, start.clone()..after(start))? {
-            let row = row?;
-            let folder = row.key.last_chunk().copied().zip(decode(&row.value));
-            folders.push(folder.ok_or_else(|| read::damaged(Kind::Mirror, &row.key))?);
+        Ok(folder_rows(&*self.tx, self.at)?)
+    }
+
+    /// Returns the row of a folder that takes over from another one, and ends the passes of both.
+    fn heir(&mut self, from: &MirrorKey, own: Option<FolderRow>, is_last: bool) -> Result<FolderRow, Abort> {
+        let key = folder_key(self.at, from);
+        let earlier: Option<FolderRow> = read::row(&*self.tx, Kind::Mirror, &key[..], decode)?;
+        let earlier = earlier.filter(|row| own.as_ref().is_none_or(|own| own.mailbox == row.mailbox));
+        let earlier = earlier.ok_or(Refusal::StateMismatch)?;
+        if own.is_none() && self.mirrored_folders()?.len() >= FOLDERS_MAX {
+            return Err(Refusal::TooManyMailboxes.into());
         }
-        Ok(folders)
+        let own = own.unwrap_or_else(|| earlier.clone());
+        let source = earlier.source.filter(|_| !is_last);
+        self.put(key, encode(&FolderRow { source, pass: earlier.pass.wrapping_add(1), ..earlier }));
+        Ok(FolderRow { pass: own.pass.wrapping_add(1), ..own })
+    }
+
+    fn inherit_origins(
+        &mut self,
+        pass: &Pass,
+        from: &MirrorKey,
+        keys: &[(MirrorKey, MirrorKey)],
+    ) -> Result<Mirrored, Abort> {
+        super::add::check_count(keys.len())?;
+        for (old, new) in keys {
+            let (there, here) = (origin_key(self.at, from, old), origin_key(self.at, &pass.key, new));
+            let Some(origin) = self.origin(&there)? else { continue };
+            // A second copy keeps its key, which no pass names, so that it is swept.
+            let here = if self.origin(&here)?.is_some() { origin_key(self.at, &pass.key, old) } else { here };
+            self.remove_row(there);
+            self.put(here, encode(&OriginRow { pass: pass.row.pass, ..origin }));
+        }
+        Ok(Mirrored::default())
     }
 
     /// The present name of a mailbox; `None` if it was deleted.
@@ -138,9 +169,12 @@ impl Applier<'_> {
             return Err(Refusal::TooManyMailboxes.into());
         }
         let mut mailbox = self.mailbox_or_create(name)?;
-        if self.open(mailbox)?.row.exists == 0 {
+        let present = self.open(mailbox)?.row;
+        if present.exists == 0 {
             self.subscribe(name, *subscribed)?;
-            if let Some(uid_validity) = uid_validity.filter(|_| stored.is_none()) {
+            if let Some(uid_validity) = uid_validity.filter(|_| stored.is_none())
+                && uid_validity != present.uid_validity
+            {
                 mailbox = self.adopt_uid_validity(name, mailbox, uid_validity)?;
             }
         }
@@ -148,8 +182,94 @@ impl Applier<'_> {
             self.take_special_use(name, *special_use)?;
         }
         let (subscribed, uid_validity) = (*subscribed, *uid_validity);
-        let (accounted, local) = (Uid::MIN, Vec::new());
-        Ok(FolderRow { source, mailbox, pass, subscribed, uid_validity, accounted, local, swept })
+        let (accounted, local, source_next) = (Uid::MIN, Vec::new(), None);
+        Ok(FolderRow {
+            source,
+            mailbox,
+            pass,
+            subscribed,
+            uid_validity,
+            accounted,
+            local,
+            swept,
+            source_next,
+        })
+    }
+
+    fn resume(
+        &mut self,
+        key: &MirrorKey,
+        folder: &MirrorFolder,
+        stored: Option<FolderRow>,
+    ) -> Result<FolderRow, Abort> {
+        let Some(mut row) = stored else {
+            let subscribed = folder.subscribed || self.is_subscribed(&folder.name)?;
+            let plain = MirrorFolder { uid_validity: None, special_use: None, subscribed, ..folder.clone() };
+            return self.begin_pass(key, &plain, None);
+        };
+        if self.name_of_mirrored(row.mailbox)?.is_none() {
+            row.mailbox = self.mailbox_or_create(&folder.name)?;
+            self.subscribe(&folder.name, true)?;
+        }
+        Ok(FolderRow { pass: row.pass.wrapping_add(1), ..row })
+    }
+
+    fn restart(
+        &mut self,
+        pass: &mut Pass,
+        name: &MailboxName,
+        aside: Option<&MailboxName>,
+    ) -> Result<Mirrored, Abort> {
+        // Each command does one kind of work, so that it stays small.
+        let done = self.sweep(pass, true)?;
+        if done.more || done.changed > 0 {
+            return Ok(Mirrored { more: true, ..done });
+        }
+        let mut mailbox = self.mailbox_or_create(name)?;
+        let others = read::uids(&*self.tx, self.at.mailbox(mailbox))?.split_off_first(RENUMBERED_MAX);
+        if let Some(aside) = aside.filter(|aside| *aside != name && !others.is_empty()) {
+            let to = self.mailbox_or_create(aside)?;
+            self.subscribe(aside, true)?;
+            self.move_(mailbox, to, &others)?;
+            return Ok(Mirrored { more: true, ..done });
+        }
+        let row = &mut pass.row;
+        if row.mailbox != mailbox && self.name_of_mirrored(row.mailbox)?.is_some() {
+            // The former mailbox keeps a row, which shows that its UIDVALIDITY is not this server's.
+            let former = folder_key(self.at, &u128::from(row.mailbox.0).to_be_bytes());
+            self.put(former, encode(&FolderRow { source: None, ..row.clone() }));
+        }
+        if let Some(uid_validity) = row.uid_validity.filter(|_| others.is_empty()) {
+            self.subscribe(name, row.subscribed)?;
+            mailbox = self.adopt_uid_validity(name, mailbox, uid_validity)?;
+        }
+        (row.mailbox, row.accounted, row.local, row.source_next) = (mailbox, Uid::MIN, Vec::new(), None);
+        Ok(Mirrored { is_new: true, keeps_uids: row.keeps_uids(&self.open(mailbox)?), ..done })
+    }
+
+    fn set_unique_ids(&mut self, mailbox: MailboxId, ids: &[(Uid, String)]) -> Result<Mirrored, Abort> {
+        super::add::check_count(ids.len())?;
+        let (mut open, mut done) = (self.open(mailbox)?, Mirrored::default());
+        for (uid, id) in ids.iter().filter(|(uid, id)| *uid < open.row.uid_next && is_unique_id(id)) {
+            self.put(unique_id_key(open.at, *uid), encode(id));
+            done.changed += 1;
+        }
+        self.forget_expunges(&mut open);
+        self.close(open);
+        Ok(done)
+    }
+
+    /// Makes the past expunges of a mailbox unknown, so that clients and caches read it anew.
+    fn forget_expunges(&mut self, open: &mut Open) {
+        if open.row.expunge_rows > 0 {
+            self.tx.delete_range(Family::Row, open.at.kind_range(Kind::Expunged));
+            // The floor must be above the latest expunge, which caches remember.
+            open.next_modseq();
+        }
+        open.row.expunge_floor = open.row.highest_modseq;
+        open.row.expunged_modseq = open.next_modseq();
+        open.row.expunge_rows = 1;
+        self.put(open.at.expunged(open.row.expunged_modseq), read::encode_expunged(&UidSet::new()));
     }
 
     /// Gives an empty mailbox another UIDVALIDITY. One that has assigned UIDs is replaced by a new
@@ -161,9 +281,6 @@ impl Applier<'_> {
         uid_validity: UidValidity,
     ) -> Result<MailboxId, Abort> {
         let mut open = self.open(mailbox)?;
-        if open.row.uid_validity == uid_validity {
-            return Ok(mailbox);
-        }
         if open.row.uid_next > Uid::MIN {
             let special_use = self.name_row(name)?.and_then(|row| row.special_use);
             self.deleted_mailboxes
@@ -182,12 +299,8 @@ impl Applier<'_> {
             self.account.last_uid_validity = self.account.last_uid_validity.max(uid_validity.0.get());
         }
         open.row.uid_validity = uid_validity;
-        // The source's expunges are unknown, like those whose records have been dropped.
         open.row.highest_modseq = open.row.highest_modseq.max(ADOPTED_MODSEQ);
-        open.row.expunge_floor = open.row.highest_modseq;
-        open.row.expunged_modseq = open.next_modseq();
-        open.row.expunge_rows = open.row.expunge_rows.saturating_add(1);
-        self.put(open.at.expunged(open.row.expunged_modseq), read::encode_expunged(&UidSet::new()));
+        self.forget_expunges(&mut open);
         let mailbox = open.at.mailbox;
         self.close(open);
         Ok(mailbox)
@@ -205,21 +318,20 @@ impl Applier<'_> {
             if self.open(mailbox)?.row.uid_next > Uid::MIN || self.has_children(holder)? {
                 return Ok(());
             }
-            self.delete(holder)?;
-            self.subscribe(holder, false)?;
+            if self.mirrored_folders()?.iter().any(|(_, row)| row.mailbox == mailbox && row.source.is_some())
+            {
+                // The source has both folders.
+                self.set_special_use(holder, None)?;
+            } else {
+                self.delete(holder)?;
+                self.subscribe(holder, false)?;
+            }
         }
         self.set_special_use(name, Some(special_use)).map(drop)
     }
 
     fn origin(&self, key: &[u8]) -> Result<Option<OriginRow>, Abort> {
         Ok(read::row(&*self.tx, Kind::Mirror, key, decode)?)
-    }
-
-    /// The UID of an email in a mailbox, unless the user has moved or deleted it.
-    fn mirrored_uid(&self, mailbox: MailboxId, email: EmailId) -> Result<Option<Uid>, Abort> {
-        let copies =
-            Copies::find(&*self.tx, self.at.index(), email.0)?.map(|row| row.all).unwrap_or_default();
-        Ok(copies.iter().find(|copy| copy.mailbox == mailbox).map(|copy| copy.uid))
     }
 
     fn compare(&mut self, pass: &Pass, messages: &[(MirrorKey, Flags)]) -> Result<Mirrored, Abort> {
@@ -234,7 +346,7 @@ impl Applier<'_> {
             self.put(key, encode(&OriginRow { email, pass: pass.row.pass, flags: flags.clone() }));
             let (added, removed) = (difference(flags, &old), difference(&old, flags));
             if (added != Flags::default() || removed != Flags::default())
-                && let Some(uid) = self.mirrored_uid(mailbox, email)?
+                && let Some(uid) = uid_of_copy(&*self.tx, self.at, mailbox, email)?
             {
                 let uids = UidSet::one(uid);
                 self.store(mailbox, &uids, FlagChange::Remove, &removed, None)?;
@@ -309,6 +421,7 @@ impl Applier<'_> {
     fn close_pass(&mut self, row: &mut FolderRow, uid_next: Uid) -> Result<Mirrored, Abort> {
         let mut open = self.open(row.mailbox)?;
         let (at, mut done) = (open.at, Mirrored::default());
+        row.source_next = Some(uid_next);
         let Some(last) = Uid::new(uid_next.value() - 1).filter(|_| row.keeps_uids(&open)) else {
             return Ok(done);
         };
@@ -341,8 +454,12 @@ impl Applier<'_> {
         Ok(done)
     }
 
-    fn sweep(&mut self, pass: &mut Pass) -> Result<Mirrored, Abort> {
+    /// Expunges and forgets the messages that the pass has not named, or `all`.
+    fn sweep(&mut self, pass: &mut Pass, all: bool) -> Result<Mirrored, Abort> {
         let (mut gone, mut done) = (Vec::new(), Mirrored::default());
+        if all {
+            pass.row.swept = MirrorKey::default();
+        }
         let (start, prefix) = (&pass.row.swept[..], origin_key(self.at, &pass.key, &[]));
         let range = origin_key(self.at, &pass.key, start)..after(prefix);
         for (count, row) in read::scan(&*self.tx, range)?.enumerate() {
@@ -353,14 +470,14 @@ impl Applier<'_> {
                 (pass.row.swept, done.more) = (key, true);
                 break;
             }
-            if origin.pass != pass.row.pass {
+            if all || origin.pass != pass.row.pass {
                 gone.push((row.key.to_vec(), origin.email));
             }
         }
         let mut uids = Vec::new();
         for (key, email) in gone {
             self.remove_row(key);
-            uids.extend(self.mirrored_uid(pass.row.mailbox, email)?.map(|uid| (uid, uid)));
+            uids.extend(uid_of_copy(&*self.tx, self.at, pass.row.mailbox, email)?.map(|uid| (uid, uid)));
         }
         let uids = UidSet::from_runs(uids);
         if !uids.is_empty() && read::mailbox(&*self.tx, self.at.mailbox(pass.row.mailbox))?.is_some() {
@@ -371,7 +488,7 @@ impl Applier<'_> {
     }
 
     fn remove_mirrored(&mut self, pass: &mut Pass) -> Result<Mirrored, Abort> {
-        let done = self.sweep(pass)?;
+        let done = self.sweep(pass, true)?;
         if done.more {
             return Ok(done);
         }

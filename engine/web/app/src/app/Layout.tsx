@@ -8,6 +8,7 @@ import { Suspense, useEffect, useRef, useState } from 'react';
 import { isOwner, useAccess } from './access';
 import { Bare, Brand } from './Bare';
 import { Navigation, usePlace, type Place } from './Navigation';
+import { OldServerNotice } from './OldServerNotice';
 import { bannerSlots, fill, isWithin, screens, type Screen } from './screens';
 import { SessionEnded } from './SessionEnded';
 import { useParams } from './url';
@@ -121,6 +122,7 @@ export default function Layout({ screen }: { screen?: Screen }) {
             <Banner key={index} />
           ))}
         </Suspense>
+        <OldServerNotice />
         <Outlet />
       </main>
       <SessionEnded />

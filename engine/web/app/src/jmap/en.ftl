@@ -9,3 +9,4 @@ error-jmap-unsupportedFilter = This search has too many words. Remove some.
 error-jmap-unsupportedSort = There are too many messages for this order. Sort by date, or search.
 error-jmap-other = The server refused this: { $message }
 error-offline = This is not available offline.
+error-mailbox-not-moved = Your mailbox is still on its previous server. Until it has moved, use your mail program or your previous webmail.

@@ -9,3 +9,4 @@ error-jmap-unsupportedFilter = Cette recherche contient trop de mots. Retirez-en
 error-jmap-unsupportedSort = Il y a trop de messages pour ce tri. Triez par date, ou faites une recherche.
 error-jmap-other = Le serveur a refusé : { $message }
 error-offline = Ce contenu n’est pas disponible hors ligne.
+error-mailbox-not-moved = Votre boîte est encore sur son ancien serveur. En attendant son transfert, utilisez votre logiciel de messagerie ou votre ancien webmail.

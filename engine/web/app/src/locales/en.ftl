@@ -123,3 +123,4 @@ crashed-text = This page could not be shown
 crashed-help = The connection may have failed, or the server may have been upgraded.
 offline-notice = Offline. You can read recent mail.
 offline-signed-out = Your mail has been erased from this device. The session will end when this page can reach the server.
+on-old-server = This account is still on its previous server. The mail here is only a copy. Forwards, rules and passwords that are set here have no effect on that server.

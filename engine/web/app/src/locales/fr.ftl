@@ -129,3 +129,4 @@ crashed-text = Cette page n’a pas pu s’afficher
 crashed-help = La connexion a peut-être échoué, ou le serveur a été mis à jour.
 offline-notice = Hors ligne. Le courrier récent reste lisible.
 offline-signed-out = Votre courrier a été effacé de cet appareil. La session prendra fin quand cette page pourra joindre le serveur.
+on-old-server = Ce compte est encore sur son ancien serveur. Le courrier présent ici n’est qu’une copie. Les transferts, règles et mots de passe définis ici sont sans effet sur ce serveur.

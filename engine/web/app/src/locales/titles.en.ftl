@@ -42,3 +42,5 @@ wm-title = Mail
 wm-manager = Administration
 contacts-title = Contacts
 calendar-title = Calendar
+migration-title = Migration
+support-mail = Service mail

@@ -42,3 +42,5 @@ wm-title = Courrier
 wm-manager = Administration
 contacts-title = Contacts
 calendar-title = Agenda
+migration-title = Migration
+support-mail = Courrier de service

@@ -120,7 +120,7 @@ proptest! {
         encoder.mailbox(&mailbox);
         let printed = encoder.into_pieces().concat();
         prop_assert_eq!(read_back(&printed, dialect), Some(mailbox.clone()));
-        let entry = ListEntry { attributes: vec![MailboxAttribute::NoSelect], delimiter: '/', mailbox, child_info: false, old_name: None };
+        let entry = ListEntry { attributes: vec![MailboxAttribute::NoSelect], mailbox, child_info: false, old_name: None };
         if !utf8 {
             check(|e| e.list(&entry));
             check(|e| e.lsub(&entry));

@@ -62,7 +62,6 @@ fn names_and_strings_take_the_form_they_need() {
     let list = |name: &str, dialect| {
         let entry = ListEntry {
             attributes: vec![MailboxAttribute::HasNoChildren, MailboxAttribute::Use(SpecialUse::Sent)],
-            delimiter: '/',
             mailbox: Mailbox::new(name).unwrap(),
             child_info: false,
             old_name: None,
@@ -95,7 +94,6 @@ fn names_and_strings_take_the_form_they_need() {
 fn extended_list_responses() {
     let entry = |child_info, old: Option<&str>| ListEntry {
         attributes: vec![MailboxAttribute::NonExistent],
-        delimiter: '/',
         mailbox: Mailbox::new("New").unwrap(),
         child_info,
         old_name: old.and_then(Mailbox::new),
@@ -108,7 +106,7 @@ fn extended_list_responses() {
         list(entry(true, Some("Old"))),
         format!("{start} (\"CHILDINFO\" (\"SUBSCRIBED\") \"OLDNAME\" (Old))\r\n")
     );
-    assert_eq!(ascii(|e| e.list_delimiter("LIST", '/')), "* LIST (\\Noselect) \"/\" \"\"\r\n");
+    assert_eq!(ascii(|e| e.list_delimiter("LIST")), "* LIST (\\Noselect) \"/\" \"\"\r\n");
     assert_eq!(
         ascii(|e| e.namespace([&[("", '/')], &[], &[("#s/", '/')]])),
         "* NAMESPACE ((\"\" \"/\")) NIL ((\"#s/\" \"/\"))\r\n"

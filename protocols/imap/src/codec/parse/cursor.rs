@@ -4,6 +4,7 @@ use crate::codec::Dialect;
 use crate::codec::chars;
 use crate::codec::fault::Fault;
 use crate::codec::framer::{Frame, Literal, Piece};
+use estafette_types::FolderNaming;
 use std::borrow::Cow;
 
 /// The result of reading a part.
@@ -18,18 +19,20 @@ pub(super) struct Cursor<'a> {
     /// The pieces after the line.
     rest: &'a [Piece],
     pub(super) dialect: Dialect,
+    pub(super) naming: &'a FolderNaming,
 }
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(frame: &'a Frame, dialect: Dialect) -> Cursor<'a> {
-        let mut cursor = Cursor { whole: &[], line: &[], rest: &frame.pieces, dialect };
+        let mut cursor =
+            Cursor { whole: &[], line: &[], rest: &frame.pieces, dialect, naming: FolderNaming::stored() };
         cursor.next_line();
         cursor
     }
 
     /// A cursor on text that is not part of a command.
     pub(super) fn on(line: &'a [u8]) -> Cursor<'a> {
-        Cursor { whole: line, line, rest: &[], dialect: Dialect::Utf8 }
+        Cursor { whole: line, line, rest: &[], dialect: Dialect::Utf8, naming: FolderNaming::stored() }
     }
 
     /// Whether the text comes next, in any case.

@@ -23,7 +23,7 @@ pub(super) fn argument(cursor: &mut Cursor<'_>) -> Parsed<Mailbox> {
 /// `mailbox = "INBOX" / astring`
 pub(super) fn mailbox(cursor: &mut Cursor<'_>) -> Parsed<Mailbox> {
     let bytes = cursor.astring()?;
-    Mailbox::new(&name(&bytes, cursor.dialect)?).ok_or(Fault::Mailbox)
+    Mailbox::from_client(&name(&bytes, cursor.dialect)?, cursor.naming).ok_or(Fault::Mailbox)
 }
 
 /// A name, or a pattern, in UTF-8. In the UTF-8 dialect there is no shift: `&` is itself.

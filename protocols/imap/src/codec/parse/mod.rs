@@ -21,6 +21,7 @@ use super::framer::Frame;
 use bytes::Bytes;
 use cursor::{Cursor, Parsed};
 use estafette_sasl as sasl;
+use estafette_types::FolderNaming;
 
 /// How many fields an ID command may have. RFC 2971 §3.3 asks clients for at most 30.
 pub const ID_FIELDS_MAX: usize = 100;
@@ -34,7 +35,17 @@ pub const QUOTA_RESOURCES_MAX: usize = 10;
 /// # Errors
 /// [`CommandError`] for invalid syntax or an exceeded limit. It includes the tag if that is valid.
 pub fn command(frame: &Frame, dialect: Dialect) -> Result<Command, CommandError> {
+    command_in(frame, dialect, FolderNaming::stored())
+}
+
+/// Parses one command, and converts its mailbox names from `naming` to their stored form. Patterns and
+/// URLs stay as they are.
+///
+/// # Errors
+/// As [`command`].
+pub fn command_in(frame: &Frame, dialect: Dialect, naming: &FolderNaming) -> Result<Command, CommandError> {
     let mut cursor = Cursor::new(frame, dialect);
+    cursor.naming = naming;
     let tag = match tag(&mut cursor) {
         Ok(tag) => tag,
         Err(fault) => return Err(CommandError { tag: None, fault }),

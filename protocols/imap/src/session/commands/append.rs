@@ -82,7 +82,7 @@ fn new_part(core: &mut Core, part: AppendPart) -> Result<NewPart, Outcome> {
     let AppendText { message, parts, utf8, .. } = match part {
         AppendPart::Text(text) => text,
         AppendPart::Url(text) => {
-            return match MessageUrl::parse(&text, core.view.as_ref().map(|view| &view.name)) {
+            return match MessageUrl::parse(&text, core.view.as_ref().map(|view| &view.name), core.naming()) {
                 Some(url) => Ok(NewPart::Url { text, url }),
                 None => Err(Outcome::no(Some(Code::BadUrl(text)), "Invalid or absolute URL")),
             };

@@ -1,8 +1,8 @@
 //! LIST (RFC 9051 §6.3.9) with CHILDREN, LIST-EXTENDED (RFC 5258), LIST-STATUS (RFC 5819),
 //! SPECIAL-USE (RFC 6154) and LIST-MYRIGHTS (RFC 8440).
 
-use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
-use super::super::names::{Named, Names};
+use super::super::core::{Core, Next, Outcome, refused};
+use super::super::names::{Named, Names, with_client_names};
 use super::super::request::{Request, Response};
 use super::super::share::{Share, id_suffix};
 use super::{Pending, status};
@@ -40,19 +40,13 @@ pub(super) fn send_normalized_name(
 pub(super) fn send_old_name(core: &mut Core, mailbox: Mailbox, what: &[MailboxAttribute], old: &Mailbox) {
     if core.enabled.rev2 {
         let (attributes, old_name) = (what.to_vec(), Some(old.clone()));
-        core.encoder.list(&ListEntry {
-            attributes,
-            delimiter: DELIMITER,
-            mailbox,
-            child_info: false,
-            old_name,
-        });
+        core.encoder.list(&ListEntry { attributes, mailbox, child_info: false, old_name });
     }
 }
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: List) -> Next {
     if !what.extended && what.patterns.iter().all(String::is_empty) {
-        core.encoder.list_delimiter("LIST", DELIMITER);
+        core.encoder.list_delimiter("LIST");
         return Outcome::ok("LIST completed").of(tag);
     }
     if what.returns.status.iter().flatten().any(|item| *item == StatusItem::HighestModSeq) {
@@ -69,16 +63,17 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: List) -> Next {
 impl Listing {
     pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
         let mailboxes = match response {
-            Response::Mailboxes(mailboxes) => mailboxes,
+            Response::Mailboxes(mailboxes) => with_client_names(mailboxes, core.naming()),
             other => return refused(self.tag, &other),
         };
         let selection = self.what.selection;
-        let names = Names::new(&mailboxes, |info| {
+        let names = Names::new(&mailboxes, core.naming().separator(), |info| {
             (!selection.subscribed || info.subscribed)
                 && (!selection.special_use || !info.special_use.is_empty())
                 && (info.id.is_some() || selection.subscribed)
         });
-        let pattern = |pattern: &String| Pattern::new(&self.what.reference, pattern, DELIMITER);
+        let pattern =
+            |pattern: &String| Pattern::new(&self.what.reference, pattern, core.naming().separator());
         let patterns: Vec<Pattern> = self.what.patterns.iter().map(pattern).collect();
         // RECURSIVEMATCH adds a parent only for a descendant that is not listed (RFC 5258 §3.5).
         let parents = selection.recursive_match.then(|| names.above_unmatched(&patterns));
@@ -91,7 +86,7 @@ impl Listing {
     }
 
     fn send(&self, core: &mut Core, name: &str, node: &Named<'_>, child_info: bool) {
-        let Some(mailbox) = Mailbox::new(name) else { return };
+        let Some(mailbox) = Mailbox::from_client(name, core.naming()) else { return };
         let plain = !self.what.extended && !core.enabled.rev2;
         let report_subscribed = self.what.returns.subscribed || self.what.selection.subscribed;
         let mut attributes = Vec::new();
@@ -112,7 +107,7 @@ impl Listing {
         attributes.extend(
             node.info.iter().flat_map(|info| info.special_use.iter().copied().map(MailboxAttribute::Use)),
         );
-        let entry = ListEntry { attributes, delimiter: DELIMITER, mailbox, child_info, old_name: None };
+        let entry = ListEntry { attributes, mailbox, child_info, old_name: None };
         core.encoder.list(&entry);
         let Some(info) = node.info else { return };
         if let (Some(items), Some(id), Some(counts)) = (&self.what.returns.status, info.id, &info.counts) {

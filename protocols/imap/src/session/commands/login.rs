@@ -47,10 +47,17 @@ pub(super) fn ask(tag: Tag, request: Request) -> Next {
 impl LoggingIn {
     pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
         match response {
-            Response::LoggedIn { append_limit, jmap_access } => {
+            Response::LoggedIn { append_limit, jmap_access, naming } => {
+                core.encoder.naming = naming;
+                core.trusts_proxy = false;
                 core.account = Some(Account { append_limit, jmap_access });
                 let code = Code::Capability(capability::names(core));
                 Outcome::ok("Logged in").with(code).of(self.tag)
+            }
+            Response::LoggedInElsewhere(names) => {
+                // Some clients ignore the response code, and would keep the capabilities of this server.
+                core.encoder.capability(&names);
+                Outcome::ok("Logged in").with(Code::Capability(names)).of(self.tag)
             }
             Response::Challenge(challenge) => Next::Challenge(self.tag, challenge.into()),
             Response::Refused(why) => reject_login(core, self.tag, why),

@@ -101,7 +101,7 @@ pub(super) fn start(core: &mut Core, command: Command) -> Next {
         CommandBody::Capability => capability::start(core, tag),
         CommandBody::Noop => noop::start(tag),
         CommandBody::Logout => logout::start(tag),
-        CommandBody::Id(_) => id::start(core, tag),
+        CommandBody::Id(given) => id::start(core, tag, &given),
         CommandBody::StartTls => starttls::start(core, tag),
         CommandBody::Authenticate(what) => authenticate::start(core, tag, what),
         CommandBody::Login { username, password } => login::start(core, tag, &username, password),

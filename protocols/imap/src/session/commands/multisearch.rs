@@ -62,7 +62,7 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: MultiSearch) -> Next {
         key: search.key,
         now: core.unix_seconds(),
         selected,
-        scope: Scope::new(filters.into_iter().map(|filter| (filter, Events::MESSAGES))),
+        scope: Scope::new(filters.into_iter().map(|filter| (filter, Events::MESSAGES)), core.naming()),
         rest: VecDeque::new(),
         finished: 0,
     });

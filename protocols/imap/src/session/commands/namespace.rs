@@ -1,11 +1,12 @@
-//! NAMESPACE (RFC 9051 §6.3.10). The personal namespace has no prefix.
+//! NAMESPACE (RFC 9051 §6.3.10).
 
-use super::super::core::{Core, DELIMITER, Next, Outcome};
+use super::super::core::{Core, Next, Outcome};
 use super::super::share::OTHER_USERS;
 use crate::codec::command::Tag;
 
 pub(super) fn start(core: &mut Core, tag: Tag) -> Next {
-    let other_users = format!("{OTHER_USERS}{DELIMITER}");
-    core.encoder.namespace([&[("", DELIMITER)], &[(other_users.as_str(), DELIMITER)], &[]]);
+    let (prefix, delimiter) = (core.naming().prefix().to_owned(), core.naming().separator());
+    let other_users = format!("{OTHER_USERS}{delimiter}");
+    core.encoder.namespace([&[(prefix.as_str(), delimiter)], &[(other_users.as_str(), delimiter)], &[]]);
     Outcome::ok("NAMESPACE completed").of(tag)
 }

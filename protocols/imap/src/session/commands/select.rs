@@ -1,6 +1,6 @@
 //! SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3; RFC 3501 §6.3.1; RFC 7162 §3.1.8, §3.2.5).
 
-use super::super::core::{Core, DELIMITER, Next, Outcome, refused};
+use super::super::core::{Core, Next, Outcome, refused};
 use super::super::request::{Request, Response, Selected};
 use super::super::view::View;
 use super::{Pending, fetch, list};
@@ -91,6 +91,6 @@ fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
         let attributes = Vec::new();
         let (mailbox, old_name) = (selected.name.clone(), (given != selected.name).then_some(given));
         let child_info = false;
-        encoder.list(&ListEntry { attributes, delimiter: DELIMITER, mailbox, child_info, old_name });
+        encoder.list(&ListEntry { attributes, mailbox, child_info, old_name });
     }
 }

@@ -521,7 +521,9 @@ fn login(user: &str, password: &Secret, authorization: &str) -> Response {
         return Response::Refused(Refusal::Authorization);
     }
     match (user, &password.0[..]) {
-        ("user", b"secret") => Response::LoggedIn { append_limit: 1_000_000, jmap_access: true },
+        ("user", b"secret") => {
+            Response::LoggedIn { append_limit: 1_000_000, jmap_access: true, naming: Default::default() }
+        }
         ("late", _) => Response::Failed(Failure::Unavailable),
         _ => Response::Refused(Refusal::Credentials),
     }

@@ -44,10 +44,14 @@ fn unauthenticate_does_not_forgive_failed_logins() {
 fn neither_end_of_a_proxied_session_offers_unauthenticate() {
     let (mut front, mut out) = (Session::new(Arc::new(config())), Vec::new());
     front.received(Now::default(), &mut "a LOGIN user secret\r\n".into(), &mut out);
-    front.handed_over(Now::default(), Response::LoggedIn { append_limit: 1, jmap_access: true }, &mut out);
+    front.handed_over(
+        Now::default(),
+        Response::LoggedIn { append_limit: 1, jmap_access: true, naming: Default::default() },
+        &mut out,
+    );
     let Some(Action::Send(line)) = out.pop() else { panic!("no response") };
     assert!(line.ends_with(b" APPENDLIMIT=1 COMPRESS=DEFLATE JMAPACCESS] Logged in\r\n"), "{line:?}");
-    let backend = Client::at(&world(&[]), Session::proxied(Arc::new(config()), 1, true));
+    let backend = Client::at(&world(&[]), Session::proxied(Arc::new(config()), 1, true, Default::default()));
     let disabled = Client::with(&world(&[]), Config { unauthenticate: false, ..config() });
     for mut client in [backend, disabled] {
         assert!(!client.run("a CAPABILITY").contains("UNAUTHENTICATE"));
@@ -62,7 +66,8 @@ fn jmap_access_needs_a_url_and_suitable_credentials() {
         client.run("a GETJMAPACCESS"),
         format!("* JMAPACCESS \"{URL}\"\r\na OK GETJMAPACCESS completed\r\n")
     );
-    let unsuitable = Client::at(&world(&[]), Session::proxied(Arc::new(config()), 1, false));
+    let unsuitable =
+        Client::at(&world(&[]), Session::proxied(Arc::new(config()), 1, false, Default::default()));
     for mut client in [Client::new(&world(&[])), Client::connect(&world(&[]), config()), unsuitable] {
         assert!(!client.run("a CAPABILITY").contains("JMAPACCESS"));
         assert!(client.run("a GETJMAPACCESS").starts_with("a BAD"));

@@ -187,7 +187,8 @@ fn the_small_commands() {
 #[test]
 fn a_proxied_session_starts_authenticated() {
     let config = Config { starttls: true, ..Config::default() };
-    let mut client = Client::at(&world(&[b"one"]), Session::proxied(Arc::new(config), 1000, false));
+    let mut client =
+        Client::at(&world(&[b"one"]), Session::proxied(Arc::new(config), 1000, false, Default::default()));
     assert_eq!(client.text(), "", "its client has been greeted");
     assert_eq!(client.timer, Some(Duration::from_secs(30 * 60)));
     let output = client.run("a CAPABILITY");
@@ -202,7 +203,10 @@ fn a_proxied_session_starts_authenticated() {
     let output = client.run("e APPEND INBOX {1001}");
     assert!(output.contains("TOOBIG"), "{output}");
     // The timeout and error limit after login apply.
-    let mut client = Client::at(&world(&[]), Session::proxied(Arc::new(Config::default()), 1000, false));
+    let mut client = Client::at(
+        &world(&[]),
+        Session::proxied(Arc::new(Config::default()), 1000, false, Default::default()),
+    );
     assert_eq!(client.wait(29 * 60), "");
     (0..10).for_each(|_| assert!(client.run("a FOO").starts_with("a BAD")));
     assert!(!client.closed);

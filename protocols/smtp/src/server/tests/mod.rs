@@ -153,7 +153,7 @@ impl Driver {
                     false => Response::Accepted,
                 }
             }
-            Request::Record(_) => Response::Accepted,
+            Request::Record(_) | Request::Restart => Response::Accepted,
             Request::Part(part) => {
                 let text: Vec<u8> = part.pieces.concat();
                 assert!(text.len() >= PART_BYTES, "a part is large enough");

@@ -25,7 +25,7 @@ const TESTED_MAX: usize = 50;
 /// The most accounts of one request that are started or tested at once.
 const CONCURRENT_MAX: usize = 4;
 /// The longest password, in bytes.
-const PASSWORD_MAX_BYTES: usize = 1024;
+pub(crate) const PASSWORD_MAX_BYTES: usize = 1024;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, start)).routes(routes!(show, update, cancel))
@@ -53,6 +53,7 @@ fn to_wire(
         flagged: job.progress.flagged,
         expunged: job.progress.expunged,
         error: job.progress.error.clone(),
+        notes: job.progress.notes.clone(),
         folders: folders.cloned().collect(),
     }
 }
@@ -90,17 +91,27 @@ async fn list(
     Ok(Json(wire::Page::complete(jobs.collect())))
 }
 
+/// Parses the name or IP address of an old server, and returns its canonical form.
+pub(crate) fn host_name(field: &'static str, text: &str) -> Result<String, ApiError> {
+    match (text.trim().parse::<IpAddr>(), Domain::parse(text.trim())) {
+        (Ok(address), _) => Ok(address.to_string()),
+        (_, Ok(name)) if !name.is_literal() => Ok(name.to_ascii().to_string()),
+        _ => Err(ApiError::field(field, "must be a host name or an IP address, without a port")),
+    }
+}
+
 fn source(input: &wire::NewImapImports, by_operator: bool) -> Result<ImapSource, ApiError> {
-    let host = input.host.trim();
-    let host = match (host.parse::<IpAddr>(), Domain::parse(host)) {
-        (Ok(address), _) => address.to_string(),
-        (_, Ok(name)) if !name.is_literal() => name.to_ascii().to_string(),
-        _ => return Err(ApiError::field("host", "must be a host name or an IP address, without a port")),
-    };
+    let host = host_name("host", &input.host)?;
     let security = input.security;
     let port = if security == ImapSecurity::Tls { 993 } else { 143 };
     let (port, master) = (input.port.unwrap_or(port), input.master.clone().filter(|name| !name.is_empty()));
-    Ok(ImapSource { host, port, security, login: String::new(), master, by_operator })
+    let pop3 = (input.pop3 || input.pop3_port.is_some() || input.pop3_security.is_some()).then(|| {
+        let security = input.pop3_security.unwrap_or(security);
+        (input.pop3_port.unwrap_or(if security == ImapSecurity::Tls { 995 } else { 110 }), security)
+    });
+    let folders = input.folders.clone();
+    folders.check().map_err(|reason| ApiError::field("folders", reason))?;
+    Ok(ImapSource { host, port, security, login: String::new(), master, by_operator, pop3, folders })
 }
 
 /// Starts or tests the job of one row, and returns the number of messages that a test has found.

@@ -11,6 +11,7 @@ use axum::Json;
 use axum::extract::{Request, State};
 use estafette_api_types as wire;
 use estafette_api_types::batch;
+use estafette_directory::{MigrationRefusal, Refusal};
 use estafette_import_export::SourceMessage;
 use estafette_mailbox::{
     ADOPTED_UID_NEXT_MAX, MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse,
@@ -25,7 +26,12 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> {
     caller.require_operator(&api.directory())?;
-    Ok(messages::target(api, caller, name)?.account)
+    let account = messages::target(api, caller, name)?.account;
+    // The move has taken over what earlier passes knew, so this one would double all mail.
+    if api.directory().account_migration(account).is_some_and(|row| row.phase.is_active() || row.copied) {
+        return Err(Refusal::Migration(MigrationRefusal::Migrating).into());
+    }
+    Ok(account)
 }
 
 fn key(text: &str) -> Result<MirrorKey, ApiError> {
@@ -76,6 +82,9 @@ async fn step(
         wire::MirrorStep::Close => MirrorStep::Close(Uid::new(input.uid_next).unwrap_or(Uid::MIN)),
         wire::MirrorStep::Sweep => MirrorStep::Sweep,
         wire::MirrorStep::Remove => MirrorStep::Remove,
+        wire::MirrorStep::SetUniqueIds => MirrorStep::SetUniqueIds(
+            input.unique_ids.into_iter().filter_map(|(uid, id)| Some((Uid::new(uid)?, id))).collect(),
+        ),
     };
     let folder =
         if input.step == wire::MirrorStep::List { MirrorKey::default() } else { key(&input.folder)? };

@@ -1,7 +1,8 @@
 //! Handlers for imports from other servers, exports to files, and moves between domains.
 
 mod export;
-mod imap;
+mod file;
+pub(crate) mod imap;
 mod mirror;
 mod passwords;
 mod relocation;
@@ -12,6 +13,7 @@ use utoipa_axum::router::OpenApiRouter;
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .merge(export::routes())
+        .merge(file::routes())
         .merge(imap::routes())
         .merge(mirror::routes())
         .merge(passwords::routes())

@@ -10,6 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Destination, OwnerChange, Refusal, SendingLimit};
+use estafette_types::{FolderNaming, NamingError};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -33,6 +34,7 @@ const ZONE_MAX_BYTES: usize = 64;
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .routes(routes!(show_preferences, change_preferences))
+        .routes(routes!(show_folder_naming, set_folder_naming))
         .routes(routes!(show_delivery))
         .routes(routes!(show_client_settings))
 }
@@ -89,6 +91,56 @@ async fn change_preferences(
     Ok(Json(after))
 }
 
+fn describe_naming(naming: &FolderNaming) -> Json<wire::FolderNaming> {
+    Json(wire::FolderNaming { separator: naming.separator().to_string(), prefix: naming.prefix().to_owned() })
+}
+
+/// Returns the folder separator and prefix that the account's IMAP clients and Sieve scripts use.
+#[utoipa::path(
+    get, path = "/accounts/{account}/folder-naming", operation_id = "show_folder_naming", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::FolderNaming)),
+)]
+async fn show_folder_naming(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::FolderNaming>, ApiError> {
+    let directory = api.directory();
+    Ok(describe_naming(directory.folder_naming(caller.account(&directory, &name)?.id)))
+}
+
+/// Sets the folder separator and prefix. Open IMAP sessions keep the previous ones.
+#[utoipa::path(
+    put, path = "/accounts/{account}/folder-naming", operation_id = "set_folder_naming", tag = "accounts",
+    request_body = wire::NewFolderNaming,
+    responses((status = 200, description = "The naming in effect.", body = wire::FolderNaming)),
+)]
+async fn set_folder_naming(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewFolderNaming>,
+) -> Result<Json<wire::FolderNaming>, ApiError> {
+    let account = caller.account(&api.directory(), &name)?.id;
+    let separator = input.separator.parse::<char>().map_err(|_| NamingError::Separator);
+    let naming =
+        separator.and_then(|separator| FolderNaming::new(separator, &input.prefix)).map_err(|error| {
+            let field = if error == NamingError::Separator { "separator" } else { "prefix" };
+            ApiError::invalid(field, "invalid-value", error)
+        })?;
+    if input.if_unused {
+        let details = crate::accounts::details(&api, account).await?;
+        // Without an answer of the shard, the account may be in use.
+        let is_in_use = details.last_sign_in_ms.is_some() || details.messages.is_none();
+        let directory = api.directory();
+        if !directory.adopts_folder_naming(account, is_in_use) {
+            return Ok(describe_naming(directory.folder_naming(account)));
+        }
+    }
+    commit(&api, caller, account, OwnerChange::SetFolderNaming(naming.clone())).await?;
+    Ok(describe_naming(&naming))
+}
+
 /// Returns the forward and the group of an account, even if they are switched off, and the groups
 /// that the account is in.
 #[utoipa::path(
@@ -134,14 +186,15 @@ async fn show_client_settings(
     let (domain, address) =
         account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
     let (address, ports) = (address.to_string(), api.public.ports());
+    let hosts = api.public.client_hosts(&directory, Some(domain));
     let offered = [
-        (Imap, ports.imaps, false),
-        (Pop3, ports.pop3s, false),
-        (Smtp, ports.submissions, false),
-        (Smtp, ports.submission, true),
+        (Imap, &hosts.imap, ports.imaps, false),
+        (Pop3, &hosts.pop, ports.pop3s, false),
+        (Smtp, &hosts.smtp, ports.submissions, false),
+        (Smtp, &hosts.smtp, ports.submission, true),
     ];
-    let servers = offered.into_iter().filter_map(|(protocol, port, starttls)| {
-        Some(wire::ClientServer { protocol, host: api.public.hostname().to_owned(), port: port?, starttls })
+    let servers = offered.into_iter().filter_map(|(protocol, host, port, starttls)| {
+        Some(wire::ClientServer { protocol, host: host.clone(), port: port?, starttls })
     });
     let has_profile = ports.imaps.or(ports.pop3s).and(ports.submissions.or(ports.submission)).is_some();
     let escaped = utf8_percent_encode(&address, NON_ALPHANUMERIC).to_string();
@@ -154,7 +207,7 @@ async fn show_client_settings(
             .min(api.message_max_bytes),
         needs_app_password: directory.has_second_factor(account.id),
         apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
-        dav_url: api.public.url(estafette_dav_server::ROOT),
+        dav_url: api.public.url_at(&hosts.web, estafette_dav_server::ROOT),
         address,
     }))
 }

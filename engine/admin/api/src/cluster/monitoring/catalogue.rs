@@ -204,6 +204,7 @@ const SESSIONS: &[Metric] = &[
                 "account_deleted",
                 "domain_suspended",
                 "mailbox_disabled",
+                "moving",
                 "password_changed",
                 "requested",
             ],

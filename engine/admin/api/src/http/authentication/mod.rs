@@ -236,7 +236,7 @@ pub(crate) fn accepted(outcome: Outcome) -> Result<Arc<Account>, ApiError> {
         Outcome::InvalidCredentials | Outcome::NotAuthorized => Err(ApiError::AuthenticationFailed),
         Outcome::Disabled => Err(ApiError::AccountDisabled),
         Outcome::RateLimited => Err(ApiError::TooManyFailures),
-        Outcome::Unavailable => Err(ApiError::AuthenticationUnavailable),
+        Outcome::Unavailable | Outcome::NotMoved => Err(ApiError::AuthenticationUnavailable),
     }
 }
 

@@ -28,8 +28,10 @@ const CREDENTIAL_WORDS: [&str; 10] = [
     "link",
     "sign-in-",
 ];
-/// A token may read the routes with these segments, but not change them.
-const ROLE_SEGMENTS: [&str; 4] = ["operators", "administrators", "delegates", "shared-sign-in"];
+/// A token may read the routes with these segments, but not change them. A login name chooses whose
+/// password on the old server becomes the account's.
+const ROLE_SEGMENTS: [&str; 5] =
+    ["operators", "administrators", "delegates", "shared-sign-in", "login-names"];
 
 /// A change needs no recent sign-in if its template has one of these segments.
 /// Login blocks are not among them, because they limit the guesses of a stolen session too.
@@ -66,7 +68,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
         &["accounts", "operators", "sessions", "login-blocks", "account-imports", "imap-imports"],
     ),
     (TokenArea::Aliases, &["aliases", "catch-all", "address-test"]),
-    (TokenArea::Domains, &["customers", "domains", "plans", "srs"]),
+    (TokenArea::Domains, &["customers", "domains", "plans", "srs", "service-mail"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
     (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history"]),
@@ -145,6 +147,10 @@ impl Route {
     }
 
     fn manages_credentials(&self) -> bool {
+        // The old server of a domain sees the passwords of its accounts, and decides on them.
+        if self.template == "/domains/{domain}/migration/server" {
+            return true;
+        }
         self.segments().any(|segment| {
             CREDENTIAL_WORDS.iter().any(|word| segment.contains(word))
                 || (!self.is_read && ROLE_SEGMENTS.contains(&segment))

@@ -208,7 +208,8 @@ async fn set_recovery_address(
     )
     .await?;
     let link = api.link_url(&account, "/confirm", &token.text);
-    api.notify(&account, to, "recovery-address", vec![("link", link)]).await?;
+    let author = api.author(caller, estafette_delivery::Author::Automatic);
+    api.notify_for(author, &account, to, "recovery-address", vec![("link", link)]).await?;
     status(&api, account.id)
 }
 

@@ -16,8 +16,11 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_auth::secrets;
 use estafette_delivery::Author;
+use estafette_delivery::generated::language;
 use estafette_delivery::notices::Notice;
-use estafette_directory::{Account, CredentialEdit, LinkPurpose, Refusal, Role};
+use estafette_directory::{
+    Account, Change, CredentialEdit, Language, LinkPurpose, OwnerChange, Refusal, Role,
+};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
 use utoipa_axum::router::OpenApiRouter;
@@ -62,7 +65,7 @@ impl Api {
         caller.own().filter(|_| !caller.is_operator(&self.directory())).map_or(Author::Nobody, kind)
     }
 
-    async fn notify_for(
+    pub(super) async fn notify_for(
         &self,
         author: Author,
         account: &Account,
@@ -70,7 +73,10 @@ impl Api {
         template: &'static str,
         mut values: Values,
     ) -> Result<(), ApiError> {
-        values.push(("login", login_name(&self.directory(), account)));
+        // A quoted local part could carry a sentence or a link under the provider's address.
+        let is_plain = |c: char| c.is_alphanumeric() || "@.-_+'&".contains(c);
+        let login = Some(login_name(&self.directory(), account)).filter(|name| name.chars().all(is_plain));
+        values.push(("login", login.unwrap_or_else(|| account.username.to_string())));
         let sent = self
             .notifier
             .send_for(
@@ -96,14 +102,15 @@ impl Api {
         to: Address,
         link: Option<String>,
     ) -> Result<(), ApiError> {
-        let (host, ports) = (self.public.hostname(), self.public.ports());
+        let (domain, ports) = (self.link_domain(account), self.public.ports());
+        let hosts = self.public.client_hosts(&self.directory(), domain);
         let services = [
-            ("IMAP", ports.imaps, "SSL/TLS"),
-            ("POP3", ports.pop3s, "SSL/TLS"),
-            ("SMTP", ports.submissions, "SSL/TLS"),
-            ("SMTP", ports.submission, "STARTTLS"),
+            ("IMAP", &hosts.imap, ports.imaps, "SSL/TLS"),
+            ("POP3", &hosts.pop, ports.pop3s, "SSL/TLS"),
+            ("SMTP", &hosts.smtp, ports.submissions, "SSL/TLS"),
+            ("SMTP", &hosts.smtp, ports.submission, "STARTTLS"),
         ];
-        let line = |(name, port, security): (&str, Option<u16>, &str)| {
+        let line = |(name, host, port, security): (&str, &String, Option<u16>, &str)| {
             Some(format!("{name}  {host}  port {}  {security}", port?))
         };
         let servers: Vec<String> = services.into_iter().filter_map(line).collect();
@@ -117,10 +124,26 @@ impl Api {
             ("username", account.username.to_string()),
             ("role", role.to_owned()),
             ("servers", servers.join("\n")),
-            ("pages", self.notifier.url(self.link_domain(account), "/")),
+            ("pages", self.notifier.url(domain, "/")),
             ("link", link.unwrap_or_default()),
         ];
         self.notify_for(self.author(caller, Author::Automatic), account, to, template, values).await
+    }
+
+    /// Gives an account the language that was chosen for its welcome, unless it has one.
+    async fn preset_language(
+        &self,
+        caller: Caller,
+        account: AccountId,
+        language: Option<Language>,
+    ) -> Result<(), ApiError> {
+        let mut preferences = self.directory().preferences(account).clone();
+        if preferences.language.is_none() && language.is_some() {
+            preferences.language = language;
+            let change = Change::Owner { account, change: OwnerChange::SetPreferences(preferences) };
+            self.peers.change(caller.actor, caller.origin, change).await?;
+        }
+        Ok(())
     }
 
     async fn create_invitation(
@@ -175,7 +198,9 @@ async fn invite(
     JsonBody(input): JsonBody<wire::NoticeRecipient>,
 ) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
     let account = caller.account(&api.directory(), &name)?;
-    let link = api.create_invitation(caller, &account, "to", recipient("to", input.to.as_deref())?).await?;
+    let to = recipient("to", input.to.as_deref())?;
+    api.preset_language(caller, account.id, input.language).await?;
+    let link = api.create_invitation(caller, &account, "to", to).await?;
     Ok((StatusCode::CREATED, Json(link)))
 }
 
@@ -207,8 +232,11 @@ async fn send_settings(
     JsonBody(input): JsonBody<wire::NoticeRecipient>,
 ) -> Result<(StatusCode, Json<wire::NoticeRecipient>), ApiError> {
     let account = caller.account(&api.directory(), &name)?;
-    let to = api.send_settings(caller, &account, recipient("to", input.to.as_deref())?).await?;
-    Ok((StatusCode::ACCEPTED, Json(wire::NoticeRecipient { to: Some(to.to_string()) })))
+    let to = recipient("to", input.to.as_deref())?;
+    api.preset_language(caller, account.id, input.language).await?;
+    let to = api.send_settings(caller, &account, to).await?;
+    let language = Some(language(&api.directory(), Some(account.id), account.domain));
+    Ok((StatusCode::ACCEPTED, Json(wire::NoticeRecipient { to: Some(to.to_string()), language })))
 }
 
 /// The validated invitation and welcome options of an account that is about to be created.
@@ -242,6 +270,7 @@ impl Onboarding {
         let (wanted, account) = (self.wanted?, api.directory().account(id).cloned()?);
         let mut result = wire::OnboardingResult::default();
         let mut errors = Vec::new();
+        errors.extend(api.preset_language(caller, id, wanted.language).await.err());
         if wanted.must_change_password {
             errors.extend(
                 api.edit_credentials(caller, id, CredentialEdit::RequirePasswordChange(true)).await.err(),

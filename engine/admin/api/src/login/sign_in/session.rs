@@ -43,13 +43,15 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 struct Browser {
     headers: HeaderMap,
     client: IpAddr,
+    is_confidential: bool,
 }
 
 impl FromRequestParts<Api> for Browser {
     type Rejection = ApiError;
     async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Browser, ApiError> {
         cookie::require_application(parts)?;
-        Ok(Browser { headers: parts.headers.clone(), client: authentication::client(parts) })
+        let is_confidential = parts.extensions.get::<crate::http::listen::Confidential>().is_some();
+        Ok(Browser { headers: parts.headers.clone(), client: authentication::client(parts), is_confidential })
     }
 }
 
@@ -207,8 +209,7 @@ async fn sign_in(
     browser: Browser,
     JsonBody(input): JsonBody<wire::SignInRequest>,
 ) -> Signed {
-    if api.listener != ListenerKind::Internet && !browser.client.is_loopback() && !api.auth.allows_plaintext()
-    {
+    if api.listener != ListenerKind::Internet && !browser.is_confidential && !api.auth.allows_plaintext() {
         let message = "signing in requires HTTPS; use the https listener, or set login.allow_plaintext";
         return Err(ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "https-required", message)));
     }

@@ -195,7 +195,7 @@ impl<'a> Dialer<'a> {
         let port = self.route.as_relay().map_or(SMTP_PORT, |relay| relay.port);
         let addresses = match name.parse::<IpAddr>() {
             Ok(address) => vec![address],
-            Err(_) if self.route.is_relay() => self.relay_addresses(name, port).await?,
+            Err(_) if self.route.is_trusted() => self.relay_addresses(name, port).await?,
             Err(_) => {
                 let answer = self.mx_addresses(name).await?;
                 let list: Vec<String> = answer.records.iter().map(ToString::to_string).collect();
@@ -246,7 +246,8 @@ impl<'a> Dialer<'a> {
                     2,
                     format!("Host or domain name not found: {name} has no MX, A or AAAA record"),
                 ),
-                _ => Cause::NoAddress.with(
+                None => Cause::Unreachable.with(4, 3, format!("Host not found: {name} has no address")),
+                Some(_) => Cause::NoAddress.with(
                     4,
                     4,
                     format!("Host or domain name not found: MX host {name} has no address"),
@@ -292,7 +293,7 @@ impl<'a> Dialer<'a> {
         let first = addresses
             .first()
             .ok_or_else(|| unroutable("it has no address of an IP version in use".to_owned()))?;
-        if self.route.is_relay() {
+        if self.route.is_trusted() {
             return Ok(addresses);
         }
         let guard = self.router.net.guard();

@@ -128,7 +128,7 @@ impl Dialer<'_> {
         config: ClientConfig,
         transcript: &mut Transcript,
     ) -> Result<(Connection, Option<IpAddr>), Failed> {
-        let guard = if self.route.is_relay() { &Guard::unrestricted() } else { self.router.net.guard() };
+        let guard = if self.route.is_trusted() { &Guard::unrestricted() } else { self.router.net.guard() };
         let (name, source) = (host.name, self.source_for(address));
         let stream = guard.connect(address, source, self.connect_timeout()).await.map_err(|error| {
             self.router.unreachable.mark((address, source));

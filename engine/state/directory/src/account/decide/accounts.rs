@@ -8,6 +8,8 @@ use crate::model::{Account, AccountAddress, HostedDomain, Prefix, Role, Services
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{DomainEntry, Usage};
+use crate::store::tables::RecordName;
+use crate::{AliasId, AliasOptions, CatchAll, Destination, DomainState};
 use estafette_types::{AccountId, DomainId, LocalPart, Username};
 
 /// The most addresses of one account.
@@ -16,7 +18,10 @@ const ADDRESSES_MAX: usize = 1_000;
 impl Draft<'_> {
     pub(crate) fn create_account(&mut self, domain: DomainId, new: &NewAccount) -> Result<Reply, Refusal> {
         let entry = self.directory.need_domain(domain)?;
-        self.check_free(entry, &new.local)?;
+        match self.yielding_alias(entry, &new.local) {
+            Some(alias) => self.remove(RecordName::Alias(alias)),
+            None => self.check_free(entry, &new.local)?,
+        }
         let prefix = self.directory.prefixes.get(&entry.record.prefix).ok_or(Refusal::InvalidPrefix)?;
         let mut prefix = prefix.clone();
         let account = self.new_account(&entry.record, new, &mut prefix)?;
@@ -32,6 +37,22 @@ impl Draft<'_> {
         Ok(Reply::Account { id, username })
     }
 
+    /// The default alias that makes way for an operator's new account until the domain is live, because
+    /// the old server has such a mailbox. It must be unchanged, and nothing may lead to it.
+    fn yielding_alias(&self, entry: &DomainEntry, local: &LocalPart) -> Option<AliasId> {
+        let (directory, domain) = (self.directory, &entry.record);
+        let holder = directory.holder_in(entry, local);
+        let alias = directory.alias(holder.alias.filter(|_| holder.account.is_none())?)?;
+        let yields = self.by_operator
+            && domain.state != DomainState::Live
+            && alias.is_default()
+            && alias.options == AliasOptions::default()
+            && alias.destinations == [Destination::Account(domain.administrator)]
+            && domain.catch_all != Some(CatchAll::Alias(alias.id))
+            && !directory.alias_referrers.contains_key(&alias.id);
+        yields.then_some(alias.id)
+    }
+
     /// Builds an account with the prefix's next username. The caller checks its address and the
     /// plan's limits.
     pub(crate) fn new_account(
@@ -43,7 +64,10 @@ impl Draft<'_> {
         check_text("real-name", &new.real_name, true)?;
         check_hash(new.password_hash.as_ref())?;
         self.directory.need_shard(new.shard)?;
-        let username = prefix.next_username()?;
+        let mut username = prefix.next_username()?;
+        while self.directory.holders_of_login_name(username.as_str()).next().is_some() {
+            username = prefix.next_username()?;
+        }
         Ok(Account {
             id: self.next_account()?,
             username,
@@ -75,7 +99,7 @@ impl Draft<'_> {
         if username.as_str().ends_with(|c: char| c.is_ascii_digit()) {
             return Err(Refusal::InvalidOperatorName);
         }
-        if self.directory.account_named(username).is_some() {
+        if self.directory.login(username.as_str()).is_some() {
             return Err(Refusal::NameTaken { name: username.to_string() });
         }
         let id = self.next_account()?;

@@ -22,10 +22,13 @@ impl Draft<'_> {
         let job = match (change, self.directory.imap_import(account).cloned()) {
             (ImapImportChange::Start { .. }, _) if !has_mailbox => return Err(Refusal::NoMailbox),
             (ImapImportChange::Start { source, password, deletions }, _) => {
-                let needs_operator = source.by_operator || source.security == ImapSecurity::None;
+                let needs_operator = source.by_operator
+                    || source.security == ImapSecurity::None
+                    || matches!(source.pop3, Some((_, ImapSecurity::None)));
                 if needs_operator && !self.by_operator {
                     return Err(Refusal::NotAllowed);
                 }
+                self.check_not_moving(account)?;
                 check_text("host", &source.host, false)?;
                 check_text("login", &source.login, false)?;
                 source.master.iter().try_for_each(|master| check_text("master", master, false))?;

@@ -12,7 +12,7 @@ use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{LocalPartEntry, Usage};
 use crate::store::tables::{Record, RecordName};
-use estafette_types::{AccountId, LocalPart};
+use estafette_types::{AccountId, FolderNaming, LocalPart};
 
 /// The names that no disposable alias may have, besides the default addresses: the role addresses
 /// of RFC 2142, those with which certificate authorities validate a domain, and the server's own.
@@ -53,6 +53,7 @@ impl Draft<'_> {
         match change {
             OwnerChange::SetPreferences(preferences) => self.set_preferences(id, preferences),
             OwnerChange::ChangeWebmail(changes) => self.change_webmail(id, changes),
+            OwnerChange::SetFolderNaming(naming) => self.set_folder_naming(id, naming),
             OwnerChange::CreateDisposable { local, fields } => self.create_disposable(id, local, fields),
             OwnerChange::ChangeDisposable { alias, fields } => {
                 let (alias, before) = self.need_disposable(id, *alias)?;
@@ -141,6 +142,15 @@ impl Draft<'_> {
             self.audit.changed(name, old, new);
         }
         self.edit_owner_settings(id, |settings| settings.preferences = new.clone());
+        Ok(Reply::Done)
+    }
+
+    fn set_folder_naming(&mut self, id: AccountId, new: &FolderNaming) -> Result<Reply, Refusal> {
+        self.directory.need_mailbox(id)?;
+        let old = self.directory.folder_naming(id);
+        self.audit.changed("separator", Some(old.separator()), Some(new.separator()));
+        self.audit.changed("prefix", Some(old.prefix()), Some(new.prefix()));
+        self.edit_owner_settings(id, |settings| settings.folder_naming = Some(new.clone()));
         Ok(Reply::Done)
     }
 

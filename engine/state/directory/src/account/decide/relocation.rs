@@ -24,6 +24,10 @@ impl Draft<'_> {
         let directory = self.directory;
         let entry = directory.need_domain(id)?;
         let old = &entry.record.name;
+        // The old server knows the addresses only under the present name.
+        if entry.record.state == crate::DomainState::Migrating {
+            return Err(crate::MigrationRefusal::Migrating.into());
+        }
         if entry.domain_aliases.contains(name) {
             self.remove(RecordName::DomainAlias(name.clone()));
         } else {
@@ -75,6 +79,7 @@ impl Draft<'_> {
             return Err(Refusal::InvalidText { field: "address".to_owned() });
         }
         self.check_free(to, local)?;
+        self.check_may_leave(old, &from.record)?;
         let customer = from.record.customer;
         if let Some(led) = directory.customer_entries(customer).find(|entry| entry.record.administrator == id)
         {
@@ -118,6 +123,7 @@ impl Draft<'_> {
             self.leave_customer(id, from);
         }
         self.remove_owned(Owner::Account(id), |lifetime, _| lifetime == Lifetime::UntilMove);
+        self.keep_here(id, &to.record);
         let mut rules = self.user_rules(id);
         let bcc = primary.and_then(|primary| rules.bcc.remove(&primary.folded()));
         rules.bcc = bcc.map(|to| (local.folded(), to)).into_iter().collect();

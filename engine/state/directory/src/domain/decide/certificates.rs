@@ -72,12 +72,15 @@ impl Draft<'_> {
         self.audit.set("issuer", &new.issuer);
         self.audit.set("expires-ms", new.not_after_ms);
         for name in names {
+            // The import for a domain's own host name only bridges the time until ACME can take over.
+            let replaces_import =
+                new.imported || Domain::parse(name).is_ok_and(|name| self.directory.is_own_host(&name));
             self.update_host(name, |host| {
                 // A renewal that was already under way does not end a rollover.
                 let keeps_key = host.certificate.as_ref().is_some_and(|old| old.key == new.key);
                 let rollover = host.rollover && keeps_key && !new.imported;
                 // An order may end after an operator has imported a certificate for its name.
-                let kept = host.certificate.take().filter(|old| old.imported && !new.imported);
+                let kept = host.certificate.take().filter(|old| old.imported && !replaces_import);
                 let certificate = Some(kept.unwrap_or_else(|| new.clone()));
                 *host = CertifiedHost { name: name.clone(), certificate, ..CertifiedHost::default() };
                 (host.requested, host.rollover) = (rollover, rollover);

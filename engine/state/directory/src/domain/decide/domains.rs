@@ -3,6 +3,7 @@
 use crate::command::{Administrator, DomainChange, NewDomain, QuotaChoice, Reply};
 use crate::customer::{Customer, CustomerFields};
 use crate::decide::{Draft, check_text};
+use crate::migration::DomainState;
 use crate::model::{
     Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, PlanId, PlanSource, Prefix,
 };
@@ -44,19 +45,17 @@ impl Draft<'_> {
             created_ms: self.time_ms,
             created_by: self.actor.clone(),
             manager_host: None,
+            mail_hosts: Default::default(),
+            working_hosts: Vec::new(),
             address_book: true,
             former_names: Vec::new(),
             session_epoch: 0,
+            state: self.first_state(new.state, parent)?,
+            live_until_ms: None,
         };
         let (administrator, made) = match &new.administrator {
             Administrator::New(account) => {
-                let mut made = self.new_account(&domain, account, &mut prefix)?;
-                made.role = made.role.max(crate::Role::DomainAdministrator);
-                // The customer's administrator leaves the storage to the mailboxes that were sold.
-                let is_first = self.directory.customer_administrator(customer.id).is_none();
-                if is_first && account.quota == QuotaChoice::Default && plan.fields.storage_bytes.is_some() {
-                    made.quota_bytes = Some(default_quota_bytes.min(plan.allowance_bytes()));
-                }
+                let made = self.new_administrator(&domain, plan, account, &mut prefix)?;
                 (made.clone(), Some(made))
             }
             Administrator::Existing(account) => {
@@ -70,6 +69,7 @@ impl Draft<'_> {
         self.audit.domain = Some(id);
         self.audit.set("plan", &plan.fields.name);
         self.audit.set("prefix", &domain.prefix);
+        self.audit.changed("state", None, Some(domain.state).filter(|state| *state != DomainState::Live));
         self.audit.set("administrator", &administrator.username);
         self.put(prefix);
         self.put(domain);
@@ -83,6 +83,25 @@ impl Draft<'_> {
             self.put_default_alias(id, local, administrator.id)?;
         }
         Ok(Reply::Domain { id, administrator: administrator.id, username: administrator.username })
+    }
+
+    /// Makes the account that is created together with a domain.
+    fn new_administrator(
+        &mut self,
+        domain: &HostedDomain,
+        plan: &crate::Plan,
+        account: &crate::NewAccount,
+        prefix: &mut Prefix,
+    ) -> Result<Account, Refusal> {
+        let mut made = self.new_account(domain, account, prefix)?;
+        made.role = made.role.max(crate::Role::DomainAdministrator);
+        // The customer's administrator leaves the storage to the mailboxes that were sold.
+        let is_first = self.directory.customer_administrator(domain.customer).is_none();
+        if is_first && account.quota == QuotaChoice::Default && plan.fields.storage_bytes.is_some() {
+            made.quota_bytes = Some(domain.default_quota_bytes.min(plan.allowance_bytes()));
+        }
+        self.keep_here(made.id, domain);
+        Ok(made)
     }
 
     pub(crate) fn check_new_name(&self, name: &Domain) -> Result<(), Refusal> {
@@ -193,7 +212,10 @@ impl Draft<'_> {
         if let Some(administrator) = change.administrator {
             self.change_administrator(&mut domain, administrator)?;
         }
-        self.put(domain);
+        match change.state.filter(|state| *state != domain.state) {
+            Some(state) => self.change_state(domain, state, change.force)?,
+            None => self.put(domain),
+        }
         Ok(Reply::Done)
     }
 

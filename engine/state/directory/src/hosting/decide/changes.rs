@@ -10,7 +10,7 @@ use crate::store::image::Image;
 use crate::store::indexes::Referrer;
 use crate::store::table::{Lifetime, Owner};
 use crate::store::tables::Record;
-use estafette_types::{AccountId, Domain, DomainId};
+use estafette_types::{AccountId, DomainId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest time for which deleted accounts and domains can be kept.
@@ -58,7 +58,9 @@ impl Draft<'_> {
                 self.put(crate::Customer { storage_full: *full, ..customer });
                 Ok(Reply::Done)
             }
-            HostingChange::ManagerHost { domain, host } => self.set_manager_host(*domain, host.as_ref()),
+            HostingChange::Host { domain, host, service } => self.set_host(*domain, *service, host.as_ref()),
+            HostingChange::WorkingHosts { domain, hosts } => self.set_working_hosts(*domain, hosts),
+            HostingChange::ServiceMail(settings) => self.set_service_mail(settings),
             HostingChange::AddressBook { domain, enabled } => {
                 let domain = self.edit_domain(*domain)?;
                 self.audit.changed("address-book", Some(domain.address_book), Some(*enabled));
@@ -66,16 +68,6 @@ impl Draft<'_> {
                 Ok(Reply::Done)
             }
         }
-    }
-
-    fn set_manager_host(&mut self, domain: DomainId, host: Option<&Domain>) -> Result<Reply, Refusal> {
-        let record = self.edit_domain(domain)?;
-        self.audit.changed("manager-host", self.directory.manager_host(domain), host);
-        if let Some(host) = host.filter(|host| !self.directory.controls_host(domain, host)) {
-            return Err(Refusal::InvalidDomain { name: host.to_string() });
-        }
-        self.put(HostedDomain { manager_host: host.cloned(), ..record });
-        Ok(Reply::Done)
     }
 
     fn set_aside(&self, owner: Owner) -> Image {

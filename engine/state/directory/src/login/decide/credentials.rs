@@ -144,9 +144,30 @@ impl Draft<'_> {
                 all.must_change_password = true;
             }
             CredentialEdit::AnnounceIdentity(_) => return Ok(Reply::Done),
+            CredentialEdit::AddLoginName(name) => return self.add_login_name(&account, name),
+            CredentialEdit::RemoveLoginName(name) => return self.remove_login_name(id, name),
+            CredentialEdit::LearnPassword { hash, replaces_ms } => {
+                return self.learn_password(account, hash.as_ref(), *replaces_ms);
+            }
             CredentialEdit::RemoveRecoveryAddress => self.set_recovery_address(&mut all, None),
         }
         self.put(Record::Credentials(id, all));
+        Ok(Reply::Done)
+    }
+
+    fn learn_password(
+        &mut self,
+        account: Account,
+        hash: Option<&PasswordHash>,
+        replaces_ms: u64,
+    ) -> Result<Reply, Refusal> {
+        if account.password_ms != replaces_ms || !self.directory.learns_password(&account) {
+            return Err(Refusal::NotAllowed);
+        }
+        if hash.is_some() {
+            return self.set_password(account.id, hash);
+        }
+        self.put(Account { password_ms: self.time_ms, ..account });
         Ok(Reply::Done)
     }
 

@@ -29,13 +29,13 @@ impl Draft<'_> {
             pool.as_deref().map(check_pool).transpose()?;
             after.pool.clone_from(pool);
         }
-        after.language = change.language.unwrap_or(after.language);
+        after.language = change.language.or(after.language);
         after.mta_sts.mode = change.mta_sts_mode.unwrap_or(after.mta_sts.mode);
         if let Some(seconds) = change.mta_sts_max_age_seconds {
             check_range("mta_sts_max_age_seconds", seconds.into(), 1, MTA_STS_AGE_MAX_SECONDS.into())?;
             after.mta_sts.max_age_seconds = seconds;
         }
-        self.audit.changed("language", Some(before.language.as_str()), Some(after.language.as_str()));
+        self.audit.changed("language", before.language, after.language);
         self.audit.changed("pool", before.pool.as_ref(), after.pool.as_ref());
         let (old, new) = (before.mta_sts, after.mta_sts);
         self.audit.changed("mta-sts-mode", Some(old.mode.as_str()), Some(new.mode.as_str()));

@@ -26,7 +26,7 @@ import {
   useForm,
 } from '@/ui';
 import { UserCog } from 'lucide-react';
-import { Addresses, SendAs } from './Addresses';
+import { Addresses, LoginNames, SendAs } from './Addresses';
 import { Hold } from './Hold';
 import {
   addressOf,
@@ -86,6 +86,7 @@ export default function AccountScreen() {
                   <Stack>
                     <Addresses account={account} />
                     <SendAs account={account.username} />
+                    <LoginNames account={account.username} />
                   </Stack>
                 ),
               },

@@ -6,6 +6,7 @@ import { addressOf, changeAccount, ofAccount, type Account } from './shared';
 
 const ADDRESS = '/accounts/{account}/addresses/{address}';
 const GRANT = '/accounts/{account}/send-as/{sender}';
+const LOGIN_NAME = '/accounts/{account}/login-names/{name}';
 
 export function Addresses({ account }: { account: Account }) {
   const t = useT();
@@ -140,6 +141,53 @@ export function SendAs({ account }: { account: string }) {
             {...form.field('sender')}
             label={t('accounts-sender')}
             help={t('accounts-sender-help')}
+            required
+            autoComplete="off"
+          />
+        </Form>
+      </Stack>
+    </Card>
+  );
+}
+
+export function LoginNames({ account }: { account: string }) {
+  const t = useT();
+  const names = useGet('/accounts/{account}/login-names', ofAccount(account));
+  const at = (name: string) => ({ params: { path: { account, name } } });
+  const remove = async (name: string) => {
+    await call(api.DELETE(LOGIN_NAME, at(name)));
+    toast(t('deleted-done', { name }));
+  };
+  const form = useForm({
+    initial: { name: '' },
+    fields: { 'not-allowed': 'name', 'name-taken': 'name', 'invalid-login-name': 'name' },
+    submit: ({ name }) => call(api.PUT(LOGIN_NAME, at(name.trim()))),
+    reset: true,
+  });
+  return (
+    <Card title={t('accounts-login-names')} description={t('accounts-login-names-help')}>
+      <Stack>
+        <Loaded query={names}>
+          {({ items }) =>
+            items.length > 0 && (
+              <Table
+                label={t('accounts-login-names')}
+                rows={items}
+                rowKey={(row) => row.name}
+                rowName={(row) => row.name}
+                columns={[{ id: 'name', header: t('name'), cell: (row) => row.name }]}
+                rowActions={(row) => [
+                  { label: t('remove'), danger: true, onAction: () => remove(row.name) },
+                ]}
+              />
+            )
+          }
+        </Loaded>
+        <Form form={form} submit={t('accounts-login-name-add')}>
+          <TextField
+            {...form.field('name')}
+            label={t('accounts-login-name-new')}
+            help={t('accounts-login-name-help')}
             required
             autoComplete="off"
           />

@@ -102,6 +102,7 @@ const isFull = ({ services, used_bytes, quota_bytes }: Account, warnings?: Warni
 /** The messages that describe an account's state. */
 export function statesOf(account: Account, warnings?: Warnings) {
   const states = [
+    account.migration && account.migration !== 'moved' && 'accounts-unmoved',
     account.disabled && 'accounts-disabled-short',
     isFull(account, warnings) && 'accounts-state-full',
     account.locked && 'accounts-locked',

@@ -7,7 +7,7 @@ import './aliases.css';
 type Step = Schemas['RouteStep'];
 
 const isFinal = ({ outcome }: Step) =>
-  outcome === 'mailbox' || outcome === 'outside' || outcome === 'hidden';
+  ['mailbox', 'outside', 'hidden', 'old-server', 'switching'].includes(outcome);
 const toneOf = (step: Step) =>
   isFinal(step)
     ? 'success'

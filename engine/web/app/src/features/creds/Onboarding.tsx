@@ -9,6 +9,7 @@ import {
   PasswordField,
   RadioGroup,
   Secret,
+  Select,
   Stack,
   TextField,
   type FormState,
@@ -16,23 +17,38 @@ import {
 
 const WAYS = ['invite', 'generate', 'type'] as const;
 
+/** The languages in which the server writes mail. */
+export const LANGUAGES: { value: Schemas['PreferredLanguage']; label: string }[] = [
+  { value: 'en', label: 'English' },
+  { value: 'fr', label: 'Français' },
+];
+
 export const onboardingInitial = {
   access: 'invite' as (typeof WAYS)[number],
   password: '',
   send_to: '',
+  language: '' as Schemas['PreferredLanguage'] | '',
   must_change: true,
   welcome: true,
 };
 type Values = typeof onboardingInitial;
 
 /** The members `password` and `onboarding` of a request that creates an account. */
-export function onboardingBody({ access, password, send_to, must_change, welcome }: Values) {
+export function onboardingBody({
+  access,
+  password,
+  send_to,
+  must_change,
+  welcome,
+  language,
+}: Values) {
   const invite = access === 'invite';
   return {
     ...(access === 'type' ? { password } : {}),
     onboarding: {
       invite,
       welcome,
+      language: language || null,
       send_to: (invite && send_to.trim()) || null,
       must_change_password: !invite && must_change,
     },
@@ -79,6 +95,13 @@ export function OnboardingFields({
         <Checkbox {...form.field('must_change')} label={t('creds-must-change')} />
       )}
       {!existing && <Checkbox {...form.field('welcome')} label={t('creds-welcome')} />}
+      {!existing && (
+        <Select
+          {...form.field('language')}
+          label={t('language')}
+          options={[{ value: '', label: t('creds-language-default') }, ...LANGUAGES]}
+        />
+      )}
     </>
   );
 }

@@ -14,6 +14,7 @@ import {
   Dialog,
   Fieldset,
   Form,
+  RadioGroup,
   Row,
   Select,
   Stack,
@@ -40,6 +41,7 @@ export function CreateDomain({
       name: '',
       plan: plans[0]?.value ?? '',
       prefix: '',
+      state: 'live' as Schemas['DomainState'],
       local: 'admin',
       real_name: '',
       ...onboardingInitial,
@@ -62,6 +64,7 @@ export function CreateDomain({
         name: values.name.trim(),
         plan: customer ? undefined : values.plan,
         customer: customer?.name,
+        state: values.state,
         prefix: values.prefix.trim() || null,
         ...(needsAdministrator ? { new_administrator, onboarding } : {}),
       };
@@ -71,6 +74,7 @@ export function CreateDomain({
   });
   if (created) {
     const domain = created.domain.name;
+    const isLive = created.domain.state === 'live';
     return (
       <Dialog title={t('domains-created', { domain })} onClose={onClose}>
         <Stack>
@@ -86,11 +90,11 @@ export function CreateDomain({
             password={created.administrator.password}
             result={created.onboarding}
           />
-          <p>{t('domains-created-next')}</p>
+          <p>{t(isLive ? 'domains-created-next' : 'domains-state-preparing-help')}</p>
           <Row justify="end">
             <Button onPress={onClose}>{t('close')}</Button>
-            <Button variant="primary" to={path`/domains/${domain}/dns`}>
-              {t('domains-show-dns')}
+            <Button variant="primary" to={path`/domains/${domain}/${isLive ? 'dns' : 'migration'}`}>
+              {t(isLive ? 'domains-show-dns' : 'migration-title')}
             </Button>
           </Row>
         </Stack>
@@ -107,6 +111,15 @@ export function CreateDomain({
           required
           autoFocus
           autoComplete="off"
+        />
+        <RadioGroup
+          {...form.field('state')}
+          label={t('domains-state-question')}
+          help={t(`domains-state-${form.values.state}-help`)}
+          options={[
+            { value: 'live', label: t('domains-state-new') },
+            { value: 'preparing', label: t('domains-state-elsewhere') },
+          ]}
         />
         {!customer && (
           <Select

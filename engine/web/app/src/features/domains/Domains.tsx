@@ -140,6 +140,7 @@ function State({ domain }: { domain: Domain }) {
   const { data } = useWarnings(domain.name);
   const badges = [
     domain.suspended && t('domains-suspended'),
+    domain.state !== 'live' && t(`domains-state-${domain.state}`),
     data?.storage_full && t('domains-warn-storage'),
     domain.nearly_full > 0 && t('domains-warn-full', { count: domain.nearly_full }),
     data && data.dead_destinations.length > 0 && t('domains-warn-dead'),

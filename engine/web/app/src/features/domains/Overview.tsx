@@ -43,6 +43,14 @@ export default function Overview() {
                   t('domains-suspended-with', { name: data.domain.suspended_with })}
               </Alert>
             )}
+            {data.domain.state !== 'live' && (
+              <Alert title={t(`domains-state-${data.domain.state}`)}>
+                {t(`domains-state-${data.domain.state}-help`)}{' '}
+                {administers(access, { domain }) && (
+                  <Link to={path`/domains/${domain}/migration`}>{t('migration-title')}</Link>
+                )}
+              </Alert>
+            )}
             <Warnings domain={domain} may={may} />
             <Grid>
               <Usage details={data} />

@@ -19,6 +19,7 @@ import {
   useForm,
 } from '@/ui';
 import { changeDomain, deleteDomain, suspendDomain } from './actions';
+import { HostNames, MailLanguage } from './Hosts';
 import { Limits } from './Limits';
 import { DomainAliases, Subdomains } from './Names';
 import { inDomain, useDomainDetails, usePlanOptions } from './shared';
@@ -42,6 +43,16 @@ export default function Settings() {
                     <General domain={details.domain} />
                     <RenameCard domain={details.domain.name} />
                     <Removal domain={details.domain} />
+                  </Stack>
+                ),
+              },
+              {
+                id: 'hosts',
+                label: t('domains-hosts'),
+                content: (
+                  <Stack>
+                    <HostNames domain={details.domain} />
+                    <MailLanguage domain={details.domain} />
                   </Stack>
                 ),
               },
@@ -79,7 +90,6 @@ function General({ domain }: Props) {
       default_quota_bytes: domain.default_quota_bytes as number | null,
       plan: domain.plan,
       administrator: domain.administrator,
-      manager_host: domain.manager_host ?? '',
       address_book: domain.address_book,
     },
     fields: {
@@ -94,7 +104,6 @@ function General({ domain }: Props) {
         description: values.description,
         contact: values.contact.trim() || null,
         default_quota_bytes: values.default_quota_bytes,
-        manager_host: values.manager_host.trim() || null,
         address_book: values.address_book,
         plan: values.plan === domain.plan ? undefined : values.plan,
         administrator:
@@ -135,12 +144,6 @@ function General({ domain }: Props) {
           label={t('domains-administrator')}
           help={t('domains-administrator-change')}
           required
-        />
-        <TextField
-          {...form.field('manager_host')}
-          label={t('domains-host')}
-          help={t('domains-host-help')}
-          placeholder={`mail.${domain.name}`}
         />
         <Checkbox
           {...form.field('address_book')}

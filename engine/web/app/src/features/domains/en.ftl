@@ -23,8 +23,6 @@ domains-contact = Contact address
 domains-contact-help = Where the operator can reach you, preferably outside this domain.
 domains-default-quota = Default quota
 domains-default-quota-help = New accounts get this quota. Existing ones keep theirs.
-domains-host = Host name for these pages
-domains-host-help = Optional. Links in the server’s mail use it, so publish the record that the DNS screen then shows.
 domains-address-book = Shared directory
 domains-address-book-help = Users see the name and main address of every account of the domain among their contacts.
 domains-parent = Subdomain of
@@ -164,5 +162,26 @@ deleted-kept = { $days ->
     [one] This can be undone for one day. After that, everything is removed for good.
    *[other] This can be undone for { $days } days. After that, everything is removed for good.
 }
+domains-hosts = Host names and language
+domains-hosts-own = The domain’s own host names
+domains-hosts-help = Optional. Publish the records that the DNS screen then shows. Until a name works, mail apps and links use the server’s name.
+domains-host-imap = Host name for IMAP
+domains-host-pop = Host name for POP3
+domains-host-smtp = Host name for sending (SMTP)
+domains-host-webmail = Host name for these pages
+domains-host-works = { $name } is in use.
+domains-host-waits = { $name } is not in use yet. It must lead to this server and have a certificate.
+domains-language-help = The language of invitations, warnings and delivery reports for accounts that have chosen none.
+dns-purpose-mail-host = Mail host
+dns-purpose-mail-host-help = Leads mail apps to this server under the domain’s own name.
 dns-purpose-manager = Manager
 dns-purpose-manager-help = Leads to these pages under the domain’s own name.
+domains-state-question = Does it have mailboxes elsewhere?
+domains-state-new = No, receive its mail here at once
+domains-state-elsewhere = Yes, prepare a migration
+domains-state-preparing = Preparing
+domains-state-migrating = Migrating
+domains-state-live = Live
+domains-state-preparing-help = Accounts can be set up and filled. Mail follows the MX records, and is not accepted here.
+domains-state-migrating-help = The old server remains responsible for the accounts that have not moved, and for unknown recipients.
+domains-state-live-help = Mail for the accounts of this domain is delivered here.

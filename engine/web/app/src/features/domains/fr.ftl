@@ -23,8 +23,6 @@ domains-contact = Adresse de contact
 domains-contact-help = L’adresse où l’opérateur peut vous joindre, de préférence hors de ce domaine.
 domains-default-quota = Quota par défaut
 domains-default-quota-help = Les nouveaux comptes reçoivent ce quota. Les comptes existants gardent le leur.
-domains-host = Nom d’hôte de ces pages
-domains-host-help = Facultatif. Les liens envoyés par le serveur l’utilisent : publiez l’enregistrement qu’affiche alors l’écran DNS.
 domains-address-book = Annuaire partagé
 domains-address-book-help = Les utilisateurs voient parmi leurs contacts le nom et l’adresse principale de chaque compte du domaine.
 domains-parent = Sous-domaine de
@@ -164,5 +162,26 @@ deleted-kept = { $days ->
     [one] Vous pouvez annuler pendant un jour. Ensuite, tout est effacé définitivement.
    *[other] Vous pouvez annuler pendant { $days } jours. Ensuite, tout est effacé définitivement.
 }
+domains-hosts = Noms d’hôte et langue
+domains-hosts-own = Noms d’hôte propres au domaine
+domains-hosts-help = Facultatif. Publiez les enregistrements qu’affiche alors l’écran DNS. Tant qu’un nom ne fonctionne pas, les applications et les liens utilisent celui du serveur.
+domains-host-imap = Nom d’hôte pour IMAP
+domains-host-pop = Nom d’hôte pour POP3
+domains-host-smtp = Nom d’hôte pour l’envoi (SMTP)
+domains-host-webmail = Nom d’hôte de ces pages
+domains-host-works = { $name } est utilisé.
+domains-host-waits = { $name } n’est pas encore utilisé. Il doit mener à ce serveur et avoir un certificat.
+domains-language-help = La langue des invitations, avertissements et rapports de remise pour les comptes qui n’en ont pas choisi.
+dns-purpose-mail-host = Hôte de messagerie
+dns-purpose-mail-host-help = Mène les applications de messagerie à ce serveur sous le nom propre au domaine.
 dns-purpose-manager = Gestionnaire
 dns-purpose-manager-help = Mène à ces pages sous le nom propre au domaine.
+domains-state-question = A-t-il des boîtes aux lettres ailleurs ?
+domains-state-new = Non, recevoir son courrier ici dès maintenant
+domains-state-elsewhere = Oui, préparer une migration
+domains-state-preparing = En préparation
+domains-state-migrating = En migration
+domains-state-live = En service
+domains-state-preparing-help = Les comptes peuvent être créés et remplis. Le courrier suit les enregistrements MX et n’est pas accepté ici.
+domains-state-migrating-help = L’ancien serveur reste responsable des comptes non transférés et des destinataires inconnus.
+domains-state-live-help = Le courrier des comptes de ce domaine est distribué ici.

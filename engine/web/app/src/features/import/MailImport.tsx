@@ -1,5 +1,5 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { useDomain } from '@/app';
+import { administers, path, useAccess, useDomain } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import {
   Alert,
@@ -9,6 +9,7 @@ import {
   DataTable,
   Dialog,
   Empty,
+  Link,
   Loaded,
   Muted,
   Page,
@@ -38,6 +39,7 @@ const setPaused = (job: Job, paused: boolean) =>
 
 export default function MailImport() {
   const [t, f, domain] = [useT(), useFormat(), useDomain()];
+  const mayMigrate = administers(useAccess(), { domain });
   const jobs = useGet('/imap-imports', { params: { query: { domain } } }, REFRESH);
   const [starting, setStarting] = useState<{ again?: Job }>();
   const [shown, setShown] = useState<Job>();
@@ -100,6 +102,12 @@ export default function MailImport() {
   );
   return (
     <Page title={t('mail-import-title')} help={t('mail-import-help')} actions={start}>
+      {mayMigrate && (
+        <p className="muted">
+          {t('migration-from-import')}{' '}
+          <Link to={path`/domains/${domain}/migration`}>{t('migration-title')}</Link>
+        </p>
+      )}
       <Loaded query={jobs}>
         {({ items }) => (
           <DataTable
@@ -151,8 +159,26 @@ export default function MailImport() {
 }
 
 function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
-  const [t, f] = [useT(), useFormat()];
   const query = useGet('/accounts/{account}/imap-import', ofJob(job), REFRESH);
+  return (
+    <Dialog wide title={job.address} onClose={onClose}>
+      <Loaded query={query}>
+        {({ error, notes, folders }) => (
+          <Stack>
+            {error && <Alert tone="danger">{error}</Alert>}
+            {notes.map((note) => (
+              <Alert key={note}>{note}</Alert>
+            ))}
+            <FolderTable folders={folders} />
+          </Stack>
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}
+
+export function FolderTable({ folders }: { folders: Job['folders'] }) {
+  const [t, f] = [useT(), useFormat()];
   const columns: Column<Job['folders'][number]>[] = [
     { id: 'name', header: t('name'), cell: (folder) => folder.name },
     {
@@ -168,20 +194,12 @@ function Folders({ job, onClose }: { job: Job; onClose: () => void }) {
     },
   ];
   return (
-    <Dialog wide title={job.address} onClose={onClose}>
-      <Loaded query={query}>
-        {({ error, folders }) => (
-          <Stack>
-            {error && <Alert tone="danger">{error}</Alert>}
-            <DataTable
-              label={t('mail-import-folders')}
-              rows={folders}
-              rowKey={(folder) => folder.name}
-              columns={columns}
-            />
-          </Stack>
-        )}
-      </Loaded>
-    </Dialog>
+    <DataTable
+      label={t('mail-import-folders')}
+      prefix="folders"
+      rows={folders}
+      rowKey={(folder) => folder.name}
+      columns={columns}
+    />
   );
 }

@@ -46,8 +46,12 @@ export function StartDialog({
       master: '',
       password: '',
       keep_deleted: false,
+      pop3: false,
+      folders: '',
     },
-    submit: async ({ scope, account, login, csv, ...server }) => {
+    submit: async ({ scope, account, login, csv, folders, ...rest }) => {
+      const exclude = folders.split('\n').flatMap((line) => line.trim() || []);
+      const server = { ...rest, folders: { exclude } };
       const test = testing.current;
       setRows([]);
       const body = { ...server, test, ...(scope === 'one' ? { account, login } : { csv }) };
@@ -162,6 +166,17 @@ export function StartDialog({
           {...form.field('keep_deleted')}
           label={t('mail-import-keep')}
           help={t('mail-import-keep-help')}
+        />
+        <Checkbox
+          {...form.field('pop3')}
+          label={t('mail-import-pop3')}
+          help={t('mail-import-pop3-help')}
+        />
+        <TextArea
+          {...form.field('folders')}
+          label={t('mail-import-exclude')}
+          help={t('mail-import-exclude-help')}
+          mono
         />
         {rows.map(({ account, error, messages }, index) => (
           <Alert key={index} tone={error ? 'danger' : 'success'} title={account}>

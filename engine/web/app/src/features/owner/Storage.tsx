@@ -1,6 +1,7 @@
 import { useGet } from '@/api';
 import { useAccount } from '@/app';
 import { ExportCard } from '@/features/import/cards';
+import { FileImportCard } from '@/features/import/FileImport';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, DataTable, Empty, Loaded, Page, Row, toast } from '@/ui';
 import { Trash2 } from 'lucide-react';
@@ -78,6 +79,7 @@ export default function Storage() {
           )}
         </Loaded>
       </Card>
+      <FileImportCard />
       <ExportCard />
     </Page>
   );

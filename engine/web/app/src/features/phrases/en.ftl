@@ -307,6 +307,8 @@ phrase-administrator-quarantined = not forwarded, but quarantined for the domain
 phrase-redirect-lost = a redirect in the account's Sieve script is undeliverable
 phrase-queued-forwarding = queued for forwarding
 phrase-forwarding-limit = not forwarded: the limit on forwarded recipients is reached
+phrase-queued-old-server = queued for the old server
+phrase-old-server-kept = kept in the quarantine, without a notice to the sender
 phrase-queued-mailbox = queued until the mailbox is available
 phrase-dead-destination = not passed on to { $name }, which accepts no mail
 phrase-moved = moved to Junk or quarantine
@@ -348,6 +350,19 @@ phrase-dkim-revoked = the published record revokes the key, because p= is empty
 phrase-dkim-cut = the published key is cut short; publish it as several strings of at most 255 characters
 phrase-dkim-differs = the published record has a different key
 phrase-dkim-tag = the tag { $tag }= of the published record does not allow signatures with this key
+
+## Differences between a folder of an old server and its copy
+
+phrase-copy-folder = the folder is missing here
+phrase-copy-validity = the UIDVALIDITY is { $here } here and { $there } on the old server
+phrase-copy-missing = the message with UID { $uid } is missing here
+phrase-copy-surplus = the message with UID { $uid } is no longer on the old server
+phrase-copy-uid = the message with UID { $uid } has the UID { $here } here
+phrase-copy-size = the message with UID { $uid } has another size here
+phrase-copy-flags = the message with UID { $uid } has other flags or keywords here
+phrase-copy-pop3 = no message here has the POP3 unique ID { $name }
+phrase-copy-changing = the folder has changed while it was read
+phrase-copy-in = { $name }: { $part }
 
 ## A phrase, followed by the link or the file that it concerns
 

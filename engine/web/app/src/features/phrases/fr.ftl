@@ -304,6 +304,8 @@ phrase-administrator-quarantined = non transféré, mais mis en quarantaine pour
 phrase-redirect-lost = un transfert prévu par les règles du compte ne peut pas aboutir
 phrase-queued-forwarding = en attente de transfert
 phrase-forwarding-limit = non transféré : la limite de destinataires de transferts est atteinte
+phrase-queued-old-server = en attente d’envoi à l’ancien serveur
+phrase-old-server-kept = conservé en quarantaine, sans avis à l’expéditeur
 phrase-queued-mailbox = en attente jusqu’à ce que la boîte soit disponible
 phrase-dead-destination = non transmis à { $name }, qui n’accepte pas de courrier
 phrase-moved = déplacé dans les indésirables ou en quarantaine
@@ -345,6 +347,19 @@ phrase-dkim-revoked = l’enregistrement publié révoque la clé, car p= est vi
 phrase-dkim-cut = la clé publiée est tronquée : publiez-la en plusieurs chaînes de 255 caractères au plus
 phrase-dkim-differs = l’enregistrement publié contient une autre clé
 phrase-dkim-tag = la balise { $tag }= de l’enregistrement publié n’autorise pas les signatures avec cette clé
+
+## Differences between a folder of an old server and its copy
+
+phrase-copy-folder = le dossier manque ici
+phrase-copy-validity = l’UIDVALIDITY est { $here } ici et { $there } sur l’ancien serveur
+phrase-copy-missing = le message d’UID { $uid } manque ici
+phrase-copy-surplus = le message d’UID { $uid } n’est plus sur l’ancien serveur
+phrase-copy-uid = le message d’UID { $uid } a ici l’UID { $here }
+phrase-copy-size = le message d’UID { $uid } a ici une autre taille
+phrase-copy-flags = le message d’UID { $uid } a ici d’autres indicateurs ou mots-clés
+phrase-copy-pop3 = aucun message n’a ici l’identifiant POP3 { $name }
+phrase-copy-changing = le dossier a changé pendant sa lecture
+phrase-copy-in = { $name } : { $part }
 
 ## A phrase, followed by the link or the file that it concerns
 

@@ -84,7 +84,7 @@ function Records({ title, help, records }: { title: string; help: string; record
             key={`${record.purpose} ${record.name}`}
             title={t(`dns-purpose-${record.purpose}`)}
             help={t(`dns-purpose-${record.purpose}-help`)}
-            check={record.check}
+            check={record.later && record.check?.status === 'ok' ? null : record.check}
             details={[
               [t('dns-type'), record.type],
               [t('name'), <Copyable text={record.name} />],
@@ -135,12 +135,17 @@ export default function DnsPanel({ domain }: { domain: string }) {
             <Records
               title={t('dns-required')}
               help={t('dns-required-help')}
-              records={records.filter((record) => record.required)}
+              records={records.filter((record) => record.required && !record.later)}
             />
             <Records
               title={t('dns-optional')}
               help={t('dns-optional-help')}
-              records={records.filter((record) => !record.required)}
+              records={records.filter((record) => !record.required && !record.later)}
+            />
+            <Records
+              title={t('dns-later')}
+              help={t('dns-later-help')}
+              records={records.filter((record) => record.later)}
             />
             <Card title={t('dns-hosts')} description={t('dns-hosts-help')}>
               <ul className="dns-records">

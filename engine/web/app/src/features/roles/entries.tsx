@@ -19,6 +19,7 @@ const CODED: Record<string, string> = {
   theme: 'theme-',
   language: 'audit-value-',
   state: 'audit-value-',
+  phase: 'migration-phase-',
   'shared-password': 'audit-value-',
   'mta-sts-mode': 'audit-value-',
 };

@@ -1,5 +1,5 @@
 import { type Screen, hasAddress, isOperator, mayInAccount, mayInDomain } from '@/app';
-import { LifeBuoy } from 'lucide-react';
+import { LifeBuoy, MailCheck } from 'lucide-react';
 
 const nav = { icon: LifeBuoy, order: 300 };
 
@@ -24,6 +24,13 @@ export default [
     load: () => import('./ProviderTickets'),
     allow: isOperator,
     nav,
+  },
+  {
+    path: '/operator/service-mail',
+    title: 'support-mail',
+    load: () => import('./ServiceMail'),
+    allow: isOperator,
+    nav: { icon: MailCheck, order: 310 },
   },
   { path: '/tickets/$number', title: 'support-ticket', load: () => import('./Ticket') },
 ] satisfies Screen[];

@@ -61,7 +61,7 @@ pub(super) fn send(core: &mut Core, scope: &Scope, changes: &AccountChanges, own
     let mut plan = Plan {
         scope,
         own,
-        names: Names::new(&changes.mailboxes, |_| true),
+        names: Names::new(&changes.mailboxes, DELIMITER, |_| true),
         changes: changes.names.iter().map(|change| (change.name.as_str(), change)).collect(),
         known: BTreeMap::new(),
         deleted: Vec::new(),
@@ -93,13 +93,7 @@ pub(super) fn send(core: &mut Core, scope: &Scope, changes: &AccountChanges, own
 pub(super) fn send_no_access(core: &mut Core, mailbox: Mailbox, subscribed: bool) {
     let mut attributes = vec![MailboxAttribute::NoAccess];
     attributes.extend(subscribed.then_some(MailboxAttribute::Subscribed));
-    core.encoder.list(&ListEntry {
-        attributes,
-        delimiter: DELIMITER,
-        mailbox,
-        child_info: false,
-        old_name: None,
-    });
+    core.encoder.list(&ListEntry { attributes, mailbox, child_info: false, old_name: None });
 }
 
 /// The last level of a name.
@@ -193,7 +187,8 @@ impl<'a> Plan<'a> {
         if is_shared(name) {
             return send_no_access(core, mailbox, self.is_subscribed(name));
         }
-        let has_children = self.names.get(name).is_some_and(|node| node.has_children);
+        let has_children = self.names.get(name).is_some_and(|node| node.has_children)
+            || mailbox.is_personal_root(core.naming());
         let mut attributes = Vec::new();
         if self.mailbox(name).is_none() {
             attributes.push(MailboxAttribute::NonExistent);
@@ -207,12 +202,6 @@ impl<'a> Plan<'a> {
             attributes.extend(info.subscribed.then_some(MailboxAttribute::Subscribed));
             attributes.extend(info.special_use.iter().copied().map(MailboxAttribute::Use));
         }
-        core.encoder.list(&ListEntry {
-            attributes,
-            delimiter: DELIMITER,
-            mailbox,
-            child_info: false,
-            old_name,
-        });
+        core.encoder.list(&ListEntry { attributes, mailbox, child_info: false, old_name });
     }
 }

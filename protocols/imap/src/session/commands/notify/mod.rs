@@ -89,7 +89,7 @@ pub(super) fn start(core: &Core, tag: Tag, what: Option<Box<NotifySet>>) -> Next
         return Next::Request(Request::Unwatch, Pending::Notify(Setting { tag, status: false, new: None }));
     };
     let NotifySet { status, selected, groups } = *what;
-    let scope = Scope::new(groups);
+    let scope = Scope::new(groups, core.naming());
     if scope.bytes() > core.config.notify_bytes_max {
         return Outcome::no(Some(Code::NotificationOverflow), "Too many mailbox names").of(tag);
     }

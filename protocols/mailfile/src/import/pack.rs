@@ -1,44 +1,88 @@
-//! Packs messages into batches, and passes these and all other events to the sending thread.
+//! Packs messages into batches, and passes these and all other events to the caller.
 //!
 //! Each mailbox has at most one open batch, so its messages keep their order. Several batches are
 //! open at once because Google Takeout mixes the messages of all mailboxes.
 
-use super::batch::{Batch, Message, Part};
+use super::{Batch, Message, Part};
 use estafette_types::MailboxName;
 use std::collections::{BTreeMap, BTreeSet};
-use tokio::sync::mpsc;
 
 /// The target size of a batch, even if the server accepts larger ones.
-pub(super) const BATCH_BYTES: usize = 4 * 1024 * 1024;
+pub const BATCH_BYTES: usize = 4 * 1024 * 1024;
 /// The total size of the open batches above which all are sent.
 const OPEN_MAX_BYTES: usize = 32 * 1024 * 1024;
 /// The number of distinct keywords that the server keeps for a mailbox.
-const KEYWORDS_MAX: usize = 128;
+pub const KEYWORDS_MAX: usize = 128;
 
 /// The limits of the server.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Limits {
-    pub(super) message_bytes: usize,
-    pub(super) batch_messages: usize,
-    pub(super) batch_bytes: usize,
+pub struct Limits {
+    /// The size of the largest message.
+    pub message_bytes: usize,
+    /// The most messages in a batch.
+    pub batch_messages: usize,
+    /// The size of the largest batch.
+    pub batch_bytes: usize,
 }
 
-/// An event from the reading thread.
-pub(super) enum Event {
-    /// The size of the source, in bytes or in files.
-    Total { amount: u64, bytes: bool },
+/// What an import has left out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Loss {
+    /// A message of an mbox or a stream that exceeds the size limit.
+    TooLarge,
+    /// The end of a message.
+    Truncated,
+    /// A keyword or a label, but no message.
+    Label,
+    /// A file, a folder, or the rest of one.
+    Unread,
+}
+
+/// An event of the reader.
+pub enum Event {
+    /// The size of the source.
+    Total {
+        /// The number of bytes or files.
+        amount: u64,
+        /// Whether the unit is bytes.
+        bytes: bool,
+    },
     /// A message or a folder was skipped or is damaged.
-    Skipped { what: String, reason: String },
+    Skipped {
+        /// The kind of the loss.
+        loss: Loss,
+        /// The place in the source.
+        what: String,
+        /// An explanation in English.
+        reason: String,
+    },
     /// Something was left out or changed, and that is no failure.
-    Note { what: String, reason: String },
+    Note {
+        /// The place in the source.
+        what: String,
+        /// An explanation in English.
+        reason: String,
+    },
     /// A mailbox must exist, even if no message follows.
-    Mailbox { mailbox: MailboxName, subscribe: bool },
-    /// A batch, and the position in the source that it reaches.
-    Batch { batch: Batch, position: u64 },
+    Mailbox {
+        /// The name of the mailbox.
+        mailbox: MailboxName,
+        /// Whether the source has a subscription to it.
+        subscribe: bool,
+    },
+    /// Messages are ready to be stored.
+    Batch {
+        /// The messages.
+        batch: Batch,
+        /// The progress in the source, in the unit of [`Event::Total`].
+        position: u64,
+    },
 }
 
-/// The sending thread has stopped, so reading must end.
-pub(super) struct Stopped;
+/// The receiver of the events has stopped, so reading must end.
+pub struct Stopped;
+
+pub(super) type Events<'a> = &'a mut dyn FnMut(Event) -> Result<(), Stopped>;
 
 /// The messages that wait for one mailbox.
 #[derive(Default)]
@@ -48,7 +92,7 @@ struct Open {
 }
 
 pub(super) struct Packer<'a> {
-    events: &'a mpsc::Sender<Event>,
+    events: Events<'a>,
     limits: Limits,
     open: BTreeMap<MailboxName, Open>,
     open_bytes: usize,
@@ -59,7 +103,7 @@ pub(super) struct Packer<'a> {
 }
 
 impl<'a> Packer<'a> {
-    pub(super) fn new(events: &'a mpsc::Sender<Event>, limits: Limits) -> Packer<'a> {
+    pub(super) fn new(events: Events<'a>, limits: Limits) -> Packer<'a> {
         Packer {
             events,
             limits,
@@ -70,22 +114,32 @@ impl<'a> Packer<'a> {
         }
     }
 
-    pub(super) fn emit(&self, event: Event) -> Result<(), Stopped> {
-        self.events.blocking_send(event).map_err(|_| Stopped)
+    pub(super) fn emit(&mut self, event: Event) -> Result<(), Stopped> {
+        (self.events)(event)
     }
 
-    pub(super) fn skip(&self, what: impl ToString, reason: impl ToString) -> Result<(), Stopped> {
-        self.emit(Event::Skipped { what: what.to_string(), reason: reason.to_string() })
+    pub(super) fn skip(
+        &mut self,
+        loss: Loss,
+        what: impl ToString,
+        reason: impl ToString,
+    ) -> Result<(), Stopped> {
+        self.emit(Event::Skipped { loss, what: what.to_string(), reason: reason.to_string() })
     }
 
-    pub(super) fn note(&self, what: impl ToString, reason: impl ToString) -> Result<(), Stopped> {
+    pub(super) fn note(&mut self, what: impl ToString, reason: impl ToString) -> Result<(), Stopped> {
         self.emit(Event::Note { what: what.to_string(), reason: reason.to_string() })
     }
 
     /// Adds a message under an import ID.
-    pub(super) fn add(&mut self, mailbox: &MailboxName, message: Message, id: &str) -> Result<(), Stopped> {
+    pub(super) fn add(
+        &mut self,
+        mailbox: &MailboxName,
+        message: Message,
+        id: [u8; 16],
+    ) -> Result<(), Stopped> {
         self.count_keywords(mailbox, &message)?;
-        let part = Part::new(message, id);
+        let part = Part { id, message };
         let full = self.open.get(mailbox).is_some_and(|open| {
             open.parts.len() >= self.limits.batch_messages
                 || open.bytes + part.bytes() > self.limits.batch_bytes.min(BATCH_BYTES)
@@ -120,7 +174,7 @@ impl<'a> Packer<'a> {
             {
                 let reason =
                     format!("{mailbox} has {KEYWORDS_MAX} keywords; this one and further new ones are lost");
-                self.skip(format!("the keyword {keyword} of {}", message.place), reason)?;
+                self.skip(Loss::Label, format!("the keyword {keyword} of {}", message.place), reason)?;
             }
         }
         Ok(())

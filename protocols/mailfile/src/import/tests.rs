@@ -1,14 +1,13 @@
 //! Tests of import IDs and of the packing of messages into batches.
 
-use super::batch::Ids;
+use super::Ids;
 use super::pack::{Event, Limits};
 use super::read::{self, Format, Source};
-use estafette_mailfile::mbox::Quoting;
-use estafette_mailfile::names::Naming;
+use crate::mbox::Quoting;
+use crate::names::Naming;
 use estafette_types::MailboxName;
 use std::fs;
 use std::path::PathBuf;
-use tokio::sync::mpsc;
 
 #[test]
 fn import_ids_are_repeatable_and_distinguish_identical_messages() {
@@ -20,7 +19,7 @@ fn import_ids_are_repeatable_and_distinguish_identical_messages() {
     let first = run();
     assert_eq!(first, run());
     for (place, id) in first.iter().enumerate() {
-        assert!(id.len() == 32 && !first[..place].contains(id));
+        assert!(!first[..place].contains(id));
     }
 }
 
@@ -30,7 +29,7 @@ fn import_ids_of_messages_without_state_fields_never_change() {
     let mut hasher = blake3::Hasher::new_derive_key("estafette import of messages, 1");
     hasher.update(&5u64.to_le_bytes()).update(b"INBOX").update(blake3::hash(body).as_bytes());
     hasher.update(&0u64.to_le_bytes());
-    assert_eq!(Ids::default().next(&mailbox, body), hasher.finalize().to_hex()[..32]);
+    assert_eq!(Ids::default().next(&mailbox, body), hasher.finalize().as_bytes()[..16]);
 }
 
 fn mbox(path: PathBuf) -> Source {
@@ -43,13 +42,12 @@ fn mbox(path: PathBuf) -> Source {
 
 /// Reads a source to its end and collects the events.
 fn events(source: Source, limits: Limits) -> Vec<Event> {
-    let (sender, mut receiver) = mpsc::channel(1);
-    let reader = std::thread::spawn(move || read::read(&source, limits, &sender));
     let mut events = Vec::new();
-    while let Some(event) = receiver.blocking_recv() {
+    let mut collect = |event| {
         events.push(event);
-    }
-    reader.join().unwrap().unwrap();
+        Ok(())
+    };
+    read::read(&source, limits, &mut collect).unwrap();
     events
 }
 
@@ -77,7 +75,7 @@ fn batches_keep_to_the_limits_and_the_order() {
                 );
                 assert!(position > last);
                 last = position;
-                places.extend(batch.parts.into_iter().map(|part| part.place));
+                places.extend(batch.parts.into_iter().map(|part| part.message.place));
             }
         }
     }
@@ -106,10 +104,7 @@ fn interleaved_labels_share_batches() {
 fn a_source_in_the_wrong_format_is_rejected() {
     let root = tempfile::tempdir().unwrap();
     let limits = Limits { message_bytes: 400, batch_messages: 3, batch_bytes: 1000 };
-    let refused = |source: Source| {
-        let (sender, _receiver) = mpsc::channel(10);
-        read::read(&source, limits, &sender).unwrap_err().to_string()
-    };
+    let refused = |source: Source| read::read(&source, limits, &mut |_| Ok(())).unwrap_err().to_string();
     let path = root.path().join("text");
     fs::write(&path, "text\n").unwrap();
     assert!(refused(mbox(path)).contains("not an mbox"));
@@ -117,5 +112,5 @@ fn a_source_in_the_wrong_format_is_rejected() {
         refused(Source { format: Format::Maildir, ..mbox(root.path().to_owned()) }).contains("not a Maildir")
     );
     let path = root.path().join("absent");
-    assert!(refused(mbox(path)).contains("absent"));
+    assert!(refused(mbox(path)).contains("No such file"));
 }

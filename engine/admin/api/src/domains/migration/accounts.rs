@@ -1,0 +1,252 @@
+//! Handlers for the moves of single accounts, and for batches of them.
+//!
+//! Invariant: each account is queued by a command of its own, so an interrupted batch can be repeated.
+
+use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Account, AccountMigration, Directory, DomainState, HostedDomain, MigrationChange, MigrationPhase,
+    MigrationRefusal, MoveChange, PAGE_MAX, Refusal, Right,
+};
+use estafette_types::{AccountId, DomainId};
+use futures_util::StreamExt;
+use utoipa_axum::router::OpenApiRouter;
+use wire::account_import::ROWS_MAX;
+
+/// The most accounts of a batch that are queued at once.
+const CONCURRENT_MAX: usize = 4;
+
+/// The name of an account, its old login name and its old password. The last two may be empty.
+type Row = [String; 3];
+
+pub(super) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(list)).routes(routes!(start)).routes(routes!(show, mark, cancel))
+}
+
+fn address_of(directory: &Directory, account: &Account) -> String {
+    directory.primary_address(account).map(|address| address.to_string()).unwrap_or_default()
+}
+
+fn to_wire(directory: &Directory, account: &Account, all_folders: bool) -> wire::AccountMigration {
+    let none = AccountMigration::default();
+    let row = directory.account_migration(account.id).unwrap_or(&none);
+    let folders = row.progress.folders.iter().filter(|folder| all_folders || folder.error.is_some());
+    wire::AccountMigration {
+        username: account.username.to_string(),
+        address: address_of(directory, account),
+        login: directory.old_login(account),
+        phase: directory.migration_phase(account),
+        copied: row.copied,
+        has_password: directory.old_account(account.id).is_some(),
+        awaits_password: row.copied && directory.awaits_password(account),
+        batch: row.batch,
+        updated_ms: row.updated_ms,
+        total: row.progress.total,
+        done: row.progress.done,
+        added: row.progress.added,
+        error: row.progress.error.clone(),
+        differences: row.differences.clone(),
+        notes: row.progress.notes.clone(),
+        folders: folders.cloned().collect(),
+    }
+}
+
+/// Reads a cursor, which is the ID of the first account of its page.
+fn first_id(after: Option<&str>) -> Result<AccountId, ApiError> {
+    let id = after.map_or(Ok(0), str::parse::<u64>);
+    id.map(AccountId).map_err(|_| ApiError::field("after", "must be the `next` of the previous page"))
+}
+
+/// Lists the accounts of a domain with their phases, in the order of their creation.
+#[utoipa::path(
+    get, path = "/domains/{domain}/migration/accounts", operation_id = "list_account_migrations", tag = "domains",
+    params(wire::AccountMigrationQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountMigration>)),
+)]
+async fn list(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::AccountMigrationQuery>,
+) -> Result<Json<wire::Page<wire::AccountMigration>>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?;
+    let (first, search) = (first_id(query.after.as_deref())?, query.search.to_lowercase());
+    let is_wanted = |phase: MigrationPhase, row: Option<&AccountMigration>| {
+        let has_problem =
+            phase == MigrationPhase::Failed || row.is_some_and(|row| row.progress.error.is_some());
+        query.phase.is_none_or(|wanted| wanted == phase)
+            && query.batch.is_none_or(|wanted| wanted == row.map_or(0, |row| row.batch))
+            && (has_problem || !query.problems)
+    };
+    let ids: Vec<AccountId> = api
+        .directory()
+        .migration_phases(&domain)
+        .filter_map(|(id, phase, row)| (id >= first && is_wanted(phase, row)).then_some(id))
+        .collect();
+    // A search decodes many accounts, so it takes the lock for one at a time.
+    let mut found = ids.into_iter().filter_map(|id| {
+        let directory = api.directory();
+        let account = directory.peek_account(id)?;
+        let is_shown = address_of(&directory, &account).to_lowercase().contains(&search)
+            && caller.opens(&directory, &account, Right::Accounts);
+        is_shown
+            .then(|| (id, to_wire(&directory, &account, false)))
+            .filter(|(_, one)| one.awaits_password || !query.awaits_password)
+    });
+    let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let items = found.by_ref().take(limit).map(|(_, item)| item).collect();
+    Ok(Json(wire::Page::with_next(items, found.next().map(|(id, _)| id.0.to_string()))))
+}
+
+/// The rows of a batch, and the cursor of the next one.
+fn select(
+    directory: &Directory,
+    domain: &HostedDomain,
+    input: wire::NewMigrationBatch,
+) -> Result<(Vec<Row>, Option<String>), ApiError> {
+    directory.old_server(domain.id).ok_or(Refusal::Migration(MigrationRefusal::NoOldServer))?;
+    if input.accounts.len() != 1 && (input.login.is_some() || input.password.is_some()) {
+        return Err(ApiError::field("accounts", "a login name or a password needs exactly one account"));
+    }
+    let count = input.count.map(|count| usize::try_from(count).unwrap_or(usize::MAX));
+    let limit = match (input.accounts.len(), &input.csv, input.all, count) {
+        (1..=ROWS_MAX, None, false, None) => {
+            let (login, password) = (input.login.unwrap_or_default(), input.password.unwrap_or_default());
+            let rows = input.accounts.into_iter().map(|name| [name, login.clone(), password.clone()]);
+            return Ok((rows.collect(), None));
+        }
+        (0, Some(csv), false, None) => {
+            return Ok((wire::parse_logins(csv).map_err(|reason| ApiError::field("csv", reason))?, None));
+        }
+        (0, None, true, None) => ROWS_MAX,
+        (0, None, false, Some(count @ 1..=ROWS_MAX)) => count,
+        _ => {
+            let reason = format!("select all accounts, or 1 to {ROWS_MAX} by their names, a file or a count");
+            return Err(ApiError::field("accounts", reason));
+        }
+    };
+    let first = first_id(input.after.as_deref())?;
+    let mut ids = directory.migration_phases(domain).filter_map(|(id, phase, _)| {
+        let is_due = if input.all {
+            phase != MigrationPhase::Moved
+        } else {
+            phase == MigrationPhase::Unmoved && directory.old_account(id).is_some()
+        };
+        (id >= first && is_due).then_some(id)
+    });
+    let accounts = ids.by_ref().take(limit).filter_map(|id| directory.peek_account(id));
+    let rows =
+        accounts.map(|account| [address_of(directory, &account), String::new(), String::new()]).collect();
+    Ok((rows, ids.next().filter(|_| input.all).map(|id| id.0.to_string())))
+}
+
+async fn queue(api: &Api, caller: Caller, domain: DomainId, batch: u64, row: &Row) -> Result<(), ApiError> {
+    let [name, login, password] = row;
+    let account = caller.account(&api.directory(), name)?;
+    if account.domain != Some(domain) {
+        return Err(Refusal::OtherDomain.into());
+    }
+    let password = (!password.is_empty()).then(|| super::seal(api, password)).transpose()?;
+    let change = MoveChange::Queue { login: (!login.is_empty()).then(|| login.clone()), password, batch };
+    api.peers
+        .change(caller.actor, caller.origin, MigrationChange::Account(account.id, change).into())
+        .await?;
+    Ok(())
+}
+
+/// Queues accounts for their move from the old server.
+///
+/// Each account is copied, compared and switched on its own. One that is on its way, or was copied
+/// already, only takes a given password.
+#[utoipa::path(
+    post, path = "/domains/{domain}/migration/batches", operation_id = "start_migration_batch", tag = "domains",
+    request_body = wire::NewMigrationBatch,
+    responses((status = 200, description = "Success, even if rows failed.", body = wire::Page<wire::MigrationStart>)),
+)]
+async fn start(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::NewMigrationBatch>,
+) -> Result<Json<wire::Page<wire::MigrationStart>>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?;
+    if domain.state != DomainState::Migrating {
+        return Err(Refusal::Migration(MigrationRefusal::NotMigrating).into());
+    }
+    let (rows, next) = select(&api.directory(), &domain, input)?;
+    let latest = api.directory().migration_phases(&domain).filter_map(|(_, _, row)| Some(row?.batch)).max();
+    let (api, domain, batch) = (&api, domain.id, latest.unwrap_or(0).saturating_add(1));
+    let results = futures_util::stream::iter(rows).map(|row| async move {
+        let outcome = Box::pin(queue(api, caller, domain, batch, &row)).await;
+        let [account, ..] = row;
+        wire::MigrationStart { account, error: outcome.err().map(ApiError::into_body) }
+    });
+    Ok(Json(wire::Page::with_next(results.buffered(CONCURRENT_MAX).collect().await, next)))
+}
+
+/// Finds an account of a domain that the caller administers.
+fn find(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::AccountMigration>, ApiError> {
+    let directory = api.directory();
+    let account = caller.account(&directory, name)?;
+    if !caller.administers(&directory, account.domain.ok_or(Refusal::NoMailbox)?) {
+        return Err(Refusal::NotAllowed.into());
+    }
+    Ok(Json(to_wire(&directory, &account, true)))
+}
+
+/// Shows the move of an account from the old server, with its folders and what differs.
+#[utoipa::path(
+    get, path = "/accounts/{account}/migration", operation_id = "show_account_migration", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountMigration>, ApiError> {
+    find(&api, caller, &name)
+}
+
+async fn change(
+    api: &Api,
+    caller: Caller,
+    name: &str,
+    change: MoveChange,
+) -> Result<Json<wire::AccountMigration>, ApiError> {
+    let account = caller.account(&api.directory(), name)?.id;
+    api.peers.change(caller.actor, caller.origin, MigrationChange::Account(account, change).into()).await?;
+    find(api, caller, name)
+}
+
+/// Marks an account as moved without a copy or a comparison, or takes that back.
+#[utoipa::path(
+    patch, path = "/accounts/{account}/migration", operation_id = "mark_account_migration", tag = "accounts",
+    request_body = wire::AccountMigrationUpdate,
+    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
+)]
+async fn mark(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::AccountMigrationUpdate>,
+) -> Result<Json<wire::AccountMigration>, ApiError> {
+    change(&api, caller, &name, MoveChange::Mark { moved: input.moved }).await
+}
+
+/// Cancels the move of an account, which stays on the old server. The mail that was copied stays too.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/migration", operation_id = "cancel_account_migration", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
+)]
+async fn cancel(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountMigration>, ApiError> {
+    change(&api, caller, &name, MoveChange::Cancel).await
+}

@@ -1,0 +1,237 @@
+//! Handlers for the migration of a domain: its state, its old server and the end of the migration.
+//!
+//! The directory decides who may change what. No response contains a password.
+
+mod accounts;
+mod probe;
+
+use crate::accounts::import::imap::{PASSWORD_MAX_BYTES, host_name};
+use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::{Api, ApiError};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_directory::{
+    Directory, HostedDomain, ImapSecurity, MasterUser, MigrationChange, MigrationPhase, OldServer,
+    OldService, Sealed,
+};
+use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+
+/// The standard ports of each service, with and without implicit TLS (RFC 8314 §7).
+const IMAP_PORTS: (u16, u16) = (993, 143);
+const POP3_PORTS: (u16, u16) = (995, 110);
+const SUBMISSION_PORTS: (u16, u16) = (465, 587);
+const SMTP_PORT: u16 = 25;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show))
+        .routes(routes!(set_server, remove_server))
+        .routes(routes!(finish))
+        .merge(accounts::routes())
+        .merge(probe::routes())
+}
+
+fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
+    if !(1..=PASSWORD_MAX_BYTES).contains(&password.len()) || password.contains(['\r', '\n', '\0']) {
+        return Err(ApiError::field(
+            "password",
+            format!("must be one line of 1 to {PASSWORD_MAX_BYTES} bytes"),
+        ));
+    }
+    Ok(api.peers.directory().data_key().seal(password.as_bytes()))
+}
+
+fn status(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::DomainMigration>, ApiError> {
+    let directory = api.directory();
+    let domain = caller.domain(&directory, name)?;
+    let (mut counts, mut uncollected) = (BTreeMap::from(MigrationPhase::ALL.map(|phase| (phase, 0))), 0);
+    for (_, phase, row) in directory.migration_phases(&domain) {
+        *counts.entry(phase).or_insert(0u64) += 1;
+        uncollected += u64::from(row.is_some_and(|row| row.copied && row.progress.error.is_some()));
+    }
+    let server = directory.old_server(domain.id);
+    let reserved = server.is_some_and(|server| server.by_operator);
+    let shown =
+        server.filter(|_| !reserved || caller.is_operator(&directory)).map(|server| wire::OldServer {
+            host: server.host.clone(),
+            imap: server.imap,
+            pop3: server.pop3,
+            submission: server.submission,
+            smtp_host: server.smtp_host.clone(),
+            smtp_port: server.smtp_port,
+            master: server.master.as_ref().map(|master| master.name.clone()),
+            folders: server.folders.clone(),
+            split_delivery: server.split_delivery,
+        });
+    Ok(Json(wire::DomainMigration {
+        domain: domain.name.to_string(),
+        state: domain.state,
+        server: shown,
+        reserved,
+        finishing: server.is_some_and(|server| server.finishing_ms.is_some()),
+        counts: counts.into_iter().map(|(phase, count)| (phase.to_string(), count)).collect(),
+        uncollected,
+    }))
+}
+
+/// Shows the state of a domain, its old server, and how many accounts have moved.
+#[utoipa::path(
+    get, path = "/domains/{domain}/migration", operation_id = "show_domain_migration", tag = "domains",
+    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainMigration>, ApiError> {
+    status(&api, caller, &name)
+}
+
+/// The server after `input`, without its master user.
+fn merge(
+    former: Option<&OldServer>,
+    input: &wire::OldServerUpdate,
+    is_operator: bool,
+) -> Result<OldServer, ApiError> {
+    let service = |before: Option<OldService>, update: Option<wire::OldServiceUpdate>, ports: (u16, u16)| {
+        let standard = |security| if security == ImapSecurity::Tls { ports.0 } else { ports.1 };
+        let update = update.unwrap_or_default();
+        let security =
+            update.security.or(input.security).or(before.map(|one| one.security)).unwrap_or_default();
+        let unusual = before.filter(|one| one.port != standard(one.security)).map(|one| one.port);
+        OldService { port: update.port.or(unusual).unwrap_or_else(|| standard(security)), security }
+    };
+    let optional =
+        |before: Option<Option<OldService>>, update: Option<Option<wire::OldServiceUpdate>>, ports| {
+            let exists = update.map_or(before != Some(None), |update| update.is_some());
+            exists.then(|| service(before.flatten(), update.flatten(), ports))
+        };
+    let host = input.host.as_ref().or(former.map(|one| &one.host));
+    let host = host_name("host", host.map_or("", String::as_str))?;
+    let smtp_host = former.filter(|one| one.smtp_host != one.host).map(|one| &one.smtp_host);
+    let folders = input.folders.as_ref().or(former.map(|one| &one.folders)).cloned().unwrap_or_default();
+    folders.check().map_err(|reason| ApiError::field("folders", reason))?;
+    // A small correction by an operator must not lift the guard from a name that a customer controls.
+    let takes_over = former.is_none_or(|one| one.by_operator || one.host != host) || input.password.is_some();
+    if is_operator && takes_over && former.is_some_and(|one| !one.by_operator) {
+        let reason = "a customer has entered this host; name it yourself to confirm it";
+        if input.host.is_none() {
+            return Err(ApiError::field("host", reason));
+        }
+        if input.smtp_host.is_none() && smtp_host.is_some() {
+            return Err(ApiError::field("smtp_host", reason));
+        }
+    }
+    Ok(OldServer {
+        imap: service(former.map(|one| one.imap), input.imap, IMAP_PORTS),
+        pop3: optional(former.map(|one| one.pop3), input.pop3, POP3_PORTS),
+        submission: optional(former.map(|one| one.submission), input.submission, SUBMISSION_PORTS),
+        smtp_host: host_name("smtp_host", input.smtp_host.as_ref().or(smtp_host).unwrap_or(&host))?,
+        smtp_port: input.smtp_port.or(former.map(|one| one.smtp_port)).unwrap_or(SMTP_PORT),
+        host,
+        master: None,
+        folders,
+        split_delivery: input.split_delivery.unwrap_or(former.is_some_and(|one| one.split_delivery)),
+        by_operator: is_operator && takes_over,
+        finishing_ms: None,
+    })
+}
+
+/// Names or changes the old server of a domain.
+#[utoipa::path(
+    patch, path = "/domains/{domain}/migration/server", operation_id = "set_old_server", tag = "domains",
+    request_body = wire::OldServerUpdate,
+    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
+)]
+async fn set_server(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::OldServerUpdate>,
+) -> Result<Json<wire::DomainMigration>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?.id;
+    let former = api.directory().old_server(domain).cloned();
+    if former.as_ref().is_some_and(|former| former.by_operator) {
+        caller.require_operator(&api.directory())?;
+    }
+    let mut server = merge(former.as_deref(), &input, caller.is_operator(&api.directory()))?;
+    // Every connection passes the guard. For an address, the answer is known already.
+    for (field, host) in [("host", &server.host), ("smtp_host", &server.smtp_host)] {
+        if let (Ok(address), false) = (host.parse(), server.by_operator) {
+            api.for_domains.net.guard().check(address).map_err(|error| ApiError::field(field, error))?;
+        }
+    }
+    let (keeps_master, forgets_passwords) = (input.master.is_none(), input.forget_passwords);
+    server.master = match (input.master.flatten(), input.password) {
+        (Some(name), password) => {
+            Some(MasterUser { name, password: seal(&api, &password.unwrap_or_default())? })
+        }
+        (None, Some(_)) => {
+            return Err(ApiError::field("master", "a password needs the name of the master user"));
+        }
+        (None, None) => None,
+    };
+    let change = MigrationChange::SetOldServer { domain, server, keeps_master, forgets_passwords };
+    api.peers.change(caller.actor, caller.origin, change.into()).await?;
+    status(&api, caller, &name)
+}
+
+/// Removes the old server of a domain that is not migrating, with all passwords for it.
+#[utoipa::path(
+    delete, path = "/domains/{domain}/migration/server", operation_id = "remove_old_server", tag = "domains",
+    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
+)]
+async fn remove_server(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::DomainMigration>, ApiError> {
+    let change = MigrationChange::RemoveOldServer(caller.domain(&api.directory(), &name)?.id);
+    api.peers.change(caller.actor, caller.origin, change.into()).await?;
+    status(&api, caller, &name)
+}
+
+/// Refuses to lock out the users whose password only the old server can check. Unmoved accounts come
+/// first, and are left to the directory.
+fn require_passwords(directory: &Directory, domain: &HostedDomain) -> Result<(), ApiError> {
+    let copied = directory.migrations_of(domain.id).filter(|(_, row)| row.copied);
+    let mut accounts = copied.filter_map(|(id, _)| directory.peek_account(id));
+    if directory.migration_phases(domain).all(|(_, phase, _)| phase == MigrationPhase::Moved)
+        && accounts.any(|account| directory.awaits_password(&account))
+    {
+        let message = "the accounts in `estafette migration list --awaits-password` would be locked out; \
+                       wait for their logins, set their passwords, or use --without-passwords";
+        return Err(Coded::new(StatusCode::CONFLICT, "passwords-not-learned", message).into());
+    }
+    Ok(())
+}
+
+/// Collects the late mail of all moved accounts once more, and then makes the domain live.
+///
+/// The response does not wait for that. If a collection fails, `finishing` ends and the domain stays
+/// migrating.
+#[utoipa::path(
+    post, path = "/domains/{domain}/migration/finish", operation_id = "finish_domain_migration", tag = "domains",
+    params(wire::MigrationFinishQuery),
+    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
+)]
+async fn finish(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    QueryParams(query): QueryParams<wire::MigrationFinishQuery>,
+) -> Result<Json<wire::DomainMigration>, ApiError> {
+    let domain = caller.domain(&api.directory(), &name)?;
+    if !query.without_passwords {
+        require_passwords(&api.directory(), &domain)?;
+    }
+    let change = MigrationChange::Finish(domain.id);
+    api.peers.change(caller.actor, caller.origin, change.into()).await?;
+    status(&api, caller, &name)
+}

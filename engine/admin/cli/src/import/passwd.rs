@@ -1,0 +1,192 @@
+//! `estafette import passwd`: the accounts and password hashes of a passwd-file of Dovecot.
+//!
+//! The rules of [`super::tables`] apply. No line opens an account further than Dovecot did.
+
+use super::tables::{Session, TableArguments, problem, read_text};
+use crate::client::escape;
+use crate::{CliError, Context};
+use clap::Args;
+use estafette_api_types as wire;
+use estafette_mailfile::dovecot::PasswdEntry;
+use hyper::Method;
+use serde::de::IgnoredAny;
+use std::collections::HashSet;
+use wire::PasswordImportOutcome::{Kept, Set, Unchanged};
+
+const ADMINISTRATOR: &str = "the address belongs to the administrator that was created with the domain, and \
+                             nothing is changed; remove the line, or import it with --replace to give this \
+                             user the administrator's rights";
+
+#[derive(Args, Debug)]
+pub struct PasswdArguments {
+    #[command(flatten)]
+    table: TableArguments,
+    /// The scheme of the hashes that name none
+    #[arg(long, default_value = "CRYPT")]
+    scheme: String,
+    /// Also replace passwords that were set or used here
+    #[arg(long)]
+    replace: bool,
+}
+
+/// Creates an account, and returns the action. The account replaces an untouched default alias, in steps
+/// between which the address keeps receiving mail.
+fn create(
+    session: &mut Session,
+    domain: &wire::DomainInfo,
+    address: &str,
+    entry: &PasswdEntry<'_>,
+) -> Result<&'static str, CliError> {
+    let unlimited = wire::Quota::Named(wire::NamedQuota::Unlimited);
+    let account = wire::NewAccount {
+        address: address.to_owned(),
+        real_name: entry.real_name.to_owned(),
+        quota: entry.quota_bytes.map(|bytes| if bytes == 0 { unlimited } else { wire::Quota::Bytes(bytes) }),
+        password: Some(None),
+        role: None,
+        onboarding: None,
+    };
+    let alias = session.find::<wire::AliasInfo>("aliases", address)?;
+    let Some(alias) = alias.filter(|alias| !alias.options.deliver_locally) else {
+        return session.change(Method::POST, "/accounts", &account).map(|()| "create the account");
+    };
+    let is_untouched = alias.default
+        && alias.options == wire::AliasOptions::default()
+        && alias.destinations == [domain.administrator.as_str()]
+        && domain.catch_all.as_ref() != Some(&alias.address);
+    if !is_untouched {
+        return Err(problem("an alias has this address; let it deliver locally, or delete it"));
+    }
+    let path = format!("/aliases/{}", escape(address));
+    let locally = |is_on| wire::AliasUpdate { deliver_locally: Some(is_on), ..wire::AliasUpdate::default() };
+    session.change(Method::PATCH, &path, &locally(true))?;
+    if let Err(error) = session.change(Method::POST, "/accounts", &account) {
+        return session.change(Method::PATCH, &path, &locally(false)).and(Err(error));
+    }
+    session.change(Method::DELETE, &path, &wire::Empty {})?;
+    Ok("create the account in place of the default alias")
+}
+
+/// Takes back the mark of the generated administrator at `path`, who now has a mailbox on the old server.
+fn await_move(session: &mut Session, path: &str) -> Result<Option<&'static str>, CliError> {
+    let path = format!("{path}/migration");
+    let row: wire::AccountMigration = session.client.get(&path)?;
+    if row.copied || row.phase != wire::MigrationPhase::Moved {
+        return Ok(None);
+    }
+    session.change(Method::PATCH, &path, &wire::AccountMigrationUpdate { moved: false })?;
+    Ok(Some("leave its mail on the old server until its move"))
+}
+
+impl PasswdArguments {
+    pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        let text = read_text(&self.table.file)?;
+        let (mut session, mut seen) = (Session::open(context, self.table.dry_run)?, HashSet::new());
+        for entry in text.lines().filter_map(PasswdEntry::parse) {
+            let result = match seen.insert(entry.user.to_lowercase()) {
+                true => self.import(&mut session, &entry),
+                false => Ok("nothing: an earlier line has this user".to_owned()),
+            };
+            session.record(entry.user, result)?;
+        }
+        session.finish(context)
+    }
+
+    fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
+        let address = self.table.address(entry.user)?;
+        let domain = session.require_domain(address.domain.as_str())?;
+        let (address, mut actions, mut problems) = (address.to_string(), Vec::new(), Vec::new());
+        let path = format!("/accounts/{}", escape(&address));
+        let account = session.find::<wire::AccountDetails>("accounts", &address)?.map(|found| found.account);
+        let is_new = account.is_none();
+        let is_generated = account.is_some_and(|account| {
+            account.username == domain.administrator && account.created_ms == domain.created_ms
+        });
+        if is_generated
+            && !self.replace
+            && !matches!(self.put_hash(session, &path, entry, true), Ok(Unchanged))
+        {
+            return Err(problem(ADMINISTRATOR));
+        }
+        if is_new {
+            actions.push(create(session, &domain, &address, entry)?);
+        }
+        if is_generated && self.replace && domain.state != wire::DomainState::Live {
+            actions.extend(await_move(session, &path)?);
+        }
+        // This comes before the password, so that the account is never open.
+        if entry.is_disabled {
+            let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
+            session.change(Method::PATCH, &path, &update)?;
+            actions.push("disable it");
+        }
+        if !entry.user.contains('@') {
+            let path = format!("{path}/login-names/{}", escape(entry.user));
+            match session.change(Method::PUT, &path, &wire::Empty {}) {
+                Err(CliError::Refused { message, .. }) => {
+                    problems.push(format!("the user must log in as {address}: {message}"));
+                }
+                other => other?,
+            }
+        }
+        match self.password(session, &path, entry, is_new) {
+            Err(CliError::Refused { message, .. }) if is_new => {
+                problems.push(format!("the account is created without a password: {message}"));
+            }
+            Err(CliError::Refused { message, .. }) => problems.push(message),
+            other => actions.push(other?),
+        }
+        if entry.limits_messages {
+            problems.push("the limit on the number of messages is not kept".to_owned());
+        }
+        if problems.is_empty() { Ok(actions.join(", ")) } else { Err(problem(problems.join("; "))) }
+    }
+
+    /// Imports the hash into the account at `path`, and returns the action.
+    fn password(
+        &self,
+        session: &mut Session,
+        path: &str,
+        entry: &PasswdEntry<'_>,
+        is_new: bool,
+    ) -> Result<&'static str, CliError> {
+        if let Some(field) = entry.login_condition {
+            return Err(problem(format!(
+                "the restriction {field} cannot be kept; remove it to import the hash"
+            )));
+        }
+        if entry.password.is_empty() {
+            return Ok("leave it without a password");
+        }
+        let outcome = if is_new && self.table.dry_run {
+            let check = wire::ImportCheck { hash: Some(self.hash(entry)), script: None };
+            session.client.post::<IgnoredAny>("/import-checks", &check).map(|_| Set)
+        } else {
+            self.put_hash(session, path, entry, self.table.dry_run)
+        };
+        Ok(match outcome? {
+            Set => "set the password",
+            Unchanged => "keep the imported hash, which awaits its first login",
+            Kept => "keep the Argon2id hash",
+        })
+    }
+
+    fn hash(&self, entry: &PasswdEntry<'_>) -> String {
+        match entry.password {
+            hash if hash.starts_with('{') => hash.to_owned(),
+            hash => format!("{{{}}}{hash}", self.scheme),
+        }
+    }
+
+    fn put_hash(
+        &self,
+        session: &mut Session,
+        path: &str,
+        entry: &PasswdEntry<'_>,
+        dry_run: bool,
+    ) -> Result<wire::PasswordImportOutcome, CliError> {
+        let request = wire::PasswordImport { hash: self.hash(entry), replace: self.replace, dry_run };
+        let imported = session.client.put(&format!("{path}/password/hash"), &request);
+        imported.map(|wire::ImportedPassword { outcome }| outcome)
+    }
+}

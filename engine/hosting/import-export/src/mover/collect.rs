@@ -1,0 +1,152 @@
+//! Collects the mail that reaches the old mailbox of an account after its move.
+//!
+//! Invariants:
+//! - A collection only adds mail. One that finds none writes nothing, unless its error has changed or the
+//!   domain waits for it.
+//! - A collection counts as the last one only if it began after the request to go live.
+
+use super::is_temporary;
+use crate::importer::POLL_INTERVAL;
+use crate::pass::{Mode, Transfer};
+use crate::{Error, Importer};
+use estafette_directory::{AccountMigration, ImapProgress, MoveStep};
+use estafette_node::admission::{Permit, Shares};
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, DomainId};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The most collections that one node runs at once. They do not wait behind long copies.
+pub(crate) const COLLECTIONS: Shares = Shares::new(16, 6);
+/// The bounds of the interval between the collections of an account.
+const INTERVAL_MIN: Duration = Duration::from_secs(3);
+const INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// The interval after a rejected login, which the old server may count against the account or this node.
+const REJECTED_INTERVAL: Duration = Duration::from_secs(900);
+/// The longest collection. The next one continues its work.
+const COLLECTION_TIMEOUT: Duration = Duration::from_secs(300);
+/// The most collections that are started before the accounts are ranked again.
+const ROUND_MAX: usize = 256;
+/// The attempts at a last collection, whose failure would void those of all other accounts.
+const LAST_ATTEMPTS: u32 = 3;
+
+/// The latest collection of an account on this node.
+#[derive(Clone, Copy)]
+enum Latest {
+    Running,
+    Ended(Instant),
+    /// The login was rejected. A later change of the record, such as a new password, ends the wait.
+    Rejected {
+        at: Instant,
+        updated_ms: u64,
+    },
+}
+
+/// How much of its interval an account has waited, in percent. The interval is half the time since the move
+/// or the latest late arrival, so these accounts keep their lead when the node cannot keep up.
+fn urgency(row: &AccountMigration, latest: Option<Latest>, now_ms: u64) -> u128 {
+    let quiet = Duration::from_millis(now_ms.saturating_sub(row.updated_ms));
+    let interval = (quiet / 2).clamp(INTERVAL_MIN, INTERVAL_MAX);
+    let (waited, interval) = match latest {
+        None => (quiet, interval),
+        Some(Latest::Running) => return 0,
+        Some(Latest::Rejected { at, updated_ms }) if updated_ms == row.updated_ms => {
+            (at.elapsed(), REJECTED_INTERVAL)
+        }
+        Some(Latest::Ended(at) | Latest::Rejected { at, .. }) => (at.elapsed(), interval),
+    };
+    100 * waited.as_millis() / interval.as_millis()
+}
+
+/// The accounts of a domain whose collection is due, the most urgent first.
+fn due(importer: &Importer, domain: DomainId, latest: &BTreeMap<AccountId, Latest>) -> Vec<AccountId> {
+    let (directory, now_ms, mut due) = (importer.mail.directory().read(), now_ms(), Vec::new());
+    let finishing_ms = directory.old_server(domain).and_then(|server| server.finishing_ms);
+    for (account, row) in directory.migrations_of(domain).filter(|(_, row)| row.copied) {
+        let latest = latest.get(&account).copied();
+        let is_last = Some(row.collected_ms) < finishing_ms && !matches!(latest, Some(Latest::Running));
+        let urgency = if is_last { u128::MAX } else { urgency(row, latest, now_ms) };
+        if urgency >= 100 {
+            due.push((std::cmp::Reverse(urgency), account));
+        }
+    }
+    drop(directory);
+    due.sort_unstable();
+    due.into_iter().map(|(_, account)| account).collect()
+}
+
+/// Collects for the moved accounts of a domain whose shards this node leads, until the task is aborted.
+pub(crate) async fn collect_domain(importer: Arc<Importer>, domain: DomainId) {
+    let (mut tasks, mut latest) = (JoinSet::new(), BTreeMap::new());
+    loop {
+        for account in due(&importer, domain, &latest) {
+            if tasks.len() >= ROUND_MAX {
+                break;
+            }
+            if importer.leads(account) {
+                let place = importer.collections.acquire(importer.mail.peers().claimant(account)).await;
+                latest.insert(account, Latest::Running);
+                tasks.spawn(collect(Arc::clone(&importer), account, place));
+            } else {
+                latest.insert(account, Latest::Ended(Instant::now()));
+            }
+        }
+        sleep(POLL_INTERVAL).await;
+        while let Some(ended) = tasks.try_join_next() {
+            match ended.map_err(tokio::task::JoinError::try_into_panic) {
+                Ok(one) => latest.extend([one]),
+                // The job reports the panic, and starts this task again.
+                Err(Ok(panic)) => std::panic::resume_unwind(panic),
+                Err(Err(_)) => return,
+            }
+        }
+    }
+}
+
+async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) -> (AccountId, Latest) {
+    let record = || importer.mail.directory().read().account_migration(account).cloned().unwrap_or_default();
+    let finishing_ms = importer.mail.directory().read().awaits_last_collection(account);
+    let (progress, mut attempts) = (Mutex::default(), finishing_ms.map_or(1, |_| LAST_ATTEMPTS));
+    let (error, is_rejected) = loop {
+        attempts -= 1;
+        match add_new_mail(&importer, account, &progress).await {
+            Ok(None) => break (None, false),
+            Ok(problem) if attempts == 0 => break (problem, false),
+            Err(error) if attempts == 0 || !is_temporary(&error) => {
+                break (Some(error.to_string()), matches!(error, Error::Login(_)));
+            }
+            _ => {}
+        }
+        sleep(INTERVAL_MIN).await;
+    };
+    let (added, row) = (progress.into_inner().added, record());
+    // The text of a lasting error can differ each time, so only its beginning and its end are recorded.
+    let has_changed = is_rejected || error.is_some() != row.progress.error.is_some();
+    if added > 0 || finishing_ms.is_some() || has_changed {
+        let step = MoveStep::Collected { finishing_ms, added, error };
+        if let Err(error) = importer.move_step(account, row.run, step).await {
+            tracing::debug!(account = account.0, %error, "cannot record a collection");
+        }
+    }
+    let (at, updated_ms) = (Instant::now(), record().updated_ms);
+    (account, if is_rejected { Latest::Rejected { at, updated_ms } } else { Latest::Ended(at) })
+}
+
+/// Runs a pass that only adds mail, and returns the first problem of a folder.
+async fn add_new_mail(
+    importer: &Importer,
+    account: AccountId,
+    progress: &Mutex<ImapProgress>,
+) -> Result<Option<String>, Error> {
+    let (source, password) = importer.old_account(account)?;
+    let transfer = Transfer { importer, account, source: &source, password: &password };
+    let passed = timeout(COLLECTION_TIMEOUT, Box::pin(transfer.pass(Mode::AddOnly, progress))).await;
+    passed.map_err(std::io::Error::from)??;
+    importer.learn(transfer).await;
+    let progress = progress.lock();
+    Ok(progress.folders.iter().find_map(|one| Some(format!("{}: {}", one.name, one.error.as_ref()?))))
+}

@@ -1,0 +1,139 @@
+//! Resolves recipients, and verifies at the old server those that only it can know (decision 119).
+//!
+//! Invariant: a route that is resolved again starts from the same point as before.
+
+use super::{Acceptor, Problem};
+use estafette_directory::{Directory, Resolution, Targets};
+use estafette_types::{AccountId, Address, Domain, ForwardPath, ReversePath};
+use futures_util::future::BoxFuture;
+
+/// Asks other servers about the addresses of hosted domains.
+pub trait Verifier: Send + Sync {
+    /// Returns whether the node's settings route the unknown recipients of `domain` to a relay host.
+    fn has_route(&self, domain: &Domain) -> bool;
+
+    /// Returns whether the other server accepts mail for `address`; `None` without a definite reply.
+    fn exists<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, Option<bool>>;
+}
+
+/// The result of resolving a recipient. It can be reused until the directory changes.
+#[derive(Clone, Debug)]
+pub struct Route {
+    /// The mailboxes and remote addresses that the recipient leads to, or why it is rejected. Empty for
+    /// a recipient of another domain that may be relayed to, and for one of an old server.
+    pub targets: Result<Targets, Problem>,
+    start: Start,
+    revision: u64,
+}
+
+/// The point from which a recipient is resolved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Start {
+    Address,
+    /// The address, which the old server has refused.
+    Here,
+    /// An account that the address has led to.
+    Account(AccountId),
+}
+
+impl Route {
+    /// Returns whether the recipient is unknown here, and goes to the old server.
+    pub fn is_relayed(&self) -> bool {
+        self.targets.as_ref().is_ok_and(|targets| targets.is_relayed)
+    }
+}
+
+impl Acceptor {
+    /// Installs the verifier for this acceptor and its clones. Only the first call has an effect.
+    pub fn set_verifier(&self, verifier: Box<dyn Verifier>) {
+        let _ = self.verifier.set(verifier);
+    }
+
+    /// Shares the verifier that `other` has, or gets later.
+    #[must_use]
+    pub fn with_verifier_of(self, other: &Acceptor) -> Acceptor {
+        Acceptor { verifier: std::sync::Arc::clone(&other.verifier), ..self }
+    }
+
+    /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
+    pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
+        self.resolve_from(Start::Address, path, relay)
+    }
+
+    pub(super) fn resolve_from(&self, start: Start, path: &ForwardPath, relay: bool) -> Route {
+        let revision = self.directory().revision();
+        let targets = self.targets(start, path, relay).and_then(|found| self.limit_forwards(found));
+        Route { targets, start, revision }
+    }
+
+    /// Asks the old server about a recipient whose route [is relayed](Route::is_relayed). If it refuses the
+    /// recipient, the catch-all applies. Without its reply, the result is [`Problem::Unverified`].
+    #[crate::boxed]
+    pub async fn verify(&self, route: Route, path: &ForwardPath) -> Route {
+        let exists = match (self.verifier.get(), path) {
+            (Some(verifier), ForwardPath::Address(address)) => verifier.exists(address).await,
+            _ => None,
+        };
+        match exists {
+            Some(true) => route,
+            Some(false) => self.resolve_from(Start::Here, path, false),
+            None => Route { targets: Err(Problem::Unverified), ..route },
+        }
+    }
+
+    /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.
+    pub fn is_misused_srs(&self, sender: &ReversePath, path: &ForwardPath) -> bool {
+        let ForwardPath::Address(address) = path else { return false };
+        crate::srs::is_srs(&self.directory().read(), address) && !crate::srs::is_bounce_sender(sender)
+    }
+
+    /// Returns `known` if the directory has not changed since it was resolved, and resolves otherwise.
+    pub fn refresh(&self, known: Option<Route>, path: &ForwardPath, relay: bool) -> Route {
+        let start = known.as_ref().map_or(Start::Address, |route| route.start);
+        let current = known.filter(|route| route.revision == self.directory().revision());
+        current.unwrap_or_else(|| self.resolve_from(start, path, relay))
+    }
+
+    fn targets(&self, start: Start, path: &ForwardPath, relay: bool) -> Result<Targets, Problem> {
+        let directory = self.directory().read();
+        let resolution = match self.unless_postmaster(path, &directory) {
+            None => directory.resolve_postmaster(),
+            Some(address) => self.resolution(&directory, start, address)?,
+        };
+        match resolution {
+            Resolution::Deliver(targets) => Ok(targets),
+            Resolution::OldServer => Ok(Targets { is_relayed: true, ..Targets::default() }),
+            Resolution::NotLocal if relay => Ok(Targets::default()),
+            Resolution::NotLocal => Err(Problem::NotLocal),
+            Resolution::Unknown => Err(Problem::Unknown),
+            Resolution::Disabled => Err(Problem::Disabled),
+            Resolution::Suspended => Err(Problem::Suspended),
+            Resolution::Bounce => Err(Problem::Bounce),
+            Resolution::Loop => Err(Problem::Loop),
+            Resolution::TooMany => Err(Problem::TooMany),
+        }
+    }
+
+    fn resolution(&self, directory: &Directory, start: Start, to: &Address) -> Result<Resolution, Problem> {
+        if let Start::Account(account) = start {
+            return Ok(directory.resolve_account(account, to));
+        }
+        if let Some(resolution) = crate::report_address::resolve(directory, to) {
+            return Ok(resolution);
+        }
+        let has_route = || self.verifier.get().is_some_and(|verifier| verifier.has_route(&to.domain));
+        match (crate::srs::resolve(directory, self.directory().data_key(), to), start) {
+            (Ok(Resolution::OldServer), Start::Here) => Ok(directory.resolve_here(to)),
+            (Ok(Resolution::Unknown), Start::Address)
+                if has_route() && !Directory::is_source_routed(&to.local) =>
+            {
+                Ok(Resolution::OldServer)
+            }
+            // The old server forwards mail too, under SRS addresses of its own.
+            (Err(_), Start::Address) if directory.resolve(to) == Resolution::OldServer => {
+                Ok(Resolution::OldServer)
+            }
+            (resolved, _) => resolved,
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Verifies recipients at the old server of their domain, with a transaction that ends after RCPT.
+//!
+//! Invariants:
+//! - Only a permanent refusal of the recipient itself counts as "unknown". A server that refuses this
+//!   client or its relaying must not make mail bounce.
+//! - Concurrent questions about one address share a connection, so a server that asks back ends in a
+//!   timeout and not in a recursion.
+//! - Connections and cached replies are bounded, and each customer has a share of the connections.
+
+use crate::route::Tried;
+use crate::{Route, Router, Shaper, Source, TlsRequirement, Transcript};
+use estafette_delivery::Verifier;
+use estafette_directory::View;
+use estafette_node::admission::{Claimant, Pool, Shares};
+use estafette_smtp::Reply;
+use estafette_smtp::client::Outcome;
+use estafette_types::{Address, Domain};
+use futures_util::future::BoxFuture;
+use quick_cache::sync::Cache;
+use std::convert::Infallible;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+/// The connections of a node, and those for the domains of one customer.
+const CONNECTIONS: Shares = Shares::new(32, 4);
+/// The longest delay of the reply to RCPT, including the wait for a connection.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+/// The number of cached results.
+const CACHED_MAX: usize = 20_000;
+/// The time for which an accepted address is remembered.
+const KNOWN_LIFETIME: Duration = Duration::from_secs(600);
+/// The time for which a refused address is remembered.
+const UNKNOWN_LIFETIME: Duration = Duration::from_secs(60);
+/// The time for which a failure is remembered.
+const FAILURE_LIFETIME: Duration = Duration::from_secs(2);
+
+pub(crate) struct Callouts {
+    directory: View,
+    /// Has the router with the newest settings.
+    shaper: Weak<Shaper>,
+    connections: Pool,
+    /// The result and its expiry, by server and address.
+    results: Cache<(String, String), (Option<bool>, Instant)>,
+}
+
+impl Callouts {
+    pub(crate) fn new(directory: &View, shaper: &Arc<Shaper>) -> Callouts {
+        Callouts {
+            directory: directory.clone(),
+            shaper: Arc::downgrade(shaper),
+            connections: Pool::new("callouts", CONNECTIONS),
+            results: Cache::new(CACHED_MAX),
+        }
+    }
+
+    fn router(&self) -> Option<Router> {
+        self.shaper.upgrade()?.router.read().clone()
+    }
+
+    async fn look_up(&self, address: &Address) -> Option<bool> {
+        let (router, deadline) = (self.router()?, Instant::now() + WAIT_MAX);
+        let route = router.old_server(&self.directory.read(), &address.domain)?;
+        let key = (route.site().to_owned(), address.to_string());
+        if self.results.peek(&key).is_some_and(|(_, expiry)| expiry <= Instant::now()) {
+            self.results.remove(&key);
+        }
+        let ask = async {
+            let result = timeout_at(deadline, self.ask(&router, &route, address)).await;
+            let result = result.unwrap_or_else(|_| Err(Reply::new(451, (4, 4, 2), "Timed out")));
+            let lifetime = match &result {
+                Ok(true) => KNOWN_LIFETIME,
+                Ok(false) => UNKNOWN_LIFETIME,
+                Err(reply) => {
+                    let (host, reply) = (route.site(), reply.to_string());
+                    tracing::info!(host, reply, recipient = address.to_string(), "cannot verify a recipient");
+                    FAILURE_LIFETIME
+                }
+            };
+            Ok::<_, Infallible>((result.ok(), Instant::now() + lifetime))
+        };
+        timeout_at(deadline, self.results.get_or_insert_async(&key, ask)).await.ok()?.ok()?.0
+    }
+
+    async fn ask(&self, router: &Router, route: &Route, address: &Address) -> Result<bool, Reply> {
+        let claimant = Claimant::domain_named(&self.directory.read(), &address.domain);
+        let _permit = self.connections.acquire(claimant).await;
+        let (source, mut tried, mut transcript) =
+            (Source::default(), Tried::default(), Transcript::default());
+        let connected = router.connect(route, &source, TlsRequirement::Default, &mut tried, &mut transcript);
+        let mut connection = connected.await.map_err(|failure| failure.reply)?;
+        let outcome = connection.verify(address).await;
+        connection.quit().await;
+        judge(outcome)
+    }
+}
+
+/// Returns whether the recipient exists, or the reply if that does not tell.
+fn judge(outcome: Outcome) -> Result<bool, Reply> {
+    // The subject 7 is "security or policy" (RFC 3463 §3.8).
+    let is_unknown = |reply: &Reply| {
+        matches!(reply.code, 550 | 551 | 553) && reply.status.is_none_or(|status| status.subject != 7)
+    };
+    match outcome {
+        Outcome::Delivered(_) => Ok(true),
+        Outcome::Permanent(reply) if is_unknown(&reply) => Ok(false),
+        Outcome::Permanent(reply) | Outcome::Transient(reply) => Err(reply),
+    }
+}
+
+impl Verifier for Callouts {
+    fn has_route(&self, domain: &Domain) -> bool {
+        self.router().is_some_and(|router| router.named_relay(domain).is_some())
+    }
+
+    fn exists<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, Option<bool>> {
+        Box::pin(self.look_up(address))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_refusal_of_the_recipient_is_definite() {
+        let judged = |code, status| judge(Outcome::of(Reply::new(code, status, "text"))).ok();
+        assert_eq!(judged(250, (2, 1, 5)), Some(true));
+        assert_eq!(judged(550, (5, 1, 1)), Some(false));
+        assert_eq!([judged(550, (5, 7, 1)), judged(504, (5, 5, 2)), judged(450, (4, 2, 0))], [None; 3]);
+    }
+}
