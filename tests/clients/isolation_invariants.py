@@ -93,7 +93,7 @@ def check_senders(model, dice, site):
 
 def check_postmaster(model, dice, site):
     for address, code in site.recipient_codes([f"postmaster@{domain}" for domain in DOMAINS]).items():
-        expect(code == 250, POSTMASTER, f"{address} gets {code}")
+        expect(code == (550 if model.is_remote(address) else 250), POSTMASTER, f"{address} gets {code}")
 
 
 INVARIANTS = [check_postmaster, check_mail, check_visibility, check_senders]

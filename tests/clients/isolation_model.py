@@ -14,6 +14,9 @@ DOMAINS = {"alder.test": "alder.test", "aspen.test": "alder.test",
            "birch.test": "birch.test", "shop.birch.test": "birch.test"}
 CUSTOMERS = sorted(set(DOMAINS.values()))
 ACCEPTED, DEFERRED, REFUSED = "accepted", "deferred", "refused"
+PREPARING, MIGRATING, LIVE = "preparing", "migrating", "live"
+# Precedes an address in the place of a copy that an old server gets.
+OLD = "old:"
 
 
 class Skip(Exception):
@@ -43,6 +46,8 @@ class Recipient:
 
     def __init__(self, address):
         self.address, self.exists, self.lists = address, True, {}
+        # Whether this is an account that the old server serves while its domain migrates.
+        self.is_unmoved = False
 
     @property
     def customer(self):
@@ -98,6 +103,7 @@ class Copy(typing.NamedTuple):
 class Model:
     def __init__(self):
         self.recipients, self.administrators, self.suspended, self.serial = [], {}, set(), 0
+        self.states = dict.fromkeys(DOMAINS, LIVE)
         # The addresses that accounts have given up.
         self.former_addresses = []
         # The one account whose deletion can be undone, and the aliases that went with it.
@@ -119,6 +125,7 @@ class Model:
 
     def add_account(self, address, keeps=True):
         self.recipients.append(Account(self.unique(address.partition("@")[0]), address, keeps))
+        self.recipients[-1].is_unmoved = self.state(address) != LIVE
         return self.recipients[-1]
 
     def add_alias(self, address, destinations):
@@ -129,8 +136,18 @@ class Model:
     def existing(self, kind=Recipient):
         return [one for one in self.recipients if one.exists and isinstance(one, kind)]
 
+    def state(self, address):
+        """Returns `None` for a remote address."""
+        return self.states.get(domain_of(address))
+
+    def is_remote(self, address):
+        return self.state(address) in (None, PREPARING)
+
+    def is_on_old_server(self, recipient):
+        return recipient.is_unmoved and self.state(recipient.address) == MIGRATING
+
     def active(self, kind=Account):
-        return [one for one in self.existing(kind) if one.customer not in self.suspended]
+        return [one for one in self.existing(kind) if one.customer not in self.suspended and not self.is_on_old_server(one)]
 
     def at(self, address):
         return next((one for one in self.recipients if one.exists and one.address == address), None)
@@ -196,14 +213,19 @@ class Model:
 
     def expand(self, destination, visits, route=(), kinds=()):
         """Returns the copies of a destination before Sieve. `visits` collects how Bcc lists were reached."""
-        if customer_of(destination.address) is None:
-            return [Copy(destination.address, route, kinds)]
+        address, recipient = destination.address, self.find(destination)
+        is_text = isinstance(destination.target, str)
+        if self.is_remote(address):
+            return [Copy(address, route, kinds)] if recipient or is_text else []
+        if recipient and self.is_on_old_server(recipient):
+            return [Copy(OLD + address, (*route, recipient), kinds)]
+        if is_text and not recipient and self.state(address) == MIGRATING and customer_of(address) not in self.suspended:
+            return [Copy(OLD + address, route, kinds)]
 
         def through(*wanted):
             return [copy for kind in wanted for to in recipient.lists.get(kind, [])
                     for copy in self.expand(to, visits, (*route, recipient), (*kinds, kind))]
 
-        recipient = self.find(destination)
         copies = through("alias", "group", "forward") if recipient else []
         if isinstance(recipient, Account):
             if recipient.keeps or not copies:
@@ -230,6 +252,8 @@ class Model:
 
     def resolve(self, address):
         """Returns the reply to a clean message, and its copies. A copy without a route never waits for room."""
+        if self.is_remote(address):
+            return ACCEPTED, [Copy(address)]
         is_suspended = customer_of(address) in self.suspended
         copies = [] if is_suspended else self.expand(Destination(address), {})
         if all(any(one.customer in self.suspended for one in copy.route) for copy in copies):
@@ -242,6 +266,8 @@ class Model:
 
     def send(self, subject, author, address, is_virus):
         """Records a message, whose `author` is `None` if it comes from outside. Returns the right replies."""
+        if self.is_remote(address) and not author:
+            return {REFUSED}
         reply, copies = self.resolve(address)
         if is_virus:
             self.viruses.add(subject)
@@ -254,7 +280,9 @@ class Model:
             routes = {other for other in copies if other.place == place}
             if isinstance(copy.to, str):
                 # Only one of several routes counts for a hold (decision 087).
-                require(len(routes) == 1 or not any(self.must_wait(author, other) for other in routes))
+                # The holds on mail for an old server are outside the model.
+                is_simple = len(routes) == 1 and not place.startswith(OLD)
+                require(is_simple or not any(self.must_wait(author, other) for other in routes))
             elif not author or author.customer != copy.to.customer:
                 self.filtered.add((place, subject))
                 copy = copy._replace(is_held=bool(author and author.is_held))

@@ -11,13 +11,15 @@ import functools
 import random
 
 from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
-from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, REFUSED, Account, Alias, Destination, Model,
-                             Skip, customer_of, domain_of, is_postmaster, require)
+from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, LIVE, MIGRATING, PREPARING, REFUSED, Account, Alias,
+                             Destination, Model, Skip, customer_of, domain_of, is_postmaster, require)
 
 NAMES = ["ann", "bob", "carl", "dora", "emil", "fay"]
 ACCOUNTS_MAX = 10
 ATTEMPTS_MAX = 10
 MESSAGES_PER_STEP = 2
+# The other operations that a domain sees in each state of its migration, for each round of the run.
+STEPS_PER_STATE = 5
 # Each round of a run shuffles this list, which has every operation as often as its weight.
 OPERATIONS = []
 
@@ -177,7 +179,7 @@ def move(model, dice, site, to_stranger):
     domain = pick(dice, [name for name, customer in DOMAINS.items() if (customer != account.customer) == to_stranger])
     old, new = account.address, f"{account.address.partition('@')[0]}@{domain}"
     require(not model.at(new))
-    account.address, account.guests = new, set()
+    account.address, account.guests, account.is_unmoved = new, set(), False
     has_bcc = any(not to.is_deleted_account for to in account.lists.get("bcc", []))
     model.add_alias(old, [Destination(account, by_address=has_bcc)])
     yield f"move {old} to {new}"
@@ -245,6 +247,7 @@ def take_former_name(model, dice, site):
 def name_bad_destinations(model, dice, site):
     account = pick(dice, owners(model))
     stranger = pick(dice, [one for one in model.existing(Account) if one.customer != account.customer])
+    require(model.state(account.address) == LIVE)
     yield f"let {account.address} try to forward to a mistyped address, and to the username of {stranger.address}"
     for to, wanted, invariant in ((f"x{account.address}", "unknown-recipient", DELIVERY),
                                   (site.logins[stranger.key]["username"], "unknown-destination", SEPARATION)):
@@ -288,6 +291,28 @@ def hold(model, dice, site, is_held):
     site.operate("PUT" if is_held else "DELETE", f"/senders/{account.address}/hold", {} if is_held else None)
 
 
+def change_state(model, dice, site, domain, state):
+    """Queued mail would be routed again, which is outside the model."""
+    require(model.states[domain] != state)
+    require(not any(isinstance(one.to, str) and domain_of(one.to) == domain for _, _, one in model.waiting))
+    model.states[domain] = state
+    for one in model.recipients:
+        one.is_unmoved &= model.state(one.address) != LIVE
+    yield f"make {domain} {state}"
+    if state == MIGRATING:
+        site.operate("PATCH", f"/domains/{domain}/migration/server", {"host": "127.0.0.1", "smtp_port": site.old.port})
+    site.operate("PATCH", f"/domains/{domain}", {"state": state, "force": True})
+
+
+def mark(model, dice, site):
+    accounts = [one for one in model.existing(Account) if model.state(one.address) == MIGRATING]
+    account = pick(dice, accounts, lambda one: one.lists or one.guests)
+    require(not any(one.to is account for _, _, one in model.waiting))
+    account.is_unmoved = not account.is_unmoved
+    yield f"mark {account.address} as {'unmoved' if account.is_unmoved else 'moved'}"
+    site.operate("PATCH", f"{site.home(account)}/migration", {"moved": not account.is_unmoved})
+
+
 def authors(model, protocol):
     """JMAP needs room for a draft."""
     return [one for one in model.active() if protocol != "jmap" or not one.is_full]
@@ -313,7 +338,8 @@ def send(model, dice, site, affected):
         to = remote_address(model)
     else:
         busy = [one.address for one in model.existing() if one.lists and not is_postmaster(one.address)]
-        to = pick(dice, model.addresses(), lambda one: one in (affected or busy))
+        moving = [one for one in model.addresses() if model.state(one) != LIVE]
+        to = pick(dice, model.addresses(), lambda one: one in (affected or busy + moving))
     subject, is_virus = model.unique("message"), dice.random() < 0.12
     wanted = model.send(subject, author, to, is_virus)
     yield (f"  send {subject}{' with a virus' * is_virus} from {author.address if author else 'outside'} to {to} "
@@ -366,8 +392,24 @@ class Run:
             check(self.model, random.Random(len(self.history)), self.site)
         return True
 
+    def lift_restrictions(self):
+        """The mail that has waited must then arrive."""
+        while self.step(resume) or self.step(hold, is_held=False) or self.step(quota, is_full=False):
+            pass
+
+    def migrate(self, rounds):
+        """Takes a domain without an administrator's account through all states, amid other operations."""
+        domain = self.dice.choice([name for name in DOMAINS if name not in CUSTOMERS])
+        for state, own in ((PREPARING, []), (MIGRATING, [mark] * 2)):
+            self.step(change_state, domain=domain, state=state)
+            self.step(create, domains=[domain])
+            functions = self.dice.sample(OPERATIONS, STEPS_PER_STATE * rounds) + own * rounds
+            for function in self.dice.sample(functions, len(functions)):
+                self.step(function)
+            self.lift_restrictions()
+        self.step(change_state, domain=domain, state=LIVE)
+
     def play(self, rounds):
-        """Ends by lifting all restrictions, so that the mail that has waited must arrive."""
         try:
             self.site.create_customers(self.model)
             for domain in [*DOMAINS, *CUSTOMERS]:
@@ -375,8 +417,8 @@ class Run:
             for _ in range(rounds):
                 for function in self.dice.sample(OPERATIONS, len(OPERATIONS)):
                     self.step(function)
-            while self.step(resume) or self.step(hold, is_held=False) or self.step(quota, is_full=False):
-                pass
+            self.lift_restrictions()
+            self.migrate(rounds)
         except BaseException:
             print(*self.history, f"The steps above are those of ESTAFETTE_MODEL_SEEDS={self.seed}.", sep="\n")
             raise

@@ -9,7 +9,7 @@ import time
 
 import mail
 from api import network
-from isolation_model import ACCEPTED, DEFERRED, DOMAINS, REFUSED
+from isolation_model import ACCEPTED, DEFERRED, DOMAINS, OLD, REFUSED
 from jmap import Jmap
 from tenants import console, home
 from test_filter import await_directory
@@ -29,8 +29,10 @@ def subject_of(message):
 class Site:
     """Methods take accounts of the model. `logins` has the ID, username and password for each account key."""
 
-    def __init__(self, server, relay):
-        self.server, self.relay = server, relay
+    def __init__(self, server, relay, old):
+        """`old` is the old server of every domain. It has all addresses but `postmaster@`."""
+        self.server, self.relay, self.old = server, relay, old
+        old.answers = {f"postmaster@{domain}": ["550 5.1.1 User unknown"] * 1000 for domain in DOMAINS}
         self.logins, self.administrators, self.sessions, self.inboxes = {}, {}, {}, {}
 
     def create_customers(self, model):
@@ -148,8 +150,9 @@ class Site:
         return [keys.get(to["account"], to["address"]) for to, _ in waiting]
 
     def relayed(self):
-        """Returns the address and the subject of each copy that has left the server."""
-        return [(to, subject) for _, recipients, text in list(self.relay.messages)
+        """Returns the place and the subject of each copy that has left the server."""
+        return [(prefix + to, subject) for prefix, sink in (("", self.relay), (OLD, self.old))
+                for _, recipients, text in list(sink.messages)
                 if (subject := subject_of(email.message_from_bytes(text))) for to in recipients]
 
     def imap(self, account):

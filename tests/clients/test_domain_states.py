@@ -12,6 +12,7 @@ from conftest import needs
 from old_provider import PROGRAMS, OldProvider
 from old_server import MASTER
 from tenants import Tenant, call, console
+from test_sign_in import bearer
 from whole_account import cli, dump
 
 NUMBERS = itertools.count(1)
@@ -45,6 +46,11 @@ def refused(server, *arguments, input=None):
 
 def phases(server, domain):
     return {one["address"].partition("@")[0]: one["phase"] for one in cli(server, "migration", "list", domain)}
+
+
+def start_error(server, domain, address):
+    (row,) = console(server, "POST", f"/domains/{domain}/migration/batches", {"accounts": [address]})["items"]
+    return row["error"] and row["error"]["code"]
 
 
 def delete(server, kind, name, *more):
@@ -126,6 +132,53 @@ def test_an_operator_inherits_no_host_from_a_customer(server, silent):
     assert domain("server", *silent, "--smtp-host", "127.0.0.1")["reserved"]
 
 
+def test_an_operator_inherits_no_other_setting_from_a_customer(server):
+    domain, fresh = Moving(server), Moving(server)
+    chosen = {"host": "old.test", "imap": {"port": 9993}, "pop3": {"port": 22, "security": "starttls"}, "submission": None,
+              "folders": {"exclude": ["INBOX"]}, "split_delivery": True, "master": "m", "password": SECRET}
+    assert domain.asks("PATCH", "/migration/server", chosen) == 200
+    assert domain("server", "--host", "127.0.0.1")["server"] == fresh("server", "--host", "127.0.0.1")["server"]
+
+
+def test_a_customer_reaches_only_the_standard_ports_of_smtp(server):
+    domain = Moving(server)
+    change = lambda **body: call(server, domain.admin, "PATCH", f"/domains/{domain.name}/migration/server", body)[1].get("code")
+    assert change(host="old.test", smtp_port=6379) == change(host="old.test", submission={"port": 25}) == "old-server-port"
+    assert change(host="old.test", security="starttls") is None
+    domain("server", "--smtp-port", 2525)
+    assert (change(split_delivery=True), change(smtp_host="victim.test")) == (None, "old-server-port")
+
+
+@pytest.mark.parametrize("scope", ["all", "domain"])
+def test_no_token_chooses_whose_old_password_an_account_gets(server, scope):
+    domain, preparing = Moving(server), Moving(server, "preparing")
+    assert domain.asks("PATCH", "/migration/server", {"host": "old.test"}) == 200
+    root, mine = Tenant(server).create("root", role="operator"), f"mine@{domain.name}"
+    wanted = {"name": "n"} | ({"domain": domain.name} if scope == "domain" else {})
+    ask = bearer(server, call(server, root, "POST", "/api-tokens", wanted)[1]["secret"])
+    ask("POST", f"/domains/{domain.name}/migration/batches", {"accounts": [domain.ann], "login": mine, "password": SECRET})
+    assert ask("PUT", f"/accounts/{domain.ann}/addresses/{mine}") < 300
+    assert ask("DELETE", f"/accounts/{domain.ann}/addresses/{domain.ann}") == 409
+    assert [ask("PATCH", f"/accounts/{domain.admin['username']}/migration", {"moved": moved}) for moved in (True, False)] == [200, 409]
+    if scope == "all":
+        assert ask("POST", "/imap-imports", {"host": "old.test", "account": domain.bob, "login": mine, "password": SECRET}) == 200
+        assert console(server, "GET", f"/imap-imports?domain={domain.name}")["items"][0]["login"] == mine
+        assert ask("POST", f"/domains/{preparing.name}/rename", {"name": f"other-{preparing.name}"}) == 409
+    assert {one["login"] for one in domain("list")} == {f"admin@{domain.name}", domain.ann, domain.bob}
+
+
+def test_an_operators_master_user_trusts_no_name_from_a_live_domain(server, silent):
+    tenant = Tenant(server)
+    made, run = f"victim@{tenant.name}", lambda command, *more, **options: cli(server, "migration", command, tenant.name, *more, **options)
+    assert call(server, tenant.admin, "POST", "/accounts", {"address": made})[0] < 300
+    cli(server, "domain", "change", tenant.name, "--state", "migrating")
+    run("server", *silent, "--master", "m", "--password-stdin", input=SECRET)
+    cli(server, "migration", "mark", made, "--unmoved")
+    assert start_error(server, tenant.name, made) == "old-login-unconfirmed"
+    run("start", made, "--login", made)
+    cli(server, "migration", "cancel", made)
+
+
 def test_an_attempted_import_does_not_choose_the_mailbox_that_a_master_user_opens(server):
     domain = Moving(server)
     assert domain.asks("PATCH", "/migration/server", {"host": "old.test", "master": "m", "password": SECRET}) == 200
@@ -177,6 +230,7 @@ def test_undo_restore_and_images_send_no_account_back(new_server, silent, tmp_pa
     domain, expected = Moving(server), {"admin": "moved", "ann": "moved", "bob": "unmoved"}
     settings = domain("server", *silent, "--master", "m", "--password-stdin", input=SECRET)["server"]
     domain("start", domain.bob, "--login", "chosen")
+    delete(server, "account", domain.create("gone")["username"], "--purge")
     repository(server, "create")
     cli(server, "migration", "mark", domain.ann)
 
@@ -185,7 +239,10 @@ def test_undo_restore_and_images_send_no_account_back(new_server, silent, tmp_pa
     done = other.command("backup", "import", *map(str, image), check=False)
     assert done.returncode == 1 and "old server is not imported" in done.stdout, done
     assert phases(other, domain.name) == expected and cli(other, "migration", "status", domain.name)["server"] is None
+    assert "directory/RetiredLogin" in dump(other, domain.bob)
     assert cli(other, "migration", "show", domain.bob)["login"] == domain.bob
+    cli(other, "migration", "server", domain.name, *silent, "--master", "m", "--password-stdin", input=SECRET)
+    assert start_error(other, domain.name, domain.bob) == "old-login-unconfirmed"
 
     delete(server, "domain", domain.name)
     cli(server, "deleted", "restore", "domain", domain.name)
@@ -195,7 +252,9 @@ def test_undo_restore_and_images_send_no_account_back(new_server, silent, tmp_pa
         repository(server, "restore", f"--{kind}", name)
         assert phases(server, domain.name) == expected and domain("status")["server"] == settings
 
+    assert "directory/RetiredLogin" in dump(server, domain.bob)
     domain("finish", "--force")
+    assert "directory/RetiredLogin" not in dump(server, domain.bob)
     delete(server, "domain", domain.name, "--purge")
     repository(server, "restore", "--domain", domain.name)
     assert (domain("status")["state"], domain("status")["server"]) == ("live", None)

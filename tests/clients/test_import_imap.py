@@ -95,11 +95,14 @@ class Account:
         return cli(self.new, "import", "imap", *(host or self.old.host()), "--account", self.address, "--login", self.name,
                    "--password-stdin", "--wait", *options, status=status, input=password)[0]
 
-    def move(self, status=0, port=None):
+    def migrate(self, port=None):
         host = dict(zip(*[iter(self.old.host())] * 2))
         cli(self.new, "migration", "server", self.domain, "--host", host["--host"], "--imap-port", port or host["--port"],
             "--security", host.get("--security", "tls"), *self.pop3, "--no-submission", "--forget-passwords")
         cli(self.new, "domain", "update", self.domain, "--state", "migrating")
+
+    def move(self, status=0, port=None):
+        self.migrate(port)
         cli(self.new, "migration", "start", self.domain, self.address, "--login", self.name, "--password-stdin", "--wait",
             status=status, input=PASSWORD)
         return cli(self.new, "migration", "show", self.address)

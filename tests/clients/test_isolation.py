@@ -58,11 +58,12 @@ max_backoff = "{BACKOFF_SECONDS}s"
 
 
 def play(server, relay, seed, rounds):
-    site = Site(server, relay)
+    site = Site(server, relay, Relay())
     try:
         Run(site, seed).play(rounds)
     finally:
         site.close_sessions()
+        site.old.close()
 
 
 def test_a_short_run_keeps_the_invariants(relay, options, new_server):

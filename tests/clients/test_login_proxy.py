@@ -18,7 +18,9 @@ from tenants import Tenant, call, console, home
 from test_credentials import Browser, app_password, cli, enable
 from test_import_dovecot import mbsync
 from test_relay import queued
+from test_scram import PROTOCOLS as SCRAM_PROTOCOLS
 from test_scram import Client, encode
+from test_scram import accepted as scram_logins
 
 DOMAIN, PASSWORD = "moving.test", 'an old "pass\\word" {5}'
 ADDRESSES = [f"user{number}@{DOMAIN}" for number in range(40)]
@@ -30,6 +32,7 @@ scram = true
 failure_delay = 0
 failures_per_address = {FAILURES_MAX}
 exempt_networks = ["127.0.0.1/32"]
+[limits]
 [public]
 hostname = "mail.example.net"
 """
@@ -289,9 +292,17 @@ def test_an_app_password_opens_only_a_mailbox_whose_password_was_proved(server, 
 
 def test_a_deleted_account_is_locked_out(server, user):
     name = cli(server, "account", "show", user["address"])["username"]
+    other = user | {"username": next(UNUSED)}
+    server.command("account", "login-name", "add", name, other["username"])
     server.command("account", "delete", name, "--confirm", name)
     settle(server)
-    assert results(server, user) == {"wrong"}
+    assert results(server, user) == results(server, other) == {"wrong"}
+    server.command("erase", "account", name, "--confirm", name)
+    server.command("alias", "create", user["address"], f"admin@{DOMAIN}")
+    settle(server)
+    assert results(server, user) == results(server, other) == {"wrong"}
+    server.command("alias", "delete", user["address"])
+    assert results(server, create(server, user["address"])) == {"ok"}
 
 
 def test_a_hold_cannot_be_evaded_through_the_old_server(server, user):
@@ -302,6 +313,36 @@ def test_a_hold_cannot_be_evaded_through_the_old_server(server, user):
         client.sendmail(user["address"], ["joe@far.test"], MESSAGE)
     assert [bool(entry["hold"]) for entry in queued(server)] == [True]
     assert session.file.read().startswith("421 ")
+
+
+@pytest.mark.parametrize("scope", ["account", "domain", "customer"])
+def test_a_limit_cannot_be_evaded_through_the_old_server(server, user, scope):
+    limit = ("sender", "limit", user["address"]) if scope == "account" else (scope, "sending", DOMAIN)
+    session = Login(server, user, "submissions")
+    assert session.result == "ok"
+    server.command(*limit, "--recipients-per-day", "1")
+    try:
+        assert session.file.read().startswith("421 ")
+        settle(server)
+        again = Login(server, user, "submissions")
+        assert again.say(f"MAIL FROM:<{user['address']}>").startswith("250 ")
+        again.say("RCPT TO:<joe@far.test>")
+        assert "Sending limit exceeded" in again.say("RCPT TO:<sue@far.test>")
+    finally:
+        server.command(*limit, "--recipients-per-day", "default")
+
+
+def test_scram_is_only_hidden_and_only_under_shared_host_names(server, user):
+    tenant = Tenant(server)
+    for domain in (tenant.name, DOMAIN):
+        server.command("domain", "change", domain, "--imap-host", f"imap.{domain}")
+    settle(server)
+    assert scram_logins(server, tenant.ann) == set(SCRAM_PROTOCOLS)
+    assert scram_logins(server, user | {"password": user["generated"]}) == set()
+    for protocol in SCRAM_PROTOCOLS:
+        for name in (f"imap.{tenant.name}", f"mail.{tenant.name}", f"imap.{DOMAIN}", "localhost"):
+            with Client(server, protocol, name) as client:
+                assert ("SCRAM" in client.offer) == (name == f"imap.{tenant.name}"), (protocol, name)
 
 
 def test_an_address_without_an_account_is_proxied_until_it_has_one(server, old):

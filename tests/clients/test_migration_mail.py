@@ -5,6 +5,7 @@ import contextlib
 import email.utils
 import itertools
 import json
+import smtplib
 import socket
 import time
 
@@ -193,6 +194,63 @@ def test_postfix_gets_the_mail_of_unmoved_and_verified_recipients(node, world, o
         assert len(stored(node, site.bob)) == 1 and not provider.relayed() and not world.messages
 
 
+def test_generated_addresses_yield_to_the_old_server_that_has_them(node, old):
+    site = Moving(node, old.port)
+    admin, theirs = site.admin | {"address": site.at("admin")}, [*map(site.at, ["abuse", "admin", "postmaster"])]
+    old.answers[site.at("webmaster")] = ["550 5.1.1 User unknown"] * 9
+    site.run("alias", "change", site.at("hostmaster"), "--add", site.at("ann"))
+    write(node, *theirs)
+    assert reached(node, old) == theirs and not stored(node, admin)
+    assert site.explain("abuse") == ["accepted", "old-server"] and site.explain("webmaster") == ["accepted", "passed", "mailbox"]
+    old.messages.clear()
+    write(node, site.at("webmaster"))
+    write(node, site.at("hostmaster"))
+    site.run("account", "send-settings", site.at("admin"))
+    site.run("migration", "mark", site.at("admin"))
+    write(node, site.at("admin"))
+    assert reached(node, old) == [site.at("ann")] and len(stored(node, admin)) == 4
+
+
+def test_postmaster_accepts_mail_without_the_old_server(node):
+    site = Moving(node)
+    assert rcpt(node, site.at("abuse")) == "250 2.1.5"
+    site.point(free_port("127.0.0.1"))
+    assert rcpt(node, site.at("abuse")) == "450 4.1.1"
+    write(node, site.at("postmaster"))
+    assert len(stored(node, site.admin)) == 1
+
+
+def test_an_unmoved_account_gets_one_copy_of_a_message_with_two_verdicts(new_server, old):
+    """With one shard, the copies for ann and bob behind the alias share a queue entry."""
+    node = new_server(accounts=1, shards=1)
+    site = Moving(node, old.port)
+    names = [*map(site.at, ["ann", "bob", "carl"])]
+    site.run("alias", "create", site.at("team"), *names)
+    for address in names[:2]:
+        site.run("filter", "policy", "--account", address, "--deny", STRANGER)
+    for to in (["ann", "team", "carl"], ["team", "ann"]):
+        old.messages.clear()
+        write(node, *map(site.at, to))
+        assert reached(node, old) == names
+        assert sorted(address for _, (address,), text in old.messages if b"X-Spam-Flag: YES" in text) == names[:2]
+
+
+def test_guests_see_no_folder_of_an_unmoved_owner(node):
+    site = Moving(node)
+    site.run("migration", "mark", site.at("bob"))
+    site.run("account", "acl", "set", site.at("ann"), site.at("bob"), "lrswite")
+    folder = f'"Other Users/{site.at("ann")}/INBOX"'
+
+    def access():
+        with mail.imap(node, site.bob) as client:
+            is_listed = any(client.list('""', '"Other Users/*"')[1])
+            return is_listed, client.append(folder, None, None, b"Subject: x\r\n\r\ny\r\n")[0], client.select(folder)[0]
+
+    assert access() == (False, "NO", "NO")
+    site.run("migration", "mark", site.at("ann"))
+    assert access() == (True, "OK", "OK")
+
+
 def give_rules(site):
     """Returns the foreign addresses to which a stranger's message for ann then leads."""
     site.run("account", "bcc", site.at("ann"), "copy@far.test")
@@ -306,6 +364,22 @@ def test_a_hold_stops_mail_for_the_old_server(node, old):
     assert reached(node, old) == [site.at("ann"), site.at("carl")]
 
 
+def test_mail_for_a_customers_old_server_counts_as_its_forwards(new_server, world, old):
+    node = new_server(accounts=1, shards=1, config=settings(world.port) + '[limits]\n[egress]\nallow_networks = ["127.0.0.0/8"]\n')
+    site = Moving(node)
+    assert call(node, site.admin, "PATCH", f"/domains/{site.name}/migration/server", {"host": "127.0.0.1"})[0] == 200
+    site.run("migration", "server", site.name, "--smtp-port", old.port)
+    site.run("domain", "sending", site.name, "--forwarded-recipients-per-hour", 2)
+    one = node.nodes[0]
+    write(one, site.at("ann"), site.at("carl"))
+    for name, by in [("ann", None), ("carl", None), ("ann", site.admin | {"address": site.at("admin")})]:
+        with pytest.raises(smtplib.SMTPDataError, match="Forwarding limit exceeded"):
+            write(one, site.at(name), by=by)
+    site.run("migration", "server", site.name, "--host", "127.0.0.1", "--smtp-port", old.port, "--master", "m", "--password-stdin", input="x")
+    write(one, site.at("bob"))
+    assert reached(node, old) == [*map(site.at, ["ann", "bob", "carl"])]
+
+
 def test_mail_survives_an_old_server_that_is_this_server(node, world, old):
     site, (host, port) = Moving(node), node.address("smtp")
     site.point(port, "--smtp-host", host)
@@ -365,3 +439,14 @@ def test_a_relay_route_takes_the_unknown_recipients_of_a_hosted_domain(new_serve
         write(node, "carl@split.test", "postmaster@split.test", by=node.accounts[0])
         assert len(mail.wait_for(lambda: provider.messages("carl@split.test"))) == len(stored(node, admin)) == 1
         assert rcpt(node, "nobody@split.test") == rcpt(node, "carl+x%far.test@split.test") == "550 5.1.1"
+
+
+def test_a_route_that_only_covers_a_hosted_domain_is_reported(new_server):
+    rules = ['recipient_domains = ["*.wide.test"]', 'recipient_domains = ["named.wide.test"]',
+             'recipient_domains = ["narrow.test"]\nsender_domains = ["far.test"]']
+    node = new_server(config="".join(f'[[relay.routes]]\n{rule}\nhost = "127.0.0.1:9"\n' for rule in rules))
+    for name in ("named.wide.test", "covered.wide.test", "narrow.test"):
+        console(node, "POST", "/domains", {"name": name, "plan": "large"})
+    warnings = lambda: "".join(line for line in node.nodes[0].whole_log().splitlines() if "has no effect" in line)
+    mail.wait_for(lambda: "covered.wide.test" in warnings() and "narrow.test" in warnings(), "the warnings")
+    assert "named.wide.test" not in warnings() and warnings().count("covered.wide.test") == 1

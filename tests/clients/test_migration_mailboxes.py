@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import poplib
 
 import pytest
 
@@ -16,12 +17,35 @@ from test_import_imap import PASSWORD, Account, Namespaces, cyrus, new, running 
 from test_import_imap import test_the_store_is_consistent_after_all_imports as check_store
 
 pytestmark = needs(*PROGRAMS)
-NAMES = "files login login@old.example both both@old.example large drained tested unlisted merged renamed special empty".split()
+NAMES = """files login login@old.example both both@old.example large drained tested unlisted merged renamed special empty
+           mixed spelled-files spelled-imap denied polling ids""".split()
+
+
+class Denying(Namespaces):
+    """Refuses the users in the file `deny.pop3` in that protocol."""
+
+    def settings(self):
+        text = super().settings()
+        block = (f"passdb deny {{\n  driver = passwd-file\n  passwd_file_path = {self.folder}/deny.%{{protocol}}"
+                 if "dovecot_config_version" in text else f"passdb {{\n  driver = passwd-file\n  args = {self.folder}/deny.%s")
+        for protocol in ("imap", "pop3"):
+            (self.folder / f"deny.{protocol}").touch()
+        return text.replace("passdb", block + "\n  deny = yes\n}\npassdb", 1)
+
+    def deny(self, account):
+        def is_denied():
+            (self.folder / "deny.pop3").write_text(f"{account.name}\n")
+            try:
+                self.pop3(account.source).quit()
+            except poplib.error_proto:
+                return True
+
+        mail.wait_for(is_denied, "the refusal of POP3", 30)
 
 
 @pytest.fixture(scope="module")
 def dovecot():
-    yield from running(Namespaces("".join(f"{name}:{{PLAIN}}{PASSWORD}\n" for name in NAMES)))
+    yield from running(Denying("".join(f"{name}:{{PLAIN}}{PASSWORD}\n" for name in NAMES)))
 
 
 def copy_files(account, *options, status=0):
@@ -51,6 +75,54 @@ def test_a_move_continues_an_earlier_import(dovecot, new, way):
     assert state(new, account.target) == state(dovecot, account.source)
     there, here = account.unique_ids()
     assert here == there
+
+
+def test_an_import_by_imap_continues_that_of_the_files_but_not_the_reverse(dovecot, new):
+    account = Account(dovecot, new, "mixed")
+    with account.there() as client:
+        ok(client.create("Work"))
+        append(client, "INBOX", *map(text, range(3))), append(client, "Work", text("work"))
+        copy_files(account)
+        append(client, "INBOX", text("later"))
+        expunge(client, "INBOX", "2")
+    assert account.copy()["added"] == 1
+    assert "continue with that import" in str(copy_files(account, status=1))
+    account.assert_equal()
+
+
+@pytest.mark.parametrize("way", ["files", "imap"])
+def test_a_decomposed_folder_name_keeps_its_spelling(dovecot, new, way):
+    account, decomposed, composed = Account(dovecot, new, f"spelled-{way}"), "E&AwE-te&AwE-", "&AMk-t&AOk-"
+    with account.there() as client:
+        for name in (decomposed, f"{decomposed}.No&Aws-l", "caf&AOk-"):
+            ok(client.create(f'"{name}"')), ok(client.subscribe(f'"{name}"'))
+            append(client, name, text(name))
+    state(dovecot, account.source)
+    copy_files(account) if way == "files" else account.copy()
+    cli(new, "account", "folder-naming", account.address, "--separator", ".")
+    account.assert_equal()
+    with account.here() as client:
+        append(client, decomposed, text("one")), append(client, composed, text("other"))
+    assert len(account.bodies()[decomposed]) == 3
+
+
+def test_an_account_that_is_denied_pop3_moves(dovecot, new):
+    account = Account(dovecot, new, "denied", migrates=True)
+    account.drop("cur/1.a:2,", text("one"))
+    dovecot.deny(account)
+    assert "denies POP3" in str(account.move()["notes"])
+    account.assert_equal()
+
+
+def test_a_refusal_of_pop3_stops_the_move_of_an_account_with_a_pop3_client(dovecot, new):
+    account = Account(dovecot, new, "polling", migrates=True)
+    account.drop("cur/1.a:2,", text("one"))
+    cli(new, "account", "login-name", "add", account.address, account.name)
+    account.migrate()
+    mail.pop3(new, account.target).quit()
+    mail.wait_for(lambda: "pop3" in new.command("session", "history", account.address).stdout.lower(), "the history")
+    dovecot.deny(account)
+    assert "POP3" in str(account.move(status=1))
 
 
 def test_a_large_folder_is_taken_over_and_an_excluded_one_stays(dovecot, new):
@@ -152,6 +224,18 @@ def test_pop3_ids_are_read_without_an_option_or_reported(cyrus, new):
             assert ("--pop3" in str(notes)) == (name == "imap")
     there, here = account.unique_ids()
     assert here == there
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="the standard ports need root")
+def test_dovecots_own_format_of_pop3_ids_needs_no_option(dovecot, new):
+    account, host = Account(dovecot, new, "ids"), "127.0.0.1"
+    account.drop("cur/1.a:2,", text("one"))
+    with contextlib.ExitStack() as stack:
+        for name, port in (("imaps", 993), ("pop3s", 995)):
+            stack.callback(Relay(lambda name=name: (host, dovecot.ports[name]), (host, port)).close)
+        account.copy(host=["--host", host])
+    there, here = account.unique_ids()
+    assert here == there and list(there) == [b"1.a"]
 
 
 def test_the_store_is_consistent_after_all_moves(new):

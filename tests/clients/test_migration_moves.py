@@ -4,12 +4,14 @@ import contextlib
 import imaplib
 import itertools
 import signal
+import subprocess
 import threading
 
 import pytest
 
 import clustered
 import mail
+from backups import Repository
 from clustered import text
 from conftest import needs
 from mail import wait_for
@@ -221,6 +223,41 @@ def test_a_move_outlasts_an_outage_of_the_old_server(move, new):
     move.old.resume()
     move.reach("moved")
     move.expect(new, "one", "two")
+
+
+@needs("doveadm")
+def test_a_restore_of_everything_reports_the_accounts_that_return_and_they_move_again(move, new, tmp_path):
+    old, repository = move.old, Repository(tmp_path)
+    move.migrate(new)
+    cli(new, "domain", "create", "later.test", "--plan", "any", "--state", "preparing")
+    move.stall("switching")
+    repository(new, "create")
+    move.release()
+    move.reach("moved")
+    move.send(new, "lost")
+    move.expect(new, "one", "two", "lost")
+    seen = state(new, move.account)
+    new.stop()
+
+    (tmp_path / "restored").mkdir()
+    node = move.new = Node(tmp_path / "restored", demo=False, config=config(old))
+    notes = {one["object"]: one["reason"] for one in repository.offline("restore", "--all", data=node.data)["left_out"]}
+    assert "accounts on the old server: 1" in notes[DOMAIN] and "stopped" in notes[JANE] and "refused" in notes["later.test"]
+    subprocess.run(["doveadm", "-c", old.folder / "dovecot.conf", "mailbox", "update", "-u", JANE,
+                    "--min-next-uid", "1000000", "INBOX"], check=True)
+    node.start()
+    try:
+        assert move.show()["phase"] == "unmoved"
+        move.send(node, "three")
+        move.expect(old, "one", "two", "three")
+        move.start("--wait")
+        move.send(node, "four")
+        move.expect(node, "one", "two", "three", "four")
+        again = state(node, move.account)
+        assert all(again[name][0] == seen[name][0] for name in seen) and again["Work"][3] == seen["Work"][3]
+        assert list(again["INBOX"][3]) == [1, 2, 1_000_000, 1_000_001]
+    finally:
+        node.stop()
 
 
 def test_the_next_leader_continues_in_every_phase(move, three):

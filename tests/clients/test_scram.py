@@ -49,7 +49,7 @@ def encode(data):
 class Client:
     """A connection with TLS that is ready to log in. Each method sends one message of RFC 5802."""
 
-    def __init__(self, server, protocol="imap"):
+    def __init__(self, server, protocol="imap", name="localhost"):
         listener, self.command, self.more, self.success = PROTOCOLS[protocol]
         self.quote = '"' if protocol == "managesieve" else ""
         self.socket = socket.create_connection(server.address(listener), timeout=60)
@@ -57,7 +57,9 @@ class Client:
         if protocol == "managesieve":
             self.read_until("OK")
             assert self.say("STARTTLS").startswith("OK")
-        self.socket = server.tls().wrap_socket(self.socket, server_hostname="localhost")
+        context = server.tls()
+        context.check_hostname = name == "localhost"
+        self.socket = context.wrap_socket(self.socket, server_hostname=name)
         self.file = self.socket.makefile("rb")
         self.offer = self.read_until("OK" if self.quote else "")
         if protocol in ("pop3", "submission"):

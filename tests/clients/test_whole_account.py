@@ -22,7 +22,7 @@ from whole_account import CONFIG, cli, declared, dump, fill
 TRANSIENT = {"directory/ShardMove", "directory/AwaitsData", "directory/DeletedAccount", "directory/DeletedDomain",
              "directory/Detached", "mailbox/Purging"}
 # A migration excludes renames and moves, so test_domain_states.py covers its tables.
-TRANSIENT |= {"directory/OldServer", "directory/Migration", "directory/OldPassword"}
+TRANSIENT |= {"directory/OldServer", "directory/Migration", "directory/OldPassword", "directory/RetiredLogin"}
 # Longer than the intervals at which sign-ins are recorded and notices are sent.
 QUIET_SECONDS = 1.5
 # The keys of the rows that belong to the account, and not to its domain or customer.

@@ -239,6 +239,7 @@ TESTS = {
     "test_milter.py::test_verdicts": "default three_nodes",
     "test_monitoring.py": "full cluster",
     "test_host_names.py": "full",
+    "test_host_names_recovery.py": "full cluster",
     "test_service_mail.py": "full",
     "test_notices.py": "full any_driver",
     "test_operation.py": "default any_driver",

@@ -36,6 +36,7 @@ pub(crate) fn start(
     let sender = Sender::new(mail.store().clone(), acceptor.clone(), mail.wakeup(), settings);
     peers.start(jobs);
     Sender::start_dnssec_probe(services.net.resolver(), jobs);
+    sender.start_route_check(jobs);
     mail.start_message_log(&config.message_log, jobs);
     auth.start(jobs);
     services.sign_ins.start(jobs);

@@ -202,7 +202,7 @@ impl Node {
         startup.end().await;
         let bound =
             listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs)?;
-        services.certificates.start_renewal(&mut jobs);
+        services.certificates.start_renewal(config.listen.has_reverse_proxy(), &mut jobs);
         estafette_api::run_erasures(&protocols.api, &mut jobs);
         let api = protocols.api.services();
         let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut jobs)?;

@@ -49,6 +49,8 @@ pub struct Folder {
     pub path: PathBuf,
     /// The corresponding mailbox. Several folders may have the same one.
     pub mailbox: MailboxName,
+    /// The name of that mailbox before Unicode normalization, if the folder has spelled it otherwise.
+    pub spelling: Option<String>,
     /// False if the tree has a subscription file that does not list the folder.
     pub subscribed: bool,
 }
@@ -163,7 +165,7 @@ impl Tree {
         }
         let mailbox = naming.base.clone().unwrap_or_else(MailboxName::inbox);
         let mut tree = walk.finish(&Naming { base: Some(mailbox.clone()), keep_names: true }, mbox_levels);
-        tree.folders.insert(0, Folder { path: root.to_owned(), mailbox, subscribed: true });
+        tree.folders.insert(0, Folder { path: root.to_owned(), mailbox, spelling: None, subscribed: true });
         Ok(tree)
     }
 }
@@ -302,7 +304,10 @@ impl<'a> Walk<'a> {
             }
             let subscribed =
                 levels.is_empty() || subscriptions.as_ref().is_none_or(|all| all.contains(&levels));
-            folders.push(Folder { path, mailbox, subscribed });
+            let is_spelling =
+                |text: &String| text != mailbox.as_str() && MailboxName::parse(text).as_ref() == Ok(&mailbox);
+            let spelling = Some(levels.join("/")).filter(is_spelling);
+            folders.push(Folder { path, mailbox, spelling, subscribed });
         }
         Tree { folders, remarks: self.remarks }
     }

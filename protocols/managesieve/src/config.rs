@@ -30,6 +30,8 @@ pub struct Config {
     pub require_tls_for_auth: bool,
     /// Whether SCRAM-SHA-256 is offered besides PLAIN and LOGIN.
     pub offer_scram: bool,
+    /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
+    pub hide_scram: bool,
     /// The total time allowed for logging in.
     pub login_timeout: Duration,
     /// The inactivity timeout after login. RFC 5804 §1.2 requires at least 30 minutes.
@@ -51,6 +53,7 @@ impl Default for Config {
             script_max_bytes: 64 * 1024,
             require_tls_for_auth: true,
             offer_scram: false,
+            hide_scram: false,
             login_timeout: Duration::from_secs(60),
             idle_timeout: Duration::from_secs(30 * 60),
             auth_failures_max: 3,

@@ -76,6 +76,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::hide_scram`] for this session.
+    pub fn hide_scram(&mut self, is_hidden: bool) {
+        if self.config.hide_scram != is_hidden {
+            Arc::make_mut(&mut self.config).hide_scram = is_hidden;
+        }
+    }
+
     fn is_authenticated(&self) -> bool {
         matches!(self.state, State::Authenticated(_))
     }
@@ -147,7 +154,11 @@ impl Session {
     fn capabilities(&mut self, text: &str, out: &mut Out) {
         let line = |name: &str, value: &str| format!("\"{name}\" {}\r\n", string(value));
         let config = &self.config;
-        let mechanisms = if self.passwords_allowed() { Mechanism::names(config.offer_scram) } else { &[] };
+        let mechanisms = if self.passwords_allowed() {
+            Mechanism::names(config.offer_scram && !config.hide_scram)
+        } else {
+            &[]
+        };
         let mut lines = vec![
             line("IMPLEMENTATION", &config.implementation),
             line("SIEVE", &config.extensions),

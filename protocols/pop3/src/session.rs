@@ -114,6 +114,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::hide_scram`] for this session.
+    pub fn hide_scram(&mut self, is_hidden: bool) {
+        if self.config.hide_scram != is_hidden {
+            Arc::make_mut(&mut self.config).hide_scram = is_hidden;
+        }
+    }
+
     /// Creates a proxied session that another node has authenticated. It opens the maildrop and
     /// sends the login response, and closes if that fails.
     pub fn proxied(config: Arc<Config>, account: AccountId) -> Session {
@@ -270,7 +277,7 @@ impl Session {
         );
         if self.passwords_allowed() {
             text.push_str("USER\r\nSASL ");
-            text.push_str(&Mechanism::names(self.config.offer_scram).join(" "));
+            text.push_str(&Mechanism::names(self.config.offer_scram && !self.config.hide_scram).join(" "));
             text.push_str("\r\n");
         }
         if self.stls_allowed() {

@@ -2,17 +2,21 @@
 //!
 //! Stored names always have `/` and no prefix. `INBOX` and the mailboxes of other users never have the
 //! prefix. Within a level, the separator of the other side becomes a character that resembles it.
+//! Stored names are in NFC, and a level that an old server had in another form keeps that spelling.
 //!
 //! Invariant: the characters are permuted, so different stored names have different client names, and
-//! [`FolderNaming::to_stored`] reverses [`FolderNaming::to_client`].
+//! [`FolderNaming::to_stored`] reverses [`FolderNaming::to_client`] up to normalization.
 
 use crate::{MailboxName, SEPARATOR};
 use estafette_record::{Decode, Encode};
+use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// The first level of the names of other users' mailboxes.
 pub const OTHER_USERS: &str = "Other Users";
 /// The longest prefix in bytes.
 const PREFIX_MAX_BYTES: usize = 64;
+/// The most levels whose spelling is kept. Every node has them in memory.
+const SPELLINGS_MAX: usize = 64;
 /// Stands for `/` within a level of a stored name.
 const DIVISION_SLASH: char = '\u{2215}';
 /// The separators other than `/`, each with its substitute within a level of a client's name.
@@ -25,6 +29,8 @@ const SUBSTITUTES: [(char, char); 5] =
 pub struct FolderNaming {
     #[n(0)] separator: char,
     #[n(1)] prefix: String,
+    /// The levels that clients know in a form other than NFC, such as `e` and U+0301 for `é`.
+    #[n(2)] spellings: Option<Vec<String>>,
 }
 
 /// The reason why a separator or a prefix cannot be used.
@@ -55,7 +61,7 @@ impl FolderNaming {
         if separator != SEPARATOR && !SUBSTITUTES.iter().any(|(known, _)| *known == separator) {
             return Err(NamingError::Separator);
         }
-        let bare = FolderNaming { separator, prefix: String::new() };
+        let bare = FolderNaming { separator, ..FolderNaming::default() };
         if prefix.is_empty() {
             return Ok(bare);
         }
@@ -64,17 +70,17 @@ impl FolderNaming {
             && !prefix.contains(['*', '%'])
             && !is_unprefixed(prefix, separator);
         match MailboxName::parse(&bare.stored_level(prefix)) {
-            Ok(root) if is_usable => Ok(FolderNaming {
-                separator,
-                prefix: format!("{}{separator}", bare.to_client(root.as_str())),
-            }),
+            Ok(root) if is_usable => {
+                Ok(FolderNaming { prefix: format!("{}{separator}", bare.to_client(root.as_str())), ..bare })
+            }
             _ => Err(NamingError::Prefix),
         }
     }
 
     /// The naming of stored names, which is the default.
     pub fn stored() -> &'static FolderNaming {
-        static STORED: FolderNaming = FolderNaming { separator: SEPARATOR, prefix: String::new() };
+        static STORED: FolderNaming =
+            FolderNaming { separator: SEPARATOR, prefix: String::new(), spellings: None };
         &STORED
     }
 
@@ -88,6 +94,31 @@ impl FolderNaming {
         &self.prefix
     }
 
+    /// Returns this separator and prefix with the spellings of `other`.
+    #[must_use]
+    pub fn with_spellings_of(self, other: &FolderNaming) -> FolderNaming {
+        FolderNaming { spellings: other.spellings.clone(), ..self }
+    }
+
+    /// Returns a naming that also shows the levels of `path` as they are spelled there. `path` is a valid
+    /// stored name, apart from normalization. `None` if nothing changes, or if 64 spellings are kept.
+    pub fn with_spellings_in(&self, path: &str) -> Option<FolderNaming> {
+        let mut naming = self.clone();
+        for level in path.split(SEPARATOR).filter(|level| !is_nfc(level)) {
+            let canonical: String = level.nfc().collect();
+            if naming.spelled(&canonical) == canonical {
+                let all = naming.spellings.get_or_insert_default();
+                all.extend((all.len() < SPELLINGS_MAX).then(|| level.to_owned()));
+            }
+        }
+        Some(naming).filter(|naming| naming != self)
+    }
+
+    fn spelled<'a>(&'a self, level: &'a str) -> &'a str {
+        let mut all = self.spellings.iter().flatten().filter(|_| !level.is_ascii());
+        all.find(|one| one.nfc().eq(level.chars())).map_or(level, String::as_str)
+    }
+
     /// Whether clients see the stored names.
     pub fn is_default(&self) -> bool {
         self == FolderNaming::stored()
@@ -95,8 +126,12 @@ impl FolderNaming {
 
     /// Converts a stored name. The empty name, which stands for the server, stays empty.
     pub fn to_client(&self, stored: &str) -> String {
-        let prefix = if is_unprefixed(stored, SEPARATOR) { "" } else { self.prefix() };
-        prefix.chars().chain(stored.chars().map(|c| self.permuted(c, 1))).collect()
+        let mut name = if is_unprefixed(stored, SEPARATOR) { String::new() } else { self.prefix.clone() };
+        for (position, level) in stored.split(SEPARATOR).enumerate() {
+            name.extend((position > 0).then_some(self.separator));
+            name.extend(self.spelled(level).chars().map(|c| self.permuted(c, 1)));
+        }
+        name
     }
 
     /// Converts a client's name without validating it. Returns `None` if it lacks the prefix.
@@ -163,6 +198,13 @@ mod tests {
         }
         assert_eq!(naming.to_stored("Inbox.a").unwrap(), "a");
         assert_eq!(naming.to_stored("Archive"), None);
+    }
+
+    #[test]
+    fn a_level_keeps_its_first_spelling() {
+        let naming = FolderNaming::new('.', "").unwrap().with_spellings_in("a/E\u{301}te\u{301}").unwrap();
+        assert_eq!(naming.to_client("Été/b/Été/Étés"), "E\u{301}te\u{301}.b.E\u{301}te\u{301}.Étés");
+        assert_eq!(naming.with_spellings_in("Été/E\u{301}té"), None);
     }
 
     #[test]

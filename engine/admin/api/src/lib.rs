@@ -210,6 +210,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
 fn mailbox_paths() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .merge(accounts::attachments::routes())
+        .merge(accounts::import::mirror::mailbox_routes())
         .merge(accounts::own_account::mailbox_routes())
         .merge(mail::quarantine::routes())
 }

@@ -38,6 +38,7 @@ use estafette_node::Peers;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_reactor::tls::Certificates;
 use source::Source;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -91,6 +92,8 @@ pub struct CertificateService {
     net: Net,
     source: Arc<Source>,
     files: OnceLock<Arc<Certificates>>,
+    /// Whether a reverse proxy terminates TLS for the pages.
+    is_proxied: AtomicBool,
 }
 
 impl CertificateService {
@@ -102,8 +105,17 @@ impl CertificateService {
         let source = Arc::new(Source::new(peers.directory().clone(), [names, server_names.clone()].concat()));
         server_names.sort();
         server_names.dedup();
-        let (settings, files) = (settings.clone(), OnceLock::new());
-        Arc::new(CertificateService { settings, hostname, server_names, peers, net, source, files })
+        let (settings, files, is_proxied) = (settings.clone(), OnceLock::new(), AtomicBool::new(false));
+        Arc::new(CertificateService {
+            settings,
+            hostname,
+            server_names,
+            peers,
+            net,
+            source,
+            files,
+            is_proxied,
+        })
     }
 
     /// Supplies the directory's certificates to the listeners that use `files`.
@@ -113,8 +125,10 @@ impl CertificateService {
     }
 
     /// Starts the renewal job. The listeners must be bound, because the CA connects to them at
-    /// once, and a failed validation is not tried again for minutes.
-    pub fn start_renewal(self: &Arc<Self>, jobs: &mut Jobs) {
+    /// once, and a failed validation is not tried again for minutes. `is_proxied` says whether a reverse
+    /// proxy terminates TLS for the pages.
+    pub fn start_renewal(self: &Arc<Self>, is_proxied: bool, jobs: &mut Jobs) {
+        self.is_proxied.store(is_proxied, Ordering::Relaxed);
         renewal::start(self, jobs);
         own_hosts::start(self, jobs);
     }

@@ -1,6 +1,8 @@
 //! Finds out which of the domains' own host names work, and records that in the directory.
 //!
 //! A name works if the server has a certificate for it, and all its addresses are the server's.
+//! A reverse proxy has its own certificates and addresses, so behind one the webmail name of a live domain
+//! always works. That of another domain may still lead to the old server.
 //!
 //! Invariants:
 //! - A failed look-up changes nothing, and an unchanged result costs no log entry.
@@ -10,13 +12,14 @@ use crate::renewal::own_addresses;
 use crate::schedule::MINUTE_MS;
 use crate::source::select;
 use crate::{CertificateService, Error, now_ms};
-use estafette_directory::{Change, HostingChange, WorkingHost};
+use estafette_directory::{Change, DomainState, HostService, HostingChange, WorkingHost};
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
 use estafette_types::{Domain, DomainId};
 use futures_util::future::join_all;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The interval at which the job looks for new names and certificates.
@@ -26,8 +29,10 @@ const CHECK_INTERVAL_MS: u64 = 10 * MINUTE_MS;
 /// The most domains that one run checks, concurrently.
 const DOMAINS_MAX: usize = 64;
 
-/// The time of each domain's last check, and the names that had certificates then.
-type Checked = HashMap<DomainId, (u64, Vec<Domain>)>;
+/// The time of each domain's last check, and its candidates then.
+type Checked = HashMap<DomainId, (u64, Candidates)>;
+/// The names of a domain that have certificates, and the name that a proxy serves.
+type Candidates = (Vec<Domain>, Option<Domain>);
 
 pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
     let job = Job::every("host-name-checks", TICK).on_control_leader();
@@ -36,8 +41,10 @@ pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
 
 async fn run(service: Arc<CertificateService>, checked: &mut Checked) -> JobResult {
     let (domains, reader) = (service.peers.directory().read().domains_with_hosts(), Arc::clone(&service));
-    let survey = move || domains.into_iter().map(|id| (id, reader.certified_names(id))).collect();
-    let current: HashMap<DomainId, Vec<Domain>> = tokio::task::spawn_blocking(survey).await?;
+    let survey = move || {
+        domains.into_iter().map(|id| (id, (reader.certified_names(id), reader.proxied_name(id)))).collect()
+    };
+    let current: HashMap<DomainId, Candidates> = tokio::task::spawn_blocking(survey).await?;
     checked.retain(|id, (_, names)| current.get(id) == Some(&*names));
     let (now, last_ms) = (now_ms(), |id: &DomainId| checked.get(id).map_or(0, |(time_ms, _)| *time_ms));
     let mut due: Vec<_> =
@@ -86,6 +93,14 @@ impl CertificateService {
             .collect()
     }
 
+    /// The webmail name of a live domain, if a reverse proxy serves the pages.
+    fn proxied_name(&self, domain: DomainId) -> Option<Domain> {
+        let directory = self.peers.directory().read();
+        let is_served =
+            self.is_proxied.load(Ordering::Relaxed) && directory.domain_state(domain) == DomainState::Live;
+        directory.own_host(domain, HostService::Webmail).filter(|_| is_served).cloned()
+    }
+
     async fn check_names(
         &self,
         domain: DomainId,
@@ -99,11 +114,17 @@ impl CertificateService {
             match resolver.ips(&ascii).await {
                 Ok(answer) if answer.records.is_empty() => {}
                 Ok(answer) if answer.records.iter().all(|address| own.contains(address)) => {
-                    hosts.push(WorkingHost { name, is_alias: answer.name != ascii });
+                    hosts.push(WorkingHost { name, is_alias: answer.name != ascii, only_for: None });
                 }
                 Ok(_) if *is_complete => {}
-                _ => hosts.extend(before.iter().find(|host| host.name == name).cloned()),
+                _ => hosts
+                    .extend(before.iter().find(|host| host.name == name && host.only_for.is_none()).cloned()),
             }
+        }
+        if let Some(name) =
+            self.proxied_name(domain).filter(|name| hosts.iter().all(|host| host.name != *name))
+        {
+            hosts.push(WorkingHost { name, is_alias: true, only_for: Some(HostService::Webmail) });
         }
         if hosts != before {
             self.peers.system_change(Change::Hosting(HostingChange::WorkingHosts { domain, hosts })).await?;

@@ -390,7 +390,7 @@ impl Authenticator {
     ) -> BoxFuture<'a, Outcome> {
         Box::pin(async move {
             let admit = |directory: &Directory, account: &Arc<Account>, proof| {
-                session.register(directory, account, proof, listener, peer)
+                session.register(directory, account, (proof, revocation), listener, peer)
             };
             self.attempt(listener, credentials, peer.remote.ip(), admit).await.0
         })

@@ -10,13 +10,13 @@
 
 use crate::app_passwords::protocol;
 use crate::limits::Pair;
-use crate::{Authenticator, Check, Outcome, Proof, SessionLogin, outcome_of_correct_password};
+use crate::{Authenticator, Check, Outcome, Proof, SessionLogin, outcome_of_correct_password, revocation};
 use estafette_directory::{
-    Account, Change, CredentialChange, Digest, Directory, Login, ScramChange, ScramKeys, ScramParameters,
-    ScramSecret,
+    Account, AccountHome, Change, CredentialChange, Digest, Directory, Login, ScramChange, ScramKeys,
+    ScramParameters, ScramSecret,
 };
 use estafette_node::job::{Done, JobResult};
-use estafette_reactor::Peer;
+use estafette_reactor::{Peer, Revocation};
 use estafette_sasl::scram::{Challenge, ClientFirst, ClientProof, Request, Verifier};
 use estafette_types::{AccountId, Address};
 use futures_util::future::BoxFuture;
@@ -101,7 +101,7 @@ impl Authenticator {
                 (Request::Verify(given), _) => self.verify_proof(session, listener, peer, &given).await,
                 (Request::Finish, Some((account, proof))) => {
                     ScramOutcome::Done(self.authorize(account, "", |directory, account| {
-                        session.register(directory, account, proof, listener, peer)
+                        session.register(directory, account, (proof, revocation), listener, peer)
                     }))
                 }
                 (Request::Finish, None) => ScramOutcome::Done(Outcome::InvalidCredentials),
@@ -137,8 +137,15 @@ impl Authenticator {
             signature = Some(challenge);
             Box::pin(std::future::ready((outcome_of_correct_password(Some(login)), proof)))
         };
-        let admit =
-            |directory: &Directory, account: &Arc<Account>, proof| session.admit(directory, account, proof);
+        let admit = |directory: &Directory, account: &Arc<Account>, proof| {
+            session.admit(directory, account, (proof, revocation))?;
+            // Until the move, only the old server decides on the password, and it cannot check a proof.
+            if directory.account_home(account) == AccountHome::Here {
+                Ok(())
+            } else {
+                Err(Revocation::Moving)
+            }
+        };
         let (outcome, proof) = self.limited_attempt(&attempt, &given.authzid, check, admit).await;
         match (outcome, signature) {
             (Outcome::Accepted(account), Some(signature)) => {

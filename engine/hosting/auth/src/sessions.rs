@@ -82,10 +82,21 @@ pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -
     block(directory, current, purpose).or(is_elsewhere.then_some(Revocation::Moving))
 }
 
-/// Returns why a session at the old server must end. That server decides on the password, and knows no hold.
-fn proxied_revocation(directory: &Directory, account: &Account, purpose: Purpose) -> Option<Revocation> {
-    let is_held = purpose != Purpose::Mailbox && directory.sending_hold(account.id).is_some();
-    block(directory, account, purpose).or(is_held.then_some(Revocation::Requested))
+/// Returns why a session at the old server must end. That server decides on the password, and knows
+/// neither our holds nor our limits.
+pub(crate) fn proxied_revocation(
+    directory: &Directory,
+    account: &Account,
+    purpose: Purpose,
+) -> Option<Revocation> {
+    let is_restricted = purpose != Purpose::Mailbox && is_sending_restricted(directory, account);
+    block(directory, account, purpose).or(is_restricted.then_some(Revocation::Requested))
+}
+
+/// Whether a hold or a limit was set for the mail of an account, which must therefore be submitted here.
+pub(crate) fn is_sending_restricted(directory: &Directory, account: &Account) -> bool {
+    directory.sending_hold(account.id).is_some()
+        || account.domain.is_some_and(|home| directory.lowest_own_limit(home, Some(account.id)).is_some())
 }
 
 /// Returns why an account may have no session, whatever its password.
@@ -163,8 +174,14 @@ impl Observer for SessionRegistry {
         {
             self.revoke_invalid(directory, Some(*account));
         }
-        if let Change::HoldSending { account, .. } = change {
-            self.revoke_invalid(directory, Some(*account));
+        match change {
+            Change::HoldSending { account, .. }
+            | Change::HoldMailing { account, .. }
+            | Change::ChangeAccountLimits { account, .. } => self.revoke_invalid(directory, Some(*account)),
+            Change::ChangeDomainSending { .. } | Change::ChangeCustomerLimits { .. } => {
+                return self.replaced(directory);
+            }
+            _ => {}
         }
         let since = self.journal_position.swap(directory.journal_position(), Ordering::Relaxed);
         let Some(records) = directory.touched_since(since) else { return self.replaced(directory) };
@@ -236,51 +253,24 @@ impl SessionLogin {
         &self,
         directory: &Directory,
         account: &Account,
-        proof: Proof,
+        (proof, check): (Proof, Check),
     ) -> Result<(), Revocation> {
-        let reason = revocation(directory, account, self.purpose);
+        let reason = check(directory, account, self.purpose);
         reason.or_else(|| proof.revocation(directory, account.id)).map_or(Ok(()), Err)
     }
 
-    /// Registers the session, unless its login is invalid in `directory`.
+    /// Registers the session, unless its login is invalid in `directory`. `check` judges the login now,
+    /// and after later changes.
     pub(crate) fn register(
         &mut self,
         directory: &Directory,
         account: &Arc<Account>,
-        proof: Proof,
+        (proof, check): (Proof, Check),
         listener: &'static str,
         peer: &Peer,
     ) -> Result<(), Revocation> {
         self.log_out();
-        self.admit(directory, account, proof)?;
-        self.insert(account, proof, revocation, listener, peer);
-        Ok(())
-    }
-
-    /// Registers a session that the old server has accepted, unless `directory` forbids it.
-    pub(crate) fn register_proxied(
-        &mut self,
-        directory: &Directory,
-        account: &Arc<Account>,
-        proof: Proof,
-        listener: &'static str,
-        peer: &Peer,
-    ) -> Result<(), Revocation> {
-        self.log_out();
-        let reason = proxied_revocation(directory, account, self.purpose);
-        reason.or_else(|| proof.revocation(directory, account.id)).map_or(Ok(()), Err)?;
-        self.insert(account, proof, proxied_revocation, listener, peer);
-        Ok(())
-    }
-
-    fn insert(
-        &mut self,
-        account: &Arc<Account>,
-        proof: Proof,
-        check: Check,
-        listener: &'static str,
-        peer: &Peer,
-    ) {
+        self.admit(directory, account, (proof, check))?;
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
         let info = SessionInfo {
             id: peer.session,
@@ -295,6 +285,7 @@ impl SessionLogin {
             .lock()
             .insert(key, Entry { info, purpose: self.purpose, proof, check, signal: self.signal() });
         self.key = Some(key);
+        Ok(())
     }
 }
 

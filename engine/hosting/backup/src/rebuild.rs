@@ -100,7 +100,12 @@ impl Rebuild {
         let how = crate::margins::reserve(run, how, manifest.time_ms.saturating_add(manifest.duration_ms))?;
         reopen(run, &store, how)?;
         let honours_erasures = crate::erasure::repeat(run, &store)?;
-        let shards = Directory::load(&StoreRows(&store))?.shards().to_vec();
+        let (directory, mut tx) = (Directory::load(&StoreRows(&store))?, store.transaction());
+        let shards = directory.shards().to_vec();
+        for (name, note) in directory.stop_moves(&mut TransactionRows(&mut tx))? {
+            run.left_out(name, note);
+        }
+        store.apply(tx)?;
         for shard in &shards {
             run.progress.lock().held_queued +=
                 estafette_queue::backup::hold_all(&store, *shard, manifest.time_ms)?;

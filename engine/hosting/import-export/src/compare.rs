@@ -113,7 +113,7 @@ impl Transfer<'_> {
             found.push(phrase!("copy-changing"));
         }
         if folder.is_inbox() && name.is_inbox() && cursor.listed > 0 {
-            let lacking = self.lacking_ids(key).await?;
+            let lacking = self.lacking_ids_unless_denied(key).await?;
             let ids = lacking.matched.into_iter().map(|(_, id)| id).chain(lacking.unmatched);
             found.extend(ids.take(DIFFERENCES_MAX).map(|id| phrase!("copy-pop3", name = id)));
         }

@@ -27,7 +27,7 @@ pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
 pub use pop3::listing_entry;
-pub use steps::{SourceMessage, add, apply};
+pub use steps::{SourceMessage, add, apply, keep_spelling};
 pub use unique_ids::header_digest;
 
 /// The reason why an import or an export failed. Its text is shown to the administrator.
@@ -42,6 +42,9 @@ pub enum Error {
     /// The old server has rejected the login.
     #[error("the old server has rejected the login: {0}")]
     Login(String),
+    /// The POP3 service has rejected credentials that are valid for IMAP.
+    #[error("the old server has rejected the login: {0}")]
+    Pop3Denied(String),
     /// The old server has rejected a command.
     #[error("the old server has answered: {0}")]
     Rejected(String),

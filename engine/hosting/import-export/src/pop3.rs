@@ -34,6 +34,11 @@ pub fn listing_entry(line: &[u8]) -> Option<(u32, &str)> {
     is_valid.then_some((number, value))
 }
 
+/// Some servers report a locked maildrop without a response code.
+fn is_temporary(text: &str) -> bool {
+    TEMPORARY.iter().any(|code| text.contains(code)) || text.to_lowercase().contains("lock")
+}
+
 impl Pop3 {
     /// Connects and logs in. A master user needs SASL (RFC 5034).
     pub(crate) async fn log_in(transfer: Transfer<'_>, service: (u16, ImapSecurity)) -> Result<Pop3, Error> {
@@ -46,17 +51,18 @@ impl Pop3 {
                 client.run("STLS").await?;
                 client.0 = client.0.secure(&importer.net, &source.host).await?;
             }
-            let lines = match source.master {
-                Some(_) => ["AUTH PLAIN".to_owned(), answer],
-                None => [format!("USER {}", source.login), format!("PASS {password}")],
+            let (command, secret) = match source.master {
+                Some(_) => ("AUTH PLAIN".to_owned(), answer),
+                None => (format!("USER {}", source.login), format!("PASS {password}")),
             };
-            for line in lines {
-                client.run(&line).await?;
+            client.run(&command).await?;
+            match client.run(&secret).await {
+                Err(Error::Rejected(text)) if !is_temporary(&text) => Err(Error::Pop3Denied(text)),
+                other => other.map(|()| client),
             }
-            Ok(client)
         };
         within_login(Box::pin(session)).await.map_err(|error| match error {
-            Error::Rejected(text) if TEMPORARY.iter().any(|code| text.contains(code)) => Error::Connect(text),
+            Error::Rejected(text) if is_temporary(&text) => Error::Connect(text),
             Error::Connect(text) => Error::Connect(format!("POP3: {text}")),
             Error::Unusable(text) => Error::Unusable(format!("POP3: {text}")),
             error => error,

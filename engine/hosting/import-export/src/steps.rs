@@ -1,6 +1,8 @@
-//! Proposes the steps of a pass to an account's shard, from any node.
+//! Proposes the steps of a pass to an account's shard. Any node can add messages; the other steps need
+//! a node that holds the shard.
 
 use bytes::Bytes;
+use estafette_directory::{Change, OwnerChange};
 use estafette_mailbox::{
     AccountRef, Action, Flags, MailboxName, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal,
     Response, read,
@@ -59,9 +61,6 @@ fn is_notice(head: &[u8]) -> bool {
 }
 
 async fn has_only_notices(mail: &MailStore, at: AccountRef, name: &MailboxName) -> Result<bool, Error> {
-    if mail.remote_location(at).is_some() {
-        return Ok(false);
-    }
     let view = mail.account_view(mail.read_barrier(at).await?)?;
     let found = read::mailbox_by_name(view.rows(), view.at(), name)?;
     let Some((at, _)) = found.filter(|(_, row)| (1..=NOTICES_MAX).contains(&row.exists)) else {
@@ -104,6 +103,27 @@ pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Resu
         }
     }
     Ok(done)
+}
+
+/// Lets the account's clients see the levels of `path` as the source spells them, if that is not in NFC.
+/// Under the normalized name they would download the folder again.
+///
+/// # Errors
+/// Fails if the directory cannot commit the change.
+#[crate::boxed]
+pub async fn keep_spelling(
+    mail: &MailStore,
+    account: AccountId,
+    path: &str,
+) -> Result<(), estafette_node::Error> {
+    let naming = mail.directory().read().folder_naming(account).with_spellings_in(path);
+    if let Some(naming) = naming {
+        let change = OwnerChange::SetFolderNaming(naming);
+        mail.peers().system_change(Change::Owner { account, change }).await?;
+        // The next folder adds to this naming.
+        mail.peers().directory_barrier().await?;
+    }
+    Ok(())
 }
 
 /// Adds messages as [`MirrorStep::Add`] does, in the entries of [`MailStore::commit_batch`].

@@ -10,8 +10,8 @@ use crate::pop3::Pop3;
 use crate::transport::Stream;
 use crate::{Error, steps};
 use estafette_directory::ImapSource;
-use estafette_mailbox::MirrorKey;
-use estafette_mailbox::read::Message;
+use estafette_mailbox::read::{self, Message};
+use estafette_mailbox::{MirrorKey, SignInProtocol, SignInResult};
 use estafette_types::Uid;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -35,6 +35,8 @@ pub(crate) struct Lacking {
     pub(crate) matched: Vec<(Uid, String)>,
     /// An ID that matches no copy, although a copy is left without one.
     pub(crate) unmatched: Option<String>,
+    /// The reason why no IDs were read.
+    pub(crate) note: Option<String>,
 }
 
 /// Hashes the letters and digits of the header at the start of `message`. Servers differ in their
@@ -86,6 +88,24 @@ impl Transfer<'_> {
         // An ID alone is that of newer mail, and a copy alone is one that POP3 does not show.
         lacking.unmatched = ids.into_values().next().filter(|_| lacking.matched.len() < copies.len());
         Ok(lacking)
+    }
+
+    /// As [`Transfer::lacking_ids`], for a move. An account that the old server denies POP3 has no POP3
+    /// client. The refusal stays an error if such a client has logged in through this cluster, because the
+    /// cause is then another one, such as a master user who is valid only for IMAP.
+    #[crate::boxed]
+    pub(crate) async fn lacking_ids_unless_denied(&self, inbox: MirrorKey) -> Result<Lacking, Error> {
+        let text = match self.lacking_ids(inbox).await {
+            Err(Error::Pop3Denied(text)) => text,
+            other => return other,
+        };
+        let history = self.read(|view| read::sign_ins(view.rows(), view.at())).await?;
+        let mut attempts = history.0.iter().map(|one| (one.attempt.protocol, one.attempt.result));
+        if attempts.any(|one| one == (SignInProtocol::Pop3, SignInResult::Success)) {
+            return Err(Error::Pop3Denied(text));
+        }
+        let note = format!("the old server denies POP3 to the account, so no unique IDs were read ({text})");
+        Ok(Lacking { note: Some(note), ..Lacking::default() })
     }
 
     /// As [`Transfer::lacking_ids`], for a source that names no POP3 service. If IMAP has its standard

@@ -373,6 +373,7 @@ impl<P: Protocol> Driver<P> {
             .inspect_err(|_| self.metrics.tls_failed())?;
         self.stream = Some(stream);
         let now = self.now();
+        self.service.set_server_name(&mut self.machine, tls.server_name.as_deref());
         self.machine.secured(now, tls, &mut self.actions);
         Ok(())
     }

@@ -68,6 +68,9 @@ pub trait Service<M: SessionMachine>: Send + 'static {
     }
     /// Replaces [`Peer::remote`] by the client that a trusted proxy has named.
     fn set_client(&mut self, _client: SocketAddr) {}
+    /// Adapts the session to the name that the client has asked for (SNI), before the session learns of
+    /// the TLS handshake.
+    fn set_server_name(&self, _session: &mut M, _name: Option<&str>) {}
     /// Returns the signal that ends the session. It is called once, before the session opens. The
     /// future of [`Service::handle`] may be dropped after the signal has been raised.
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

@@ -166,6 +166,8 @@ pub struct Accepted {
     pub indirect: Vec<AccountId>,
     /// The remote addresses for which the message was queued.
     pub queued: Vec<crate::forwarding::Queued>,
+    /// The accounts whose copies were queued for their old servers.
+    pub relayed: Vec<AccountId>,
     /// The remote addresses to which the submitter's own rules have redirected the message.
     pub redirected: Vec<estafette_types::Address>,
 }
@@ -500,6 +502,7 @@ impl Acceptor {
             queued: if is_queued { remote } else { Vec::new() },
             outcomes: plan.problems.into_iter().zip(plan.descriptions).map(outcome).collect(),
             indirect,
+            relayed: plan.relayed_accounts,
             redirected: plan.redirected,
         }
     }
@@ -513,7 +516,7 @@ impl Acceptor {
         reception: &Reception<'_>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
-        let relayed = self.take_relayed(job, &mut mailboxes);
+        let relayed = self.take_relayed(job, reception, &mut mailboxes);
         let held = job.options.author.and_then(|author| self.take_held(author, &mut mailboxes));
         if let Some((copies, _)) = &held {
             Box::pin(self.bound_held(copies, plan)).await;

@@ -125,6 +125,8 @@ pub(crate) struct Plan {
     pub(crate) dead_ends: Vec<(usize, Party, String)>,
     /// The target accounts that have not moved here, each with its address on the old server.
     pub(crate) unmoved: HashMap<AccountId, Address>,
+    /// The accounts whose copies have been queued for their old servers.
+    pub(crate) relayed_accounts: Vec<AccountId>,
     /// The envelope recipients that only an old server knows.
     pub(crate) relayed: HashSet<Address>,
     /// The number of mailboxes of each recipient that has several, and is deferred if all are full.

@@ -10,9 +10,16 @@ use estafette_egress::{Dnssec, Resolver};
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
 use estafette_queue::{Subscription, Wakeup};
 use estafette_storage::Store;
+use estafette_types::Domain;
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
+
+/// The interval at which the routes are compared with the hosted domains.
+const ROUTE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// The most domains that one warning names.
+const NAMED_MAX: usize = 20;
 
 /// Processes the queues of the shards that this node leads. The crate documentation lists its
 /// guarantees.
@@ -68,6 +75,12 @@ impl Sender {
         jobs.add_with_state(job, resolver, |resolver, last| Box::pin(probe(resolver, last)));
     }
 
+    /// Starts the job that warns, once for each hosted domain, of the relay routes that have no effect on it.
+    pub fn start_route_check(&self, jobs: &mut Jobs) {
+        let job = Job::every("relay-route-check", ROUTE_CHECK_INTERVAL).at_once();
+        jobs.add_with_state(job, self, |sender, known| Box::pin(check_routes(sender, known)));
+    }
+
     /// Starts [`Sender::run`] as a job. After a panic, a new scheduler reads the queues from the store.
     ///
     /// At shutdown, the run must be awaited rather than aborted, because it may be waiting for a remote
@@ -89,4 +102,21 @@ impl Sender {
 
 async fn probe(resolver: Resolver, last: &mut Option<(Dnssec, Duration)>) -> JobResult {
     Ok(Pause(resolver.check_dnssec(last).await))
+}
+
+async fn check_routes(sender: Sender, known: &mut HashSet<Domain>) -> JobResult {
+    let context = Arc::clone(&sender.reloads.borrow());
+    let find = move || context.settings.router.bypassing_domains(&context.acceptor.directory().read());
+    let found = tokio::task::spawn_blocking(find).await?;
+    let new: Vec<&str> = found.difference(known).map(Domain::as_str).collect();
+    if !new.is_empty() {
+        tracing::warn!(
+            count = new.len(),
+            domains = new.into_iter().take(NAMED_MAX).collect::<Vec<_>>().join(" "),
+            "a rule of relay.routes has no effect on hosted domains; to relay their unknown recipients, \
+             name them in recipient_domains without a wildcard, in a rule without sender_domains"
+        );
+    }
+    *known = found;
+    Ok(Done)
 }

@@ -82,6 +82,11 @@ impl Default for Listen {
 }
 
 impl Listen {
+    /// Whether the settings show that a reverse proxy serves the pages.
+    pub(crate) fn has_reverse_proxy(&self) -> bool {
+        self.https.is_empty() || !self.forwarded_from.is_empty()
+    }
+
     fn each(&mut self) -> [&mut Vec<Endpoint>; 12] {
         [
             &mut self.smtp,

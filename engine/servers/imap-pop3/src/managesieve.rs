@@ -55,11 +55,9 @@ impl Protocol for ManageSieveProtocol {
     fn open(&self, peer: Peer) -> (Session, ManageSieveService) {
         let (imap_pop3, login) =
             (Arc::clone(&self.imap_pop3), self.imap_pop3.auth.new_session(Purpose::Mailbox));
-        let mut config = Arc::clone(&self.config);
-        if self.imap_pop3.auth.suspends_scram() {
-            Arc::make_mut(&mut config).offer_scram = false;
-        }
-        (Session::new(config), ManageSieveService { imap_pop3, peer, login, account: None })
+        let mut session = Session::new(Arc::clone(&self.config));
+        session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        (session, ManageSieveService { imap_pop3, peer, login, account: None })
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -78,6 +76,10 @@ pub(crate) struct ManageSieveService {
 impl Service<Session> for ManageSieveService {
     const REQUEST_KINDS: &'static [&'static str] =
         &["auth", "havespace", "put", "list", "activate", "get", "delete", "rename", "check"];
+
+    fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
+        session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+    }
 
     fn request_kind(request: &Request) -> usize {
         match request {

@@ -27,11 +27,9 @@ impl Protocol for Pop3Protocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, Pop3Service) {
-        let mut config = Arc::clone(&self.config);
-        if self.imap_pop3.auth.suspends_scram() {
-            Arc::make_mut(&mut config).offer_scram = false;
-        }
-        (Session::new(config), self.service(peer))
+        let mut session = Session::new(Arc::clone(&self.config));
+        session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        (session, self.service(peer))
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -71,6 +69,10 @@ pub(crate) struct Pop3Service {
 
 impl Service<Session> for Pop3Service {
     const REQUEST_KINDS: &'static [&'static str] = &["auth", "open", "read", "delete", "seen"];
+
+    fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
+        session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+    }
 
     fn request_kind(request: &Request) -> usize {
         match request {

@@ -34,6 +34,8 @@ pub(crate) struct Delivered {
     pub(crate) spam: Vec<AccountId>,
     /// The remote addresses for which the message was queued.
     queued: Vec<estafette_delivery::forwarding::Queued>,
+    /// The accounts for whose old servers the message was queued.
+    relayed: Vec<AccountId>,
     /// The recipients whose policy has discarded the message.
     discarded: Vec<usize>,
     /// The ID by which mailboxes know the message, which is the queue ID of the first attempt.
@@ -43,7 +45,7 @@ pub(crate) struct Delivered {
 impl Delivered {
     fn new(outcomes: Vec<Outcome>, first: EntryId) -> Delivered {
         let (indirect, spam, queued, discarded) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        Delivered { outcomes, indirect, spam, queued, discarded, first }
+        Delivered { outcomes, indirect, spam, queued, relayed: Vec::new(), discarded, first }
     }
 
     /// For each recipient, whether it has the message. A retry may get another verdict, so a discarded
@@ -123,8 +125,9 @@ impl Pipeline<'_> {
             is_sender_authenticated: submitter.is_some()
                 || scan.is_some_and(|scan| scan.is_sender_authenticated),
             queued: &delivered.queued,
+            relayed: &delivered.relayed,
         };
-        let Accepted { outcomes, indirect, queued, redirected } =
+        let Accepted { outcomes, indirect, queued, relayed, redirected } =
             self.inbound.acceptor.accept_received(incoming, &reception).await;
         if let Some(account) =
             submitter.filter(|_| !redirected.is_empty() && outcomes.iter().all(Outcome::is_done))
@@ -132,6 +135,7 @@ impl Pipeline<'_> {
             Box::pin(self.inbound.limiter.count_redirects(account, &redirected)).await;
         }
         delivered.queued.extend(queued);
+        delivered.relayed.extend(relayed);
         delivered.indirect.extend(indirect.iter().map(|account| account.0));
         for (index, outcome) in filter.indexes.iter().zip(outcomes) {
             if let Some(slot) = delivered.outcomes.get_mut(*index) {

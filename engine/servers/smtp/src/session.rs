@@ -53,11 +53,10 @@ impl Protocol for SmtpProtocol {
             proxy_target: None,
         };
         let is_welcome = self.config.kind != Kind::Mx || service.is_welcome();
-        let mut config = Arc::clone(&self.config);
-        if config.kind == Kind::Submission && self.inbound.auth.suspends_scram() {
-            Arc::make_mut(&mut config).offer_scram = false;
-        }
-        (if is_welcome { Session::new(config) } else { Session::rejected(config) }, service)
+        let config = Arc::clone(&self.config);
+        let mut session = if is_welcome { Session::new(config) } else { Session::rejected(config) };
+        service.set_server_name(&mut session, None);
+        (session, service)
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {
@@ -101,6 +100,10 @@ impl Service<Session> for SmtpService {
 
     fn set_client(&mut self, client: SocketAddr) {
         self.peer.remote = client;
+    }
+
+    fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
+        session.hide_scram(self.kind == Kind::Submission && self.inbound.auth.hides_scram(name));
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
@@ -284,11 +287,11 @@ impl SmtpService {
             self.inbound.spam_filter.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
         }
         let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);
-        if route.targets.is_err() || route.is_relayed() {
+        if route.targets.is_err() || route.needs_verification() {
             self.directory_barrier().await?;
             route = self.inbound.acceptor.refresh(Some(route), &recipient.path, relay);
         }
-        if route.is_relayed() {
+        if route.needs_verification() {
             route = self.inbound.acceptor.verify(route, &recipient.path).await;
         }
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;

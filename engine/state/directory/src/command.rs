@@ -67,13 +67,15 @@ pub enum Origin {
     /// An API client at this address, whose token is confined to one domain. It neither imposes nor
     /// lifts an operator's restrictions, even if the token is an operator's.
     #[n(3)] DomainToken(#[n(0)] IpAddr),
+    /// An API client at this address, with any other token.
+    #[n(4)] Token(#[n(0)] IpAddr),
 }
 
 impl Origin {
     /// The address of the client; `None` for the server and its control socket.
     pub fn client(self) -> Option<IpAddr> {
         match self {
-            Origin::Client(address) | Origin::DomainToken(address) => Some(address),
+            Origin::Client(address) | Origin::DomainToken(address) | Origin::Token(address) => Some(address),
             Origin::Internal | Origin::LocalSocket => None,
         }
     }

@@ -97,6 +97,11 @@ impl Directory {
         self.names.contains_key(name)
     }
 
+    /// The names of all hosted domains and domain aliases, in no order.
+    pub fn local_domains(&self) -> impl Iterator<Item = &Domain> {
+        self.names.keys()
+    }
+
     /// Looks up an account by ID.
     pub fn account(&self, id: AccountId) -> Option<&Arc<Account>> {
         self.accounts.get(id.0)

@@ -280,6 +280,13 @@ impl Alias {
         is_default_name(&self.local)
     }
 
+    /// Whether this is a default address of `domain` as it was created.
+    pub(crate) fn is_unchanged_default(&self, domain: &HostedDomain) -> bool {
+        self.is_default()
+            && self.options == AliasOptions::default()
+            && self.destinations == [Destination::Account(domain.administrator)]
+    }
+
     /// Translates the destinations; a default address falls back to `administrator`. Returns
     /// whether the alias has any effect left.
     pub(crate) fn translate_destinations(&mut self, ids: &dyn IdMap, administrator: AccountId) -> bool {

@@ -6,12 +6,17 @@
 
 use super::command::Mailbox;
 use estafette_types::{FolderNaming, SEPARATOR};
+use unicode_normalization::UnicodeNormalization;
 
 impl Mailbox {
     /// Converts a client's name; `None` if it is too long or contains forbidden characters.
     pub fn from_client(name: &str, naming: &FolderNaming) -> Option<Mailbox> {
         // The check keeps `INBOX.INBOX` from being a second name of `INBOX`.
-        let is_exact = |stored: &String| client_name(stored, naming).eq_ignore_ascii_case(name);
+        let folded = |text: &str| text.nfc().map(|c| c.to_ascii_lowercase()).collect::<String>();
+        let is_exact = |stored: &String| {
+            let shown = client_name(stored, naming);
+            shown == name || folded(&shown) == folded(name)
+        };
         Mailbox::new(&naming.to_stored(name).filter(is_exact).unwrap_or_else(|| format!("{SEPARATOR}{name}")))
     }
 

@@ -19,6 +19,8 @@ pub struct Config {
     pub login_without_tls: bool,
     /// Whether SCRAM-SHA-256 is offered besides PLAIN and LOGIN.
     pub offer_scram: bool,
+    /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
+    pub hide_scram: bool,
     /// Whether COMPRESS=DEFLATE is offered (RFC 4978).
     pub compress: bool,
     /// Whether UNAUTHENTICATE is offered (RFC 8437). A proxied session never offers it.
@@ -70,6 +72,7 @@ impl Default for Config {
             starttls: true,
             login_without_tls: false,
             offer_scram: false,
+            hide_scram: false,
             compress: true,
             unauthenticate: true,
             jmap_url: None,

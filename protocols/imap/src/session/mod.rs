@@ -107,6 +107,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::hide_scram`] for this session.
+    pub fn hide_scram(&mut self, is_hidden: bool) {
+        if self.core.config.hide_scram != is_hidden {
+            Arc::make_mut(&mut self.core.config).hide_scram = is_hidden;
+        }
+    }
+
     /// Creates a proxied session in the authenticated state. Another node has already sent the
     /// greeting and the login response. The arguments are those of [`Response::LoggedIn`].
     pub fn proxied(

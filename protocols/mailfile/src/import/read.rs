@@ -114,7 +114,7 @@ pub fn read_stream(
     Read::take(&mut *stream, START_BYTES).read_to_end(&mut start)?;
     let start = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start);
     let whole = BufReader::with_capacity(BUFFER_BYTES, start.chain(stream));
-    let folder = Folder { path: PathBuf::new(), mailbox: naming.top(), subscribed: true };
+    let folder = Folder { path: PathBuf::new(), mailbox: naming.top(), spelling: None, subscribed: true };
     let outcome = if start.trim_ascii_start().starts_with(b"From ") {
         let mbox = Mbox::open(whole, limits.message_bytes, Quoting::Auto)?.ok_or(NO_MAIL)?;
         reader.mbox(&folder, mbox.with_short_lookahead(), true)

@@ -30,7 +30,8 @@ impl Session {
                 self.reply("+OK UTF8", out);
             }
             Command::Auth(None) if self.passwords_allowed() => {
-                let names = sasl::Mechanism::names(self.config.offer_scram).join("\r\n");
+                let names =
+                    sasl::Mechanism::names(self.config.offer_scram && !self.config.hide_scram).join("\r\n");
                 self.send(format!("+OK mechanisms\r\n{names}\r\n.\r\n"), out);
             }
             Command::Auth(None) => self.send("+OK mechanisms\r\n.\r\n", out),

@@ -115,6 +115,8 @@ pub struct ServerConfig {
     pub require_tls_for_auth: bool,
     /// Whether SCRAM-SHA-256 is offered besides PLAIN and LOGIN.
     pub offer_scram: bool,
+    /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
+    pub hide_scram: bool,
     /// Whether mail is accepted only over TLS.
     pub require_tls: bool,
     /// Whether REQUIRETLS is offered over TLS (RFC 8689). The engine must then honour it.
@@ -138,6 +140,7 @@ impl ServerConfig {
             tls: TlsMode::StartTls,
             require_tls_for_auth: true,
             offer_scram: false,
+            hide_scram: false,
             require_tls: false,
             offer_requiretls: true,
             hostname: hostname.into(),

@@ -73,7 +73,11 @@ fn extensions(session: &mut Session, out: &mut Out) {
         text.push_str("\nSTARTTLS");
     }
     if config.kind == Kind::Submission && (tls || !config.require_tls_for_auth) {
-        let _ = write!(text, "\nAUTH {}", estafette_sasl::Mechanism::names(config.offer_scram).join(" "));
+        let _ = write!(
+            text,
+            "\nAUTH {}",
+            estafette_sasl::Mechanism::names(config.offer_scram && !config.hide_scram).join(" ")
+        );
     }
     if tls && config.offer_requiretls {
         text.push_str("\nREQUIRETLS");

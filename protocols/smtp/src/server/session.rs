@@ -94,6 +94,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`ServerConfig::hide_scram`] for this session.
+    pub fn hide_scram(&mut self, is_hidden: bool) {
+        if self.config.hide_scram != is_hidden {
+            Arc::make_mut(&mut self.config).hide_scram = is_hidden;
+        }
+    }
+
     /// Creates a session that greets with 554 and accepts only QUIT (RFC 5321 §3.1).
     pub fn rejected(config: Arc<ServerConfig>) -> Session {
         Session { rejected: true, ..Session::new(config) }

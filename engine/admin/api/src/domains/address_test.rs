@@ -37,7 +37,7 @@ async fn test(
     let address = tested_address(&api.directory(), caller, &name, &query.address)?;
     let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
     let mut route = acceptor.resolve(&path, false);
-    let is_asked = route.is_relayed();
+    let is_asked = route.needs_verification();
     if is_asked {
         route = acceptor.verify(route, &path).await;
     }
@@ -47,9 +47,10 @@ async fn test(
         true => api.directory().explain_here(&address),
         false => api.directory().explain(&address),
     };
-    // The directory does not know the routes in the settings.
+    // The directory knows neither the routes in the settings nor the reply of the old server.
     if let Some(first) = steps.first_mut().filter(|_| is_relayed) {
-        first.outcome = wire::RouteOutcome::OldServer;
+        (first.outcome, first.account, first.taken_by) = (wire::RouteOutcome::OldServer, None, None);
+        steps.truncate(1);
     }
     let mailbox = |step: &RouteStep| step.account.filter(|_| step.outcome == wire::RouteOutcome::Mailbox);
     let accounts: Vec<AccountId> = steps.iter().filter_map(mailbox).collect();

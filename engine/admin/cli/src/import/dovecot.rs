@@ -387,7 +387,7 @@ impl Pass<'_> {
             };
             self.request.folder = key;
             let open = wire::MirrorRequest {
-                name: name.to_owned(),
+                name: folder.spelling.as_deref().unwrap_or(name).to_owned(),
                 uid_validity: header.as_ref().map_or(0, |header| header.uid_validity.0.get()),
                 uid_next: header.as_ref().map_or(0, |header| header.uid_next.value()),
                 special_use: special_name(name).filter(is_free).map(|default| format!("\\{default}")),

@@ -17,6 +17,7 @@ pub use connection::OldSession;
 use crate::app_passwords::protocol;
 use crate::attempt::Attempt;
 use crate::limits::Subject;
+use crate::sessions::{is_sending_restricted, proxied_revocation};
 use crate::{Authenticator, Credentials, Outcome, Proof, SessionLogin, count_login};
 use connection::Lent;
 use dialogue::{OldLogin, Service};
@@ -75,10 +76,9 @@ type Checked = Result<(Box<Target>, OldSession), Outcome>;
 /// The migrating domain of an address that is the login name of no account, not even a deleted one.
 fn domain_of_unknown(directory: &Directory, name: &str) -> Option<DomainId> {
     let address = Address::parse(name).ok()?;
-    let (domain, local) = (directory.domain_named(&address.domain)?, address.local.folded());
-    let mut deleted = directory.deleted_accounts_of(domain.id).flat_map(|one| &one.account.addresses);
+    let domain = directory.domain_named(&address.domain)?;
     let is_served = domain.state == DomainState::Migrating && !directory.is_suspended(domain.id);
-    (is_served && directory.login(name).is_none() && deleted.all(|one| one.local.folded() != local))
+    (is_served && directory.login(name).is_none() && !directory.is_retired_login(domain.id, &address.local))
         .then_some(domain.id)
 }
 
@@ -88,10 +88,10 @@ impl Authenticator {
         self.dialer.get_or_init(|| Dialer { net, hostname });
     }
 
-    /// Whether a new connection must not offer SCRAM. A client would prefer it, and would then send no
-    /// password for the old server.
-    pub fn suspends_scram(&self) -> bool {
-        self.offers_scram() && self.peers.directory().read().proxies_logins()
+    /// Whether SCRAM must not be advertised to a client that has asked for `server_name` (SNI). The client
+    /// might prefer it, and would then send no password for the old server.
+    pub fn hides_scram(&self, server_name: Option<&str>) -> bool {
+        self.offers_scram() && self.peers.directory().read().proxies_logins(server_name)
     }
 
     /// Checks a login as [`Authenticator::login_session`] does, or at the old server if it belongs there.
@@ -177,7 +177,7 @@ impl Authenticator {
             let master = master.map(|master| master.name.clone());
             target.login = OldLogin { name: directory.old_login(&account), master, password };
         } else if directory.has_second_factor(account.id)
-            || (is_submission && directory.sending_hold(account.id).is_some())
+            || (is_submission && is_sending_restricted(&directory, &account))
             || (!target.server.by_operator && directory.outranks_its_domain(&account))
         {
             return Route::Here;
@@ -216,7 +216,8 @@ impl Authenticator {
             }
             if let Some(account) = &target.account {
                 let directory = self.peers.directory().read();
-                let registered = session.register_proxied(&directory, account, target.proof, listener, peer);
+                let registered =
+                    session.register(&directory, account, (target.proof, proxied_revocation), listener, peer);
                 registered.map_err(Outcome::of_revocation)?;
             }
             Ok((target, old))

@@ -30,6 +30,8 @@ pub(crate) struct Folder {
     pub(crate) raw: Bytes,
     /// The name for people, even if it is no valid mailbox name.
     pub(crate) shown: String,
+    /// The name of the mailbox before Unicode normalization.
+    pub(crate) path: String,
     /// The mailbox, or the reason why the folder cannot have one.
     pub(crate) name: Result<MailboxName, String>,
     /// The counters, or the reason why they are unknown.
@@ -181,6 +183,7 @@ impl Listing {
                 subscribed: is_inbox || self.subscribed.as_ref().is_none_or(|all| all.contains(&name.raw)),
                 is_merged: false,
                 needs_select,
+                path,
             });
         }
         let named =

@@ -6,9 +6,10 @@
 //! source. It also does so if it has diverged while its account is moving in, because the clients of
 //! such an account know only the old server.
 
-use super::{Mode, Pass};
+use super::{Mode, Pass, Transfer, naming_error};
 use crate::compare::{copy_of, difference};
 use crate::imap::{Bodies, Cursor, Folder, Listed, Session, WINDOW_MAX, Window, batches, uid_of};
+use crate::unique_ids::Lacking;
 use crate::{Error, SourceMessage, steps};
 use estafette_mailbox::{KEYWORDS_MAX, Keyword, MirrorFolder, MirrorKey, MirrorStep, Mirrored};
 use estafette_model::phrase;
@@ -86,6 +87,10 @@ impl Pass<'_> {
             return self.collect(session, &mut current, open, former.is_some()).await;
         }
         self.mirror(session, &mut current, open).await?;
+        if self.progress.lock().folders.get(index).is_some_and(|one| one.keeps_uids) {
+            let Transfer { importer, account, .. } = self.transfer;
+            steps::keep_spelling(&importer.mail, account, &folder.path).await.map_err(naming_error)?;
+        }
         self.check_keywords(&current).await?;
         if folder.is_inbox() && name.is_inbox() && current.cursor.listed > 0 {
             self.copy_unique_ids(&current).await?;
@@ -302,15 +307,15 @@ impl Pass<'_> {
     }
 
     async fn copy_unique_ids(&self, current: &Current<'_>) -> Result<(), Error> {
-        let is_unnamed = self.transfer.source.pop3.is_none() && !self.is_moving();
-        let lacking = match is_unnamed && current.cursor.has_other_unique_ids() {
-            true => self.transfer.lacking_ids_by_default(current.key).await,
-            false => Some(self.transfer.lacking_ids(current.key).await?),
+        let lacking = match (self.is_moving(), self.transfer.source.pop3) {
+            (true, _) => self.transfer.lacking_ids_unless_denied(current.key).await?,
+            (false, Some(_)) => self.transfer.lacking_ids(current.key).await?,
+            (false, None) => self.transfer.lacking_ids_by_default(current.key).await.unwrap_or_else(|| {
+                let note = current.cursor.has_other_unique_ids().then(|| NO_UNIQUE_IDS.to_owned());
+                Lacking { note, ..Lacking::default() }
+            }),
         };
-        let Some(lacking) = lacking else {
-            self.progress.lock().notes.push(NO_UNIQUE_IDS.to_owned());
-            return Ok(());
-        };
+        self.progress.lock().notes.extend(lacking.note);
         for ids in lacking.matched.chunks(WINDOW_MAX as usize) {
             self.step(current.key, current.pass, MirrorStep::SetUniqueIds(ids.to_vec())).await?;
         }

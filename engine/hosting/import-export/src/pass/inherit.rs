@@ -1,13 +1,14 @@
-//! Takes over the copies that another import has made of a moving account: `import dovecot`, or
+//! Takes over the copies that another import has made of the same account: `import dovecot`, or
 //! `import imap` under another login name.
 //!
 //! A copy gets the key of a message with its UID, size and date. The pass then checks it like any other.
 //!
 //! Invariants:
-//! - The mail of another account stays, even if its folders have the same UIDVALIDITY.
+//! - The mail of another account stays, even if its folders have the same UIDVALIDITY. Outside a move,
+//!   an account may be merging several others, so only equal UIDs and messages count as evidence.
 //! - The earlier import is found by its INBOX, which comes last, so that an interrupted pass is continued.
 
-use super::{COPIES_MAX, Pass};
+use super::{COPIES_MAX, Mode, Pass};
 use crate::Error;
 use crate::imap::{Folder, Session, Survey, message_key};
 use estafette_mailbox::{AccountView, MirrorKey, MirrorStep, MirroredMessage, SourceFolder};
@@ -33,9 +34,9 @@ impl Pass<'_> {
         let all = self.transfer.read(AccountView::source_folders).await?;
         let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(()) };
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
-        let mut sources = BTreeMap::new();
+        let (mut sources, is_moving) = (BTreeMap::new(), self.is_moving());
         for one in all.iter().filter(|one| one.source != self.source && is_inbox(one)) {
-            if has_uids_of(one, inbox) || one.uid_validity.is_none() {
+            if has_uids_of(one, inbox) || (is_moving && one.uid_validity.is_none()) {
                 sources.insert(one.source, one.uid_validity.is_some());
             }
         }
@@ -43,7 +44,7 @@ impl Pass<'_> {
             let mut folders: Vec<&SourceFolder> = all.iter().filter(|one| one.source == source).collect();
             folders.sort_by_key(|one| is_inbox(one));
             let likeness = self.likeness(session, &folders, &survey.folders).await?;
-            if likeness.is_lt() || (likeness.is_eq() && !has_uids) {
+            if likeness.is_lt() || (likeness.is_eq() && !(is_moving && has_uids)) {
                 continue;
             }
             session.count(&mut survey.omitted).await?;
@@ -57,7 +58,7 @@ impl Pass<'_> {
                     Some(folder) => self.take_over(session, earlier, folder).await?,
                     None => false,
                 };
-                if !is_taken && !is_left_out && likeness.is_gt() {
+                if !is_taken && !is_left_out && likeness.is_gt() && self.mode == Mode::Mirror {
                     self.step(earlier.key, 0, MirrorStep::Remove).await?;
                 }
             }

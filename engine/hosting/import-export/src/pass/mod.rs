@@ -80,6 +80,13 @@ pub(crate) fn derive_key(parts: &[&[u8]]) -> MirrorKey {
     key
 }
 
+fn naming_error(error: estafette_node::Error) -> Error {
+    match error {
+        estafette_node::Error::Raft(error) => Error::Store(error.into()),
+        error => Error::Naming(error.to_string()),
+    }
+}
+
 /// A note that lists some of `names`, if there are any.
 fn note_of(text: &str, names: &[String]) -> Option<String> {
     let (some, rest) = names.split_at(names.len().min(NAMED_MAX));
@@ -208,7 +215,7 @@ impl Pass<'_> {
         error: Error,
         attempts: &mut Attempts,
     ) -> Result<(), Error> {
-        if !matches!(error, Error::Rejected(_) | Error::Store(_)) {
+        if !matches!(error, Error::Rejected(_) | Error::Pop3Denied(_) | Error::Store(_)) {
             session.disconnect();
         }
         let added = self.progress.lock().added;
@@ -282,9 +289,7 @@ impl Pass<'_> {
         if self.mode == Mode::AddOnly {
             return Ok(survey.folders);
         }
-        if self.is_moving() {
-            self.inherit(session, &mut survey).await?;
-        }
+        self.inherit(session, &mut survey).await?;
         session.prepare(survey.folders.first()).await;
         let gone = self.transfer.gone_folders(session, &mut survey).await?;
         if self.mode == Mode::Mirror {
@@ -306,7 +311,9 @@ impl Pass<'_> {
     /// Gives the account the old server's separator and prefix, or returns a note that it has others.
     async fn adopt(&self, naming: FolderNaming) -> Result<Option<String>, Error> {
         let (mail, account) = (&self.transfer.importer.mail, self.transfer.account);
-        if *mail.directory().read().folder_naming(account) == naming {
+        let present = mail.directory().read().folder_naming(account).clone();
+        let naming = naming.with_spellings_of(&present);
+        if present == naming {
             return Ok(None);
         }
         let is_in_use =
@@ -319,10 +326,8 @@ impl Pass<'_> {
             )));
         }
         let change = Change::Owner { account, change: OwnerChange::SetFolderNaming(naming) };
-        match mail.peers().system_change(change).await {
-            Ok(_) => Ok(None),
-            Err(estafette_node::Error::Raft(error)) => Err(Error::Store(error.into())),
-            Err(error) => Err(Error::Naming(error.to_string())),
-        }
+        mail.peers().system_change(change).await.map_err(naming_error)?;
+        mail.peers().directory_barrier().await.map_err(|error| Error::Store(error.into()))?;
+        Ok(None)
     }
 }

@@ -59,6 +59,8 @@ pub struct Reception<'a> {
     pub is_sender_authenticated: bool,
     /// The remote addresses for which earlier variants of the message were queued.
     pub queued: &'a [crate::forwarding::Queued],
+    /// The accounts whose old servers get an earlier variant.
+    pub relayed: &'a [AccountId],
 }
 
 impl Reception<'_> {

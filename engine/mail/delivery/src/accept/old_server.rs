@@ -2,6 +2,7 @@
 //!
 //! Invariants:
 //! - A copy passes the filter before it is queued. One for the quarantine stays here.
+//! - An account gets one copy, although its old server cannot recognize the variants of a message.
 //! - The rules of an account run on the server that stores its copy, and never on both.
 //! - Only an authenticated sender gets a DSN, and only for ham to the address that it has named.
 
@@ -11,11 +12,12 @@ use super::routes::Start;
 use super::{Acceptor, Incoming, Job, Place, Problem, Source};
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::{LogDetails, SieveFacts, loops};
-use estafette_mailstore::{Author, NewRecipient};
-use estafette_queue::{Entry, EntryId, EntryKey, LocalAction, RelayedCopy};
+use estafette_mailstore::{Author, Charge, NewRecipient};
+use estafette_queue::{Entry, EntryId, EntryKey, Forwarder, LocalAction, RelayedCopy};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, DsnNotify, Envelope, ForwardPath, Recipient, ShardId};
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 /// Describes the copy for the address `to`, or for its `mailbox` if an account has the address.
 fn copy_for(to: Address, mailbox: Option<&Mailbox>, incoming: &Incoming) -> RelayedCopy {
@@ -97,16 +99,57 @@ impl Acceptor {
                 mailbox.relayed = Some(Box::new(new));
             }
         }
+        drop(directory);
         break_loops(&earlier, plan);
+        if !matches!(incoming.source, Source::Generated { .. }) || incoming.author() != Author::Nobody {
+            self.charge_relaying(plan);
+        }
+    }
+
+    /// Counts the copies for a server that a customer has named as forwards of their domain, because the
+    /// customer can name anybody's host. At a limit, their recipients are deferred.
+    fn charge_relaying(&self, plan: &mut Plan) {
+        let Some(limits) = self.queue.limits() else { return };
+        let (directory, mut copies) = (self.directory().read(), BTreeMap::<_, (u32, Owners)>::new());
+        let unmoved =
+            plan.mailboxes.values().flatten().filter_map(|to| Some((to.relayed.as_deref()?, &to.owners)));
+        for (new, owners) in plan.outside.iter().map(|(new, owners)| (new, owners)).chain(unmoved) {
+            if let Some(LocalAction::Relay(copy)) = &new.local_action
+                && let Some(domain) = directory.domain_named(&copy.to.domain)
+                && directory.old_server(domain.id).is_some_and(|server| !server.by_operator)
+                && directory.relays_unknown(domain)
+                && plan.is_wanted(owners)
+            {
+                let (count, all) = copies.entry(domain.id).or_default();
+                *count = count.saturating_add(1);
+                all.extend(owners.iter().copied());
+            }
+        }
+        drop(directory);
+        for (domain, (count, owners)) in copies {
+            let forwarded = BTreeMap::from([(Forwarder { account: None, domain: Some(domain) }, count)]);
+            match Arc::clone(&limits).reserve(&Charge { written: None, forwarded }) {
+                Some(reservation) => reservation.confirm(),
+                None => plan.settle(&owners, Some(Problem::SendingLimit)),
+            }
+        }
     }
 
     /// Removes the mailboxes whose copies go to old servers. A hold on the author stops these copies, but
-    /// like other mail for hosted accounts they count against no sending limit.
+    /// like other mail for hosted accounts they count against no limit of the author.
     pub(super) fn take_relayed(
         &self,
         job: &Job<'_>,
+        reception: &Reception<'_>,
         mailboxes: &mut BTreeMap<ShardId, Vec<Mailbox>>,
     ) -> Option<Waiting> {
+        if !reception.relayed.is_empty() {
+            let served: HashSet<&AccountId> = reception.relayed.iter().collect();
+            mailboxes.retain(|_, of_shard| {
+                of_shard.retain(|to| !served.contains(&to.account));
+                !of_shard.is_empty()
+            });
+        }
         mailboxes.values().flatten().find(|to| to.relayed.is_some())?;
         let mut copies = Vec::new();
         for (shard, of_shard) in mailboxes.iter_mut() {

@@ -44,7 +44,7 @@ pub(crate) fn storage_quota(directory: &Directory, account: &Account, has_grace:
     if is_used_up { Some(0) } else { account.quota_bytes }
 }
 
-fn is_postmaster(path: &ForwardPath) -> bool {
+pub(super) fn is_postmaster(path: &ForwardPath) -> bool {
     let ForwardPath::Address(address) = path else { return true };
     address.local.as_str().eq_ignore_ascii_case("postmaster")
 }
@@ -214,7 +214,10 @@ impl Acceptor {
             {
                 tracing::warn!(queue_id = %job.options.message, %error, "cannot queue a waiting copy");
                 plan.settle(&owners.concat(), Some(fault(error)));
+                continue;
             }
+            plan.relayed_accounts
+                .extend(mailboxes.iter().filter(|to| to.relayed.is_some()).map(|to| to.account));
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Invariant: a route that is resolved again starts from the same point as before.
 
+use super::quota::is_postmaster;
 use super::{Acceptor, Problem};
 use estafette_directory::{Directory, Resolution, Targets};
 use estafette_types::{AccountId, Address, Domain, ForwardPath, ReversePath};
@@ -24,6 +25,8 @@ pub struct Route {
     pub targets: Result<Targets, Problem>,
     start: Start,
     revision: u64,
+    /// Whether the targets apply only if the old server lacks the address.
+    yields: bool,
 }
 
 /// The point from which a recipient is resolved.
@@ -32,6 +35,8 @@ pub(super) enum Start {
     Address,
     /// The address, which the old server has refused.
     Here,
+    /// The address, which the old server has accepted.
+    There,
     /// An account that the address has led to.
     Account(AccountId),
 }
@@ -40,6 +45,11 @@ impl Route {
     /// Returns whether the recipient is unknown here, and goes to the old server.
     pub fn is_relayed(&self) -> bool {
         self.targets.as_ref().is_ok_and(|targets| targets.is_relayed)
+    }
+
+    /// Returns whether the recipient goes to the old server, provided that it exists there.
+    pub fn needs_verification(&self) -> bool {
+        self.yields || self.is_relayed()
     }
 }
 
@@ -63,11 +73,14 @@ impl Acceptor {
     pub(super) fn resolve_from(&self, start: Start, path: &ForwardPath, relay: bool) -> Route {
         let revision = self.directory().revision();
         let targets = self.targets(start, path, relay).and_then(|found| self.limit_forwards(found));
-        Route { targets, start, revision }
+        let yields = start == Start::Address
+            && matches!(path, ForwardPath::Address(to) if self.directory().read().yields_to_old_server(to));
+        Route { targets, start, revision, yields }
     }
 
-    /// Asks the old server about a recipient whose route [is relayed](Route::is_relayed). If it refuses the
-    /// recipient, the catch-all applies. Without its reply, the result is [`Problem::Unverified`].
+    /// Asks the old server about a recipient that [needs it](Route::needs_verification). If it refuses the
+    /// recipient, the local address or the catch-all applies. Without its reply, the result is
+    /// [`Problem::Unverified`], except for `postmaster` (RFC 5321 §4.5.1).
     #[crate::boxed]
     pub async fn verify(&self, route: Route, path: &ForwardPath) -> Route {
         let exists = match (self.verifier.get(), path) {
@@ -75,8 +88,10 @@ impl Acceptor {
             _ => None,
         };
         match exists {
+            Some(true) if route.yields => self.resolve_from(Start::There, path, false),
             Some(true) => route,
             Some(false) => self.resolve_from(Start::Here, path, false),
+            None if is_postmaster(path) => self.resolve_from(Start::Here, path, false),
             None => Route { targets: Err(Problem::Unverified), ..route },
         }
     }
@@ -115,9 +130,12 @@ impl Acceptor {
     }
 
     fn resolution(&self, directory: &Directory, start: Start, to: &Address) -> Result<Resolution, Problem> {
-        if let Start::Account(account) = start {
-            return Ok(directory.resolve_account(account, to));
-        }
+        let start = match start {
+            Start::Account(account) => return Ok(directory.resolve_account(account, to)),
+            Start::There if directory.yields_to_old_server(to) => return Ok(Resolution::OldServer),
+            Start::There | Start::Address => Start::Address,
+            Start::Here => Start::Here,
+        };
         if let Some(resolution) = crate::report_address::resolve(directory, to) {
             return Ok(resolution);
         }

@@ -66,7 +66,9 @@ impl Context {
             if receiving.is_none() || order.entry.route(index).is_some() {
                 return Step::Send;
             }
-            if !self.acceptor.resolve(&ForwardPath::Address(to.address.clone()), false).is_relayed() {
+            let route = self.acceptor.resolve(&ForwardPath::Address(to.address.clone()), false);
+            let is_verified = order.entry.relayed(index).is_some() && route.needs_verification();
+            if !(is_verified || route.is_relayed()) {
                 return Step::Deliver;
             }
         }

@@ -29,6 +29,7 @@ use estafette_directory::Directory;
 use estafette_egress::Net;
 use estafette_smtp::Reply;
 use estafette_types::Domain;
+use std::collections::HashSet;
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
@@ -198,6 +199,19 @@ impl Router {
     pub(crate) fn named_relay(&self, domain: &Domain) -> Option<Route> {
         let Table { routing, relays } = &*self.table;
         relays.get(routing.rules.iter().position(|rule| rule.names(domain))?)?.clone()
+    }
+
+    /// Returns the hosted domains whose mail a rule seems to take, although no rule names them for all senders.
+    pub(crate) fn bypassing_domains(&self, directory: &Directory) -> HashSet<Domain> {
+        let rules = &self.table.routing.rules;
+        let patterns = rules.iter().flat_map(RelayRule::loose_patterns);
+        let matching = patterns.flat_map(|one| directory.local_domains().filter(|name| one.matches(name)));
+        matching
+            .filter(|name| {
+                directory.receiving_domain(name).is_some() && !rules.iter().any(|rule| rule.names(name))
+            })
+            .cloned()
+            .collect()
     }
 
     /// Finds the hosts for mail to `domain`. The other arguments are those of

@@ -157,7 +157,7 @@ impl FromStr for DomainPattern {
 }
 
 impl DomainPattern {
-    fn matches(&self, domain: &Domain) -> bool {
+    pub(super) fn matches(&self, domain: &Domain) -> bool {
         let labels = domain.as_str().strip_suffix(self.domain.as_str());
         labels.is_some_and(|labels| if self.is_parent { labels.ends_with('.') } else { labels.is_empty() })
     }
@@ -178,6 +178,13 @@ impl RelayRule {
     /// Returns whether the rule names `domain` without a wildcard, and applies to all senders.
     pub(super) fn names(&self, domain: &Domain) -> bool {
         self.senders.is_empty() && self.recipients.iter().any(|one| !one.is_parent && one.domain == *domain)
+    }
+
+    /// Returns the patterns that lead to a relay host, but take no recipient of a hosted domain.
+    pub(super) fn loose_patterns(&self) -> impl Iterator<Item = &DomainPattern> {
+        self.recipients
+            .iter()
+            .filter(|one| self.relay.is_some() && (one.is_parent || !self.senders.is_empty()))
     }
 
     pub(super) fn matches(&self, recipient: &Domain, sender: Option<&Domain>) -> bool {

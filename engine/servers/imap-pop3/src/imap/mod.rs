@@ -51,11 +51,9 @@ impl Protocol for ImapProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, ImapService) {
-        let mut config = Arc::clone(&self.config);
-        if self.imap_pop3.auth.suspends_scram() {
-            Arc::make_mut(&mut config).offer_scram = false;
-        }
-        (Session::new(config), self.service(peer, None))
+        let mut session = Session::new(Arc::clone(&self.config));
+        session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        (session, self.service(peer, None))
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {
@@ -137,6 +135,10 @@ impl Service<Session> for ImapService {
         "notify",
         "continue",
     ];
+
+    fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
+        session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+    }
 
     fn request_kind(request: &Request) -> usize {
         match request {

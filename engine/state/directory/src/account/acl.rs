@@ -3,9 +3,10 @@
 //! Invariants:
 //! - A grant names accounts and mailboxes by ID. IDs are never reused, so a grant survives a rename,
 //!   and nothing that later takes an old name inherits it.
-//! - A grant is in force only inside the owner's domain, and while both accounts may log in. The
+//! - A grant is in force only inside the owner's domain, and while both accounts may log in here. The
 //!   grants of a deleted account or mailbox therefore need no timely removal.
 
+use crate::AccountHome;
 use crate::model::Account;
 use crate::store::references::{IdMap, References};
 use crate::store::tables::Directory;
@@ -102,10 +103,14 @@ impl Directory {
         owners.into_iter().filter_map(|id| self.sharing_account(id, domain)).collect()
     }
 
-    /// An account of `domain`, if it has mailboxes and may log in.
+    /// An account of `domain`, if it has mailboxes and may log in. Those of an unmoved account are
+    /// only a copy.
     fn sharing_account(&self, id: AccountId, domain: DomainId) -> Option<&Arc<Account>> {
         self.account(id).filter(|account| {
-            account.domain == Some(domain) && account.services.mailbox && self.block(account).is_none()
+            account.domain == Some(domain)
+                && account.services.mailbox
+                && self.block(account).is_none()
+                && self.account_home(account) == AccountHome::Here
         })
     }
 

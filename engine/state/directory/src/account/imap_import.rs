@@ -87,6 +87,8 @@ pub struct ImapImport {
     #[n(7)] pub updated_ms: u64,
     /// The latest report.
     #[n(8)] pub progress: ImapProgress,
+    /// Whether an API token has started the pass.
+    #[cbor(n(9), default)] pub by_token: bool,
 }
 
 /// A change to the job of an account.

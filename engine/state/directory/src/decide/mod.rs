@@ -119,6 +119,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) actor: String,
     /// Whether the actor has the permissions of an operator.
     pub(crate) by_operator: bool,
+    /// Whether the actor has presented an API token.
+    pub(crate) by_token: bool,
     pub(crate) counters: Counters,
     pub(crate) writes: Vec<Write>,
     pub(crate) audit: AuditDraft,
@@ -266,7 +268,9 @@ impl Directory {
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
         };
         let (counters, writes) = (self.counters, Vec::new());
-        let mut draft = Draft { directory: self, time_ms, actor, by_operator, counters, writes, audit };
+        let by_token = matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
+        let mut draft =
+            Draft { directory: self, time_ms, actor, by_operator, by_token, counters, writes, audit };
         draft.check_forward_outside(&command.change)?;
         let reply = draft.change(&command.change)?;
         draft.track_restrictions(command)?;
@@ -284,7 +288,9 @@ impl Directory {
         draft.end_sign_ins(command);
         draft.announce(command);
         draft.keep_identities();
+        draft.check_token(&command.change)?;
         draft.track_old_logins();
+        draft.retire_logins();
         draft.end_idle_finishing();
         Ok((draft, reply))
     }

@@ -14,7 +14,7 @@ pub use estafette_model::HostService;
 use estafette_record::{Decode, Encode};
 use estafette_types::{Domain, DomainId};
 
-/// A host name that leads to this server, which has a certificate for it.
+/// A host name that leads to this server, which has a certificate for it or stands behind a proxy.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct WorkingHost {
@@ -22,6 +22,8 @@ pub struct WorkingHost {
     #[n(0)] pub name: Domain,
     /// Whether the name is a CNAME, which cannot be the target of an SRV record (RFC 2782).
     #[n(1)] pub is_alias: bool,
+    /// The one service for which the name works, if it does not work for all.
+    #[n(2)] pub only_for: Option<HostService>,
 }
 
 impl HostedDomain {
@@ -72,7 +74,8 @@ impl Directory {
     /// it leads.
     pub fn working_host(&self, domain: DomainId, service: HostService) -> Option<&WorkingHost> {
         let name = self.own_host(domain, service)?;
-        self.working_hosts(domain).find(|host| host.name == *name)
+        self.working_hosts(domain)
+            .find(|host| host.name == *name && host.only_for.is_none_or(|of| of == service))
     }
 
     /// Whether `host` is directly below one of the domain's names, and is no other hosted domain.

@@ -141,6 +141,8 @@ impl<'a> Draft<'a> {
             if account.password_hash.as_ref().is_some_and(|hash| !hash.is_valid()) {
                 return Err(Refusal::PasswordHash);
             }
+            // An account from the future would escape the rules for those that have seen their domain live.
+            account.created_ms = account.created_ms.min(self.time_ms);
             if !staged.keeps_username {
                 account.username = prefix.next_username()?;
             }
@@ -173,7 +175,9 @@ impl<'a> Draft<'a> {
             // The keys of these tables are found through indexes that a staged owner is not in.
             require(match &record {
                 Record::Alias(id, alias) => *id == alias.id && owner == Owner::Domain(alias.domain),
-                Record::DomainAlias(_, id) | Record::FormerName((id, _), _) => owner == Owner::Domain(*id),
+                Record::DomainAlias(_, id)
+                | Record::FormerName((id, _), _)
+                | Record::RetiredLogin((id, _), ()) => owner == Owner::Domain(*id),
                 Record::Dkim(name, _) => {
                     matches!(owner, Owner::Domain(_)) && !directory.is_local_domain(name)
                 }

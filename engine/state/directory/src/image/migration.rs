@@ -3,7 +3,8 @@
 //! Invariants:
 //! - An account that had moved, in the backup or by the time of its deletion, stays here.
 //! - No move begins by itself.
-//! - An image file is not trusted. It brings no old server, and no login name for one.
+//! - An image file is not trusted. It brings no old server and no login name for one, and the names of
+//!   its accounts count as chosen by a customer.
 
 use super::planner::Planner;
 use super::tombstone::Review;
@@ -43,7 +44,10 @@ pub(crate) fn review_server(_: &DomainId, slot: &mut Option<OldServer>, review: 
 pub(crate) fn review_move(id: &AccountId, slot: &mut Option<AccountMigration>, review: &mut Review<'_>) {
     let has_moved = slot.as_ref().is_some_and(|row| row.phase == MigrationPhase::Moved);
     if review.restricts("moved", has_moved, "it was moved from the old server") && !has_moved {
-        *slot = review.directory.account(*id).map(|account| AccountMigration::marked(account.created_ms));
+        let named_by_customer = slot.as_ref().is_some_and(|row| row.named_by_customer);
+        let marked =
+            review.directory.account(*id).map(|account| AccountMigration::marked(account.created_ms));
+        *slot = marked.map(|row| AccountMigration { named_by_customer, ..row });
     }
     if let Some(row) = slot.as_mut().filter(|row| row.phase.is_active()) {
         row.phase = MigrationPhase::Unmoved;
@@ -57,7 +61,7 @@ pub(crate) fn without_master(server: &mut OldServer) -> bool {
 }
 
 impl Planner<'_> {
-    /// Reduces the move in the `records` of an imported account to the fact that it has ended.
+    /// Reduces the move in the `records` of an imported account to whether it has ended.
     pub(super) fn import_move(&mut self, account: &Account, records: &mut Vec<Record>) {
         records.retain(|record| !matches!(record, Record::Migration(..)));
         let Some(home) = account.domain else { return };
@@ -65,9 +69,12 @@ impl Planner<'_> {
         if existing.unwrap_or_else(|| self.old.domain_state(home)) == DomainState::Live {
             return;
         }
-        if self.old.migration_phase(account) == MigrationPhase::Moved {
-            records.push(Record::Migration(account.id, AccountMigration::marked(account.created_ms)));
+        let mut row =
+            AccountMigration { named_by_customer: true, ..AccountMigration::marked(account.created_ms) };
+        if self.old.migration_phase(account) != MigrationPhase::Moved {
+            row.phase = MigrationPhase::Unmoved;
         }
+        records.push(Record::Migration(account.id, row));
         if self.old.account_migration(account.id).is_some_and(|row| row.copied) {
             self.problem(Owner::Account(account.id), "late mail on its old server is no longer collected");
         }

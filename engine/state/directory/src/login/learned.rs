@@ -5,6 +5,7 @@
 use crate::model::{Account, Role};
 use crate::store::tables::Directory;
 use crate::{AccountHome, DomainState};
+use estafette_types::Domain;
 
 impl Directory {
     /// Whether an account has rights that an administrator of its domain lacks.
@@ -28,8 +29,14 @@ impl Directory {
             && !self.outranks_its_domain(account)
     }
 
-    /// Whether the logins of any domain go to an old server.
-    pub fn proxies_logins(&self) -> bool {
-        self.old_servers.keys().any(|id| self.domain_state(*id) == DomainState::Migrating)
+    /// Whether a client that has asked for `server_name` (SNI) may have its login on an old server. A
+    /// domain's own host name is taken to serve only the accounts of its customer.
+    pub fn proxies_logins(&self, server_name: Option<&str>) -> bool {
+        let mut migrating = self.migrating_domains().peekable();
+        let customer = server_name.filter(|_| migrating.peek().is_some()).and_then(|name| {
+            let ((_, domain), host) = (self.closest_hosted(name)?, Domain::parse(name).ok()?);
+            self.customer_of_domain(domain).filter(|_| self.own_hosts(domain).contains(&&host))
+        });
+        migrating.any(|id| customer.is_none() || self.customer_of_domain(id) == customer)
     }
 }

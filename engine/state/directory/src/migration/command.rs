@@ -223,9 +223,15 @@ pub enum MigrationRefusal {
     /// An IMAP import of the account has not ended.
     #[error("the account has an unfinished IMAP import; wait for it, or cancel it")]
     #[n(13)] Importing,
-    /// An operator's master user would open a mailbox whose name a customer has chosen.
-    #[error("a customer has named this account; wait for its login, or confirm its old name with --login")]
+    /// An operator's master user would open a mailbox whose name a customer may have chosen.
+    #[error("a customer may have named this account; wait for its login, or confirm its old name with --login")]
     #[n(14)] UnconfirmedLogin,
+    /// A customer would make this server speak SMTP to a port of another service.
+    #[error("only an operator can choose other ports than 25 for incoming mail, and 465 or 587 for submission")]
+    #[n(15)] UnusualPort,
+    /// An API token would choose which password of the old server an account gets.
+    #[error("an API token cannot change an account's name or password on the old server; sign in with a password")]
+    #[n(16)] ByToken,
 }
 
 impl From<MigrationRefusal> for Refusal {
@@ -252,6 +258,8 @@ impl MigrationRefusal {
             MigrationRefusal::StoredPasswords => "old-passwords-stored",
             MigrationRefusal::Importing => "import-in-progress",
             MigrationRefusal::UnconfirmedLogin => "old-login-unconfirmed",
+            MigrationRefusal::UnusualPort => "old-server-port",
+            MigrationRefusal::ByToken => "old-login-by-token",
         }
     }
 }

@@ -4,14 +4,27 @@
 
 use super::{
     AccountMigration, DomainState, MigrationChange, MigrationPhase, MigrationRefusal, OldServer, OldService,
+    retired_in,
 };
 use crate::account::imap_import::ImapSecurity;
 use crate::command::Reply;
 use crate::decide::{Draft, check_range, check_text};
 use crate::model::{Account, HostedDomain};
 use crate::refusal::Refusal;
+use crate::store::table::Owner;
 use crate::store::tables::{Record, RecordName};
 use estafette_types::{AccountId, DomainId};
+
+/// The ports to which a customer may direct incoming mail (RFC 5321) and submission (RFC 8314 §7.3).
+const SMTP_PORT: u16 = 25;
+const SUBMISSION_PORTS: [u16; 2] = [465, 587];
+
+/// The hosts and ports, other than the standard ones, to which SMTP is spoken for a server.
+fn unusual_ports(server: &OldServer) -> impl Iterator<Item = (&str, u16)> {
+    let smtp = (server.smtp_port != SMTP_PORT).then_some((server.smtp_host.as_str(), server.smtp_port));
+    let submission = server.submission.filter(|service| !SUBMISSION_PORTS.contains(&service.port));
+    smtp.into_iter().chain(submission.map(|service| (server.host.as_str(), service.port)))
+}
 
 /// The fields of a server in the audit log.
 fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 7] {
@@ -73,7 +86,8 @@ impl Draft<'_> {
     /// Keeps an account here that joins `domain` and was never on its old server.
     pub(crate) fn keep_here(&mut self, id: AccountId, domain: &HostedDomain) {
         if domain.state != DomainState::Live {
-            self.put(Record::Migration(id, AccountMigration::marked(self.time_ms)));
+            let row = AccountMigration::marked(self.time_ms);
+            self.put(Record::Migration(id, AccountMigration { named_by_customer: !self.by_operator, ..row }));
         }
     }
 
@@ -184,6 +198,9 @@ impl Draft<'_> {
         self.put(HostedDomain { state: DomainState::Live, ..domain });
         self.remove_for_accounts(id, RecordName::Migration);
         self.remove_for_accounts(id, RecordName::OldPassword);
+        for name in retired_in(self.directory, Owner::Domain(id)) {
+            self.remove(RecordName::RetiredLogin(name));
+        }
         let kept = self.directory.old_server(id).filter(|server| server.split_delivery);
         let kept =
             kept.map(|server| OldServer { master: None, finishing_ms: None, ..OldServer::clone(server) });
@@ -211,11 +228,16 @@ impl Draft<'_> {
     ) -> Result<(), Refusal> {
         self.need_old_server_right(domain.id)?;
         let former = self.directory.old_server(domain.id);
-        if keeps_master {
+        let takes_over = server.by_operator && !former.is_some_and(|former| former.by_operator);
+        if keeps_master && !takes_over {
             server.master = former.and_then(|former| former.master.clone());
         }
         server.finishing_ms = None;
         self.check_old_server(&server)?;
+        let is_new = |place| former.is_none_or(|former| unusual_ports(former).all(|known| known != place));
+        if !self.by_operator && unusual_ports(&server).any(is_new) {
+            return Err(MigrationRefusal::UnusualPort.into());
+        }
         if !former.is_some_and(|former| server.may_use_passwords_of(former)) {
             if keeps_master && server.master.is_some() {
                 return Err(MigrationRefusal::MasterPassword.into());
@@ -225,7 +247,7 @@ impl Draft<'_> {
             }
             self.need_no_move(domain)?;
         }
-        if server.by_operator && !former.is_some_and(|former| former.by_operator) {
+        if takes_over {
             self.drop_chosen_logins(domain)?;
         }
         if forgets_passwords {
@@ -235,8 +257,8 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Forgets the login names that a customer may have chosen, before an operator's master user could
-    /// open them. Refuses if late mail is being collected under such a name.
+    /// Forgets the login names that a customer may have chosen, or that its server has confirmed, before
+    /// an operator's master user could open them. Refuses if late mail is being collected under such a name.
     fn drop_chosen_logins(&mut self, domain: &HostedDomain) -> Result<(), Refusal> {
         let directory = self.directory;
         self.need_no_move(domain)?;
@@ -250,7 +272,13 @@ impl Draft<'_> {
                         if row.copied {
                             return Err(MigrationRefusal::Migrating.into());
                         }
-                        self.put(Record::Migration(id, AccountMigration { login: None, ..row }));
+                        self.put(Record::Migration(
+                            id,
+                            AccountMigration { login: None, confirmed: None, ..row },
+                        ));
+                    }
+                    Record::Migration(id, row) if row.confirmed.is_some() && !row.copied => {
+                        self.put(Record::Migration(id, AccountMigration { confirmed: None, ..row }));
                     }
                     Record::OldPassword(id, known) if usual(id).as_ref() != Some(&known.login) => {
                         self.remove(RecordName::OldPassword(id));

@@ -12,10 +12,12 @@
 mod command;
 mod decide;
 mod follow;
+mod restore;
 mod steps;
 
 pub use command::{MigrationChange, MigrationRefusal, MoveChange, MoveStep};
 pub use estafette_model::{DomainState, MigrationPhase, OldService};
+pub(crate) use follow::retired_in;
 
 use crate::account::imap_import::{ImapProgress, ImapSource};
 use crate::model::{Account, HostedDomain};
@@ -108,7 +110,7 @@ pub struct AccountMigration {
     #[n(8)] pub differences: Vec<Phrase>,
     /// The host and the login name for which a user of the account has proved the password.
     #[n(9)] pub confirmed: Option<(String, String)>,
-    /// Whether the account has its name from somebody who is no operator.
+    /// Whether the account may have its name from somebody who is no operator.
     #[n(10)] pub named_by_customer: bool,
 }
 
@@ -202,6 +204,14 @@ impl Directory {
         (domain.state != DomainState::Live && Some(row.updated_ms) >= domain.live_until_ms).then_some(row)
     }
 
+    /// Whether an account counts as moved only because it was created together with its domain.
+    pub(crate) fn is_generated(&self, account: &Account, domain: &HostedDomain) -> bool {
+        let row = self.migration_in(domain, account.id);
+        account.created_ms == domain.created_ms
+            && row.is_some_and(|row| row.phase == MigrationPhase::Moved && row.run == 0)
+            && !domain.was_live_since(account.created_ms)
+    }
+
     /// The move of an account that exists and whose domain is not live.
     pub fn account_migration(&self, id: AccountId) -> Option<&AccountMigration> {
         self.migration_in(self.domain(self.account(id)?.domain?)?, id)
@@ -234,7 +244,7 @@ impl Directory {
             let is_proven = source.port == server.imap.port && job.progress.done > 0;
             let is_trusted =
                 source.by_operator || (!server.by_operator && (server.master.is_none() || is_proven));
-            (is_trusted && source.host == server.host).then(|| source.login.clone())
+            (is_trusted && !job.by_token && source.host == server.host).then(|| source.login.clone())
         };
         let fixed = self.account_migration(account.id).and_then(|row| row.login.clone());
         fixed

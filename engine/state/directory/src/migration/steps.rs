@@ -159,7 +159,7 @@ impl Draft<'_> {
         row: &mut AccountMigration,
         moved: bool,
     ) -> Result<(), Refusal> {
-        if moved == (row.phase == Moved) {
+        if moved == (row.phase == Moved) && !self.directory.is_generated(account, domain) {
             return Ok(());
         }
         // An administrator can always put a new colleague into service.
@@ -175,6 +175,8 @@ impl Draft<'_> {
         if row.copied {
             return Err(MigrationRefusal::Moved.into());
         }
+        // A live domain does not record who names its accounts.
+        row.named_by_customer |= row.login.is_none() && domain.was_live_since(account.created_ms);
         // After a failed comparison, the mail that has arrived since must still be collected.
         row.copied = moved && row.login.is_some() && row.progress.done > 0;
         row.restart(if moved { Moved } else { Unmoved }, self.time_ms);

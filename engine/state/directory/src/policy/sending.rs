@@ -250,6 +250,24 @@ impl Directory {
         self.customer_sending.get(&customer).unwrap_or(&NO_LIMITS)
     }
 
+    /// The lowest limit on submissions that is set for an account, its domain, that domain's parent or
+    /// the customer; `None` if only the defaults of the settings apply.
+    pub fn lowest_own_limit(&self, domain: DomainId, account: Option<AccountId>) -> Option<u64> {
+        use SendingLimit::{ForwardedRecipientsPerDay, ForwardedRecipientsPerHour};
+        let domain = self.domain(domain)?;
+        let domains = domain.parent.into_iter().chain([domain.id]).map(|id| &self.domain_sending(id).limits);
+        let own = account.map(|id| &self.account_sending(id).limits);
+        let rates = SendingLimit::RATES
+            .into_iter()
+            .filter(|limit| !matches!(limit, ForwardedRecipientsPerHour | ForwardedRecipientsPerDay));
+        domains
+            .chain(own)
+            .chain([self.customer_limits(domain.customer)])
+            .flat_map(|limits| rates.clone().map(|limit| limits.effective(limit, UNLIMITED)))
+            .filter(|allowed| *allowed != UNLIMITED)
+            .min()
+    }
+
     /// The pool to which an operator has moved the customer of the `sender` domain, or else of the `author`.
     pub fn customer_pool(&self, sender: Option<&Domain>, author: Option<AccountId>) -> Option<&str> {
         let of_sender = sender.and_then(|name| self.customer_of_domain(*self.names.get(name)?));

@@ -3,7 +3,7 @@
 //! Invariants:
 //! - A preparing domain is foreign to all mail, whatever leads to it.
 //! - The expansion ends at an unmoved account, because the old server applies its forwards.
-//! - The old server takes precedence over a catch-all.
+//! - The old server takes precedence over a catch-all, and over the generated addresses that it has too.
 
 use super::{Found, Name, Node, Overlay, Resolution};
 use crate::model::{Account, Alias, Destination, HostedDomain};
@@ -57,6 +57,31 @@ impl Directory {
     pub fn receiving_domain(&self, name: &Domain) -> Option<&HostedDomain> {
         let domain: &HostedDomain = self.domain_named(name)?;
         (domain.state != DomainState::Preparing).then_some(domain)
+    }
+
+    /// Whether an address belongs to the old server if that has it. In a migrating domain, this holds for
+    /// an unchanged default alias, and for the primary address of the generated administrator.
+    pub fn yields_to_old_server(&self, address: &Address) -> bool {
+        if self.old_servers.is_empty() || Directory::is_source_routed(&address.local) {
+            return false;
+        }
+        let Some(domain) = self
+            .domain_named(&address.domain)
+            .filter(|domain| domain.state == DomainState::Migrating && self.old_server(domain.id).is_some())
+        else {
+            return false;
+        };
+        match Overlay::plain(self).find(address) {
+            Found::Node(Node::Alias(id), Name { local: Some(_), .. }) => {
+                self.alias(id).is_some_and(|alias| alias.is_unchanged_default(domain))
+            }
+            Found::Node(Node::Account(id), Name { local: Some(local), .. }) => {
+                let account = self.account(id).filter(|account| self.is_generated(account, domain));
+                let primary = account.and_then(|account| self.primary_address(account));
+                primary.is_some_and(|primary| primary.local.folded() == local)
+            }
+            _ => false,
+        }
     }
 
     /// Like [`Directory::resolve`], for an address that no other server takes.

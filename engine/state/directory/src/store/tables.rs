@@ -32,7 +32,7 @@ use crate::login::credentials::{AccountCredentials, ClusterCredentials};
 use crate::login::names::{self as login_names, LoginNames};
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
-use crate::migration::{AccountMigration, OldPassword, OldServer};
+use crate::migration::{AccountMigration, OldPassword, OldServer, retired_in};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::policy::imposed::Restriction;
@@ -205,6 +205,11 @@ tables! {
         69 OldServer(DomainId => OldServer) in old_servers: Shared<DomainId, OldServer> {
             owner: domain, lifetime: UntilPurge, restore: Copied,
             references: None, index: None, secrets: Some(without_master), review: Some(review_server),
+        }
+        /// The names of deleted accounts, whose logins no longer go to the old server.
+        70 RetiredLogin(LocalName => ()) in retired_logins: BTreeMap<LocalName, ()> {
+            owner: retired_in, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None, secrets: None, review: None,
         }
 
         /// An undo takes the record from [`DeletedAccount::account`].

@@ -101,7 +101,11 @@ fn domain() -> HostedDomain {
         created_by: "console".into(),
         manager_host: Some(name("mail.example.org")),
         mail_hosts: [(crate::HostService::Imap, name("imap.example.org"))].into(),
-        working_hosts: vec![crate::WorkingHost { name: name("imap.example.org"), is_alias: true }],
+        working_hosts: vec![crate::WorkingHost {
+            name: name("imap.example.org"),
+            is_alias: true,
+            only_for: None,
+        }],
         address_book: false,
         session_epoch: 300,
         former_names: vec![(name("example.edu"), 9)],

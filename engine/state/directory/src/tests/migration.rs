@@ -98,6 +98,21 @@ fn only_a_whole_collection_after_the_request_makes_a_domain_live() {
 }
 
 #[test]
+fn an_operators_server_inherits_neither_a_master_user_nor_a_confirmation() {
+    let (mut bench, domain, _, ann) = migrating();
+    bench.done(of(ann, MoveChange::Cancel));
+    let master = Some(crate::MasterUser { name: "master".into(), password: login().password });
+    bench.done(set_server(domain, OldServer { master, ..server("old.test") }));
+    bench.done(of(ann, MoveChange::Confirm { host: "old.test".into(), login: "ann@example.org".into() }));
+    let server = OldServer { by_operator: true, ..server("old.test") };
+    let change =
+        MigrationChange::SetOldServer { domain, server, keeps_master: true, forgets_passwords: false };
+    bench.done(change.into());
+    assert_eq!(bench.directory.old_server(domain).unwrap().master, None);
+    assert_eq!(bench.directory.account_migration(ann).unwrap().confirmed, None);
+}
+
+#[test]
 fn an_operators_server_does_not_open_a_login_that_the_customer_chose() {
     let (mut bench, domain, _, ann) = migrating();
     bench.done(of(ann, MoveChange::Cancel));

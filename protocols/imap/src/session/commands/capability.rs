@@ -72,7 +72,11 @@ pub(in super::super) fn names(core: &Core) -> Vec<String> {
         names.push("STARTTLS".to_owned());
     }
     if core.may_log_in() {
-        names.extend(Mechanism::names(core.config.offer_scram).iter().map(|name| format!("AUTH={name}")));
+        names.extend(
+            Mechanism::names(core.config.offer_scram && !core.config.hide_scram)
+                .iter()
+                .map(|name| format!("AUTH={name}")),
+        );
     } else {
         names.push("LOGINDISABLED".to_owned());
     }

@@ -5,10 +5,12 @@
 use crate::accounts::messages;
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
+use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::{Request, State};
+use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::batch;
 use estafette_directory::{MigrationRefusal, Refusal};
@@ -21,7 +23,12 @@ use std::num::NonZeroU32;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(step)).routes(routes!(add))
+    OpenApiRouter::new().routes(routes!(add))
+}
+
+/// The routes that read the account's mailboxes.
+pub(crate) fn mailbox_routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new().routes(routes!(step))
 }
 
 fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> {
@@ -32,6 +39,25 @@ fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> 
         return Err(Refusal::Migration(MigrationRefusal::Migrating).into());
     }
     Ok(account)
+}
+
+/// Refuses a folder that another import copies already, because this one would double its mail.
+async fn require_sole(api: &Api, account: AccountId, mirror: &Mirror) -> Result<(), ApiError> {
+    let MirrorStep::Open(open @ MirrorFolder { uid_validity: Some(_), .. }) = &mirror.step else {
+        return Ok(());
+    };
+    let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
+    let all = api.mail.read_account(at, |view| Ok(view.source_folders()?)).await?;
+    let mut others = all.iter().filter(|one| one.source != open.source && one.key != mirror.folder);
+    if !others.any(|one| one.uid_validity == open.uid_validity && one.name.as_ref() == Some(&open.name)) {
+        return Ok(());
+    }
+    let text = format!(
+        "another import, such as `import imap`, has copied {} with this UIDVALIDITY; continue with that \
+         import, or add the mail of another mailbox with `import maildir`",
+        open.name
+    );
+    Err(Coded::new(StatusCode::CONFLICT, "state-mismatch", text).into())
 }
 
 fn key(text: &str) -> Result<MirrorKey, ApiError> {
@@ -89,7 +115,12 @@ async fn step(
     let folder =
         if input.step == wire::MirrorStep::List { MirrorKey::default() } else { key(&input.folder)? };
     let mirror = Mirror { folder, pass: input.pass, step };
-    Ok(to_wire(estafette_import_export::apply(&api.mail, account, mirror).await?))
+    require_sole(&api, account, &mirror).await?;
+    let done = estafette_import_export::apply(&api.mail, account, mirror).await?;
+    if input.step == wire::MirrorStep::Open && done.keeps_uids {
+        estafette_import_export::keep_spelling(&api.mail, account, &input.name).await?;
+    }
+    Ok(to_wire(done))
 }
 
 /// Adds messages in a pass. The body is that of `…/messages/batch`, in ascending order of

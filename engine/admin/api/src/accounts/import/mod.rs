@@ -3,7 +3,7 @@
 mod export;
 mod file;
 pub(crate) mod imap;
-mod mirror;
+pub(crate) mod mirror;
 mod passwords;
 mod relocation;
 

@@ -128,6 +128,7 @@ async fn set_folder_naming(
             let field = if error == NamingError::Separator { "separator" } else { "prefix" };
             ApiError::invalid(field, "invalid-value", error)
         })?;
+    let naming = naming.with_spellings_of(api.directory().folder_naming(account));
     if input.if_unused {
         let details = crate::accounts::details(&api, account).await?;
         // Without an answer of the shard, the account may be in use.

@@ -115,11 +115,10 @@ fn merge(
     let host = input.host.as_ref().or(former.map(|one| &one.host));
     let host = host_name("host", host.map_or("", String::as_str))?;
     let smtp_host = former.filter(|one| one.smtp_host != one.host).map(|one| &one.smtp_host);
-    let folders = input.folders.as_ref().or(former.map(|one| &one.folders)).cloned().unwrap_or_default();
-    folders.check().map_err(|reason| ApiError::field("folders", reason))?;
     // A small correction by an operator must not lift the guard from a name that a customer controls.
     let takes_over = former.is_none_or(|one| one.by_operator || one.host != host) || input.password.is_some();
-    if is_operator && takes_over && former.is_some_and(|one| !one.by_operator) {
+    let is_takeover = is_operator && takes_over && former.is_some_and(|one| !one.by_operator);
+    if is_takeover {
         let reason = "a customer has entered this host; name it yourself to confirm it";
         if input.host.is_none() {
             return Err(ApiError::field("host", reason));
@@ -128,6 +127,10 @@ fn merge(
             return Err(ApiError::field("smtp_host", reason));
         }
     }
+    // No choice of a customer gains the trust that an operator's server has.
+    let former = former.filter(|_| !is_takeover);
+    let folders = input.folders.as_ref().or(former.map(|one| &one.folders)).cloned().unwrap_or_default();
+    folders.check().map_err(|reason| ApiError::field("folders", reason))?;
     Ok(OldServer {
         imap: service(former.map(|one| one.imap), input.imap, IMAP_PORTS),
         pop3: optional(former.map(|one| one.pop3), input.pop3, POP3_PORTS),

@@ -156,6 +156,7 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
         let origin = match credential {
             Credential::Token { domain: Some(_) } => Origin::DomainToken(from),
+            Credential::Token { domain: None } => Origin::Token(from),
             _ => Origin::Client(from),
         };
         Ok(Caller { actor: Actor::Account(account), origin, credential })

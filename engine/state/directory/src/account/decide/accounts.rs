@@ -9,7 +9,7 @@ use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
 use crate::store::indexes::{DomainEntry, Usage};
 use crate::store::tables::RecordName;
-use crate::{AliasId, AliasOptions, CatchAll, Destination, DomainState};
+use crate::{AliasId, CatchAll, DomainState};
 use estafette_types::{AccountId, DomainId, LocalPart, Username};
 
 /// The most addresses of one account.
@@ -45,9 +45,7 @@ impl Draft<'_> {
         let alias = directory.alias(holder.alias.filter(|_| holder.account.is_none())?)?;
         let yields = self.by_operator
             && domain.state != DomainState::Live
-            && alias.is_default()
-            && alias.options == AliasOptions::default()
-            && alias.destinations == [Destination::Account(domain.administrator)]
+            && alias.is_unchanged_default(domain)
             && domain.catch_all != Some(CatchAll::Alias(alias.id))
             && !directory.alias_referrers.contains_key(&alias.id);
         yields.then_some(alias.id)

@@ -44,6 +44,7 @@ impl Draft<'_> {
                     started_ms: now_ms,
                     updated_ms: now_ms,
                     progress: ImapProgress::default(),
+                    by_token: self.by_token,
                 }
             }
             (ImapImportChange::Cancel, Some(_)) => {
