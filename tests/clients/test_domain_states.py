@@ -137,7 +137,8 @@ def test_an_operator_inherits_no_other_setting_from_a_customer(server):
     chosen = {"host": "old.test", "imap": {"port": 9993}, "pop3": {"port": 22, "security": "starttls"}, "submission": None,
               "folders": {"exclude": ["INBOX"]}, "split_delivery": True, "master": "m", "password": SECRET}
     assert domain.asks("PATCH", "/migration/server", chosen) == 200
-    assert domain("server", "--host", "127.0.0.1")["server"] == fresh("server", "--host", "127.0.0.1")["server"]
+    domain.refused("server", "--host", "127.0.0.1")
+    assert domain("server", "--host", "127.0.0.1", "--split-delivery", "false")["server"] == fresh("server", "--host", "127.0.0.1")["server"]
 
 
 def test_a_customer_reaches_only_the_standard_ports_of_smtp(server):

@@ -234,6 +234,7 @@ def test_a_file_with_crlf_in_courier_shows_its_text(courier, new):
     with account.there() as there, account.here() as here:
         assert b"\r\r\n" in mail.bodies(there)[0] and mail.bodies(here) == [text("crlf")]
         assert ok(here.fetch("1", "(BODY.PEEK[TEXT])"))[0][1] == b"A line\r\n"
+        assert "A line" in str(ok(here.fetch("1", "(PREVIEW)")))
     assert account.move()["phase"] == "moved"
 
 

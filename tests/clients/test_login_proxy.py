@@ -332,6 +332,15 @@ def test_a_limit_cannot_be_evaded_through_the_old_server(server, user, scope):
         server.command(*limit, "--recipients-per-day", "default")
 
 
+def test_a_limit_keeps_no_password_alive_that_the_old_server_has_replaced(server, old, user):
+    server.command("sender", "limit", user["address"], "--recipients-per-day", "9")
+    settle(server)
+    assert Login(server, user, "submissions").result == "ok"
+    old.add(user["address"], "a new password 2")
+    assert Login(server, user, "submissions").result == "wrong"
+    assert Login(server, user | {"password": "a new password 2"}, "submissions").result == "ok"
+
+
 def test_scram_is_only_hidden_and_only_under_shared_host_names(server, user):
     tenant = Tenant(server)
     for domain in (tenant.name, DOMAIN):

@@ -211,6 +211,15 @@ def test_generated_addresses_yield_to_the_old_server_that_has_them(node, old):
     assert reached(node, old) == [site.at("ann")] and len(stored(node, admin)) == 4
 
 
+def test_going_live_leaves_no_mail_of_the_administrator_behind_unasked(node, old):
+    site = Moving(node, old.port)
+    for name in ("ann", "bob"):
+        site.run("migration", "mark", site.at(name))
+    assert f"the old server has {site.at('admin')} too" in node.command("migration", "finish", site.name, check=False).stderr
+    site.run("migration", "mark", site.at("admin"))
+    assert "is live" in site.run("migration", "finish", site.name)
+
+
 def test_postmaster_accepts_mail_without_the_old_server(node):
     site = Moving(node)
     assert rcpt(node, site.at("abuse")) == "250 2.1.5"
@@ -373,8 +382,10 @@ def test_mail_for_a_customers_old_server_counts_as_its_forwards(new_server, worl
     one = node.nodes[0]
     write(one, site.at("ann"), site.at("carl"))
     for name, by in [("ann", None), ("carl", None), ("ann", site.admin | {"address": site.at("admin")})]:
-        with pytest.raises(smtplib.SMTPDataError, match="Forwarding limit exceeded"):
+        with pytest.raises(smtplib.SMTPRecipientsRefused, match="Forwarding limit exceeded"):
             write(one, site.at(name), by=by)
+    write(one, site.at("postmaster"))
+    assert len(stored(node, site.admin)) == 1
     site.run("migration", "server", site.name, "--host", "127.0.0.1", "--smtp-port", old.port, "--master", "m", "--password-stdin", input="x")
     write(one, site.at("bob"))
     assert reached(node, old) == [*map(site.at, ["ann", "bob", "carl"])]

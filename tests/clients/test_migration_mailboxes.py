@@ -18,7 +18,7 @@ from test_import_imap import test_the_store_is_consistent_after_all_imports as c
 
 pytestmark = needs(*PROGRAMS)
 NAMES = """files login login@old.example both both@old.example large drained tested unlisted merged renamed special empty
-           mixed spelled-files spelled-imap denied polling ids""".split()
+           mixed spelled-files spelled-imap denied polling ids named-move named-copy""".split()
 
 
 class Denying(Namespaces):
@@ -104,6 +104,17 @@ def test_a_decomposed_folder_name_keeps_its_spelling(dovecot, new, way):
     with account.here() as client:
         append(client, decomposed, text("one")), append(client, composed, text("other"))
     assert len(account.bodies()[decomposed]) == 3
+
+
+@pytest.mark.parametrize("way", ["move", "copy"])
+def test_the_old_server_corrects_the_naming_that_was_set_for_its_files(dovecot, new, way):
+    account = Account(dovecot, new, f"named-{way}", migrates=True)
+    for name in ("cur/1.a:2,", ".Work.2024/cur/2.a:2,"):
+        account.drop(name, text(name))
+    state(dovecot, account.source)
+    copy_files(account, "--prefix", "INBOX.")
+    getattr(account, way)()
+    account.assert_equal()
 
 
 def test_an_account_that_is_denied_pop3_moves(dovecot, new):

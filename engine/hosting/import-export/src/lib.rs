@@ -26,6 +26,7 @@ use async_recursion::async_recursion as boxed;
 pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
+pub use pass::IMAP_SOURCE_PREFIX;
 pub use pop3::listing_entry;
 pub use steps::{SourceMessage, add, apply, keep_spelling};
 pub use unique_ids::header_digest;

@@ -294,6 +294,8 @@ impl SmtpService {
         if route.needs_verification() {
             route = self.inbound.acceptor.verify(route, &recipient.path).await;
         }
+        let route = self.inbound.acceptor.limit_relaying(route, &recipient.path);
+        let route = route.map_err(|problem| replies::of_problem(&problem))?;
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;
         if self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
             return Err(replies::not_a_bounce());

@@ -5,6 +5,7 @@
 
 pub use estafette_model::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
+use std::collections::HashSet;
 use std::net::IpAddr;
 
 /// The most entries of successes, and the most entries of failures.
@@ -50,8 +51,8 @@ impl SignIn {
 pub struct SignInHistory(pub Vec<SignIn>);
 
 impl SignInHistory {
-    /// Adds entries, and drops the oldest beyond [`SIGN_INS_MAX`]. An immediate repetition of the
-    /// call has no effect.
+    /// Adds entries, and drops the oldest beyond [`SIGN_INS_MAX`], except for the last success in each
+    /// protocol. An immediate repetition of the call has no effect.
     pub fn merge(&mut self, entries: &[SignIn]) {
         for new in entries {
             match self.0.iter_mut().find(|old| old.attempt == new.attempt) {
@@ -65,11 +66,11 @@ impl SignInHistory {
             }
         }
         self.0.sort_by_key(|entry| std::cmp::Reverse(entry.last_ms));
-        let (mut successes, mut failures) = (0, 0);
+        let (mut successes, mut failures, mut protocols) = (0, 0, HashSet::new());
         self.0.retain(|entry| {
             let seen = if entry.succeeded() { &mut successes } else { &mut failures };
             *seen += 1;
-            *seen <= SIGN_INS_MAX
+            (entry.succeeded() && protocols.insert(entry.attempt.protocol)) || *seen <= SIGN_INS_MAX
         });
     }
 
@@ -114,6 +115,15 @@ mod tests {
         }
         assert_eq!(history.0.len(), SIGN_INS_MAX + 2);
         assert_eq!(history.last_success_ms(), Some(MERGE_WINDOW_MS + 5));
+    }
+
+    #[test]
+    fn the_last_success_in_a_protocol_is_not_displaced() {
+        let (mut history, mut first) = (SignInHistory::default(), entry(0, SignInResult::Success, 1));
+        first.attempt.protocol = SignInProtocol::Imap;
+        history.merge(&[first]);
+        (0..=255).for_each(|host| history.merge(&[entry(host, SignInResult::Success, 2)]));
+        assert_eq!((history.0.len(), history.0.last()), (SIGN_INS_MAX + 1, Some(&first)));
     }
 
     #[test]

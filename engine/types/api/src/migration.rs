@@ -47,6 +47,8 @@ pub struct OldServer {
     pub folders: FolderRules,
     /// Whether it gets the mail for unknown recipients even when the domain is live.
     pub split_delivery: bool,
+    /// Whether an operator has named it, so that the egress guard does not apply.
+    pub by_operator: bool,
 }
 
 /// The changes to one service of an old server. Omitted fields are unchanged.
@@ -155,6 +157,8 @@ pub struct AccountMigration {
     pub phase: MigrationPhase,
     /// Whether it has moved with a copy of its mail, so that late mail on the old server is collected.
     pub copied: bool,
+    /// Whether it is the generated administrator, whose mail goes to the old server if that has the address.
+    pub generated: bool,
     /// Whether a master user or a stored password opens it on the old server.
     pub has_password: bool,
     /// Whether it was copied but only the old server can check its password, which ends with going live.

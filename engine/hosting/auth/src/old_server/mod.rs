@@ -58,6 +58,8 @@ enum Route {
     Wait,
     Unavailable,
     Old(Box<Target>),
+    /// The old server checks the password, and this cluster serves the session.
+    Checked(Box<Target>),
 }
 
 /// A login for the old server.
@@ -69,6 +71,12 @@ struct Target {
     account: Option<Arc<Account>>,
     proof: Proof,
     lease: Option<OldServerLease>,
+}
+
+impl Target {
+    fn subject(&self, authcid: &str) -> Subject {
+        self.account.as_ref().map_or(Subject::of(authcid, None), |one| Subject::Account(one.id))
+    }
 }
 
 type Checked = Result<(Box<Target>, OldSession), Outcome>;
@@ -111,6 +119,13 @@ impl Authenticator {
                             self.login_session(session, listener, peer, credentials).await,
                         );
                     }
+                    Route::Checked(target) => {
+                        let check = self.check_there(listener, peer, credentials, target);
+                        return MailLogin::Local(match Box::pin(check).await {
+                            Ok(()) => self.login_session(session, listener, peer, credentials).await,
+                            Err(outcome) => outcome,
+                        });
+                    }
                     Route::Old(target) => {
                         match Box::pin(self.proxy(session, listener, peer, credentials, target)).await {
                             // The switch has begun during the login.
@@ -150,7 +165,7 @@ impl Authenticator {
             password: credentials.password.to_owned().into(),
         };
         drop(directory);
-        if service == Service::Submission && server.submission.is_none() {
+        if service == Service::Submission && server.submission.is_none() && account.is_none() {
             return Route::Here;
         }
         let proof =
@@ -177,10 +192,15 @@ impl Authenticator {
             let master = master.map(|master| master.name.clone());
             target.login = OldLogin { name: directory.old_login(&account), master, password };
         } else if directory.has_second_factor(account.id)
-            || (is_submission && is_sending_restricted(&directory, &account))
             || (!target.server.by_operator && directory.outranks_its_domain(&account))
         {
             return Route::Here;
+        } else if is_submission
+            && (target.server.submission.is_none() || is_sending_restricted(&directory, &account))
+        {
+            // The stored hash may be that of a password which the old server has replaced since.
+            target.service = Service::Imap;
+            return if directory.learns_password(&account) { Route::Checked(target) } else { Route::Here };
         }
         drop(directory);
         if !is_submission {
@@ -188,6 +208,26 @@ impl Authenticator {
             target.lease = Some(lease);
         }
         Route::Old(target)
+    }
+
+    /// Lets the old server check a password under the limits on failed logins. Only a failure is recorded.
+    async fn check_there(
+        self: &Arc<Self>,
+        listener: &'static str,
+        peer: &Peer,
+        Credentials { authcid, password, .. }: Credentials<'_>,
+        target: Box<Target>,
+    ) -> Result<(), Outcome> {
+        let attempt =
+            self.begin(listener, authcid, target.subject(authcid), peer.remote.ip(), password.len());
+        let before = self.counts(attempt.pair);
+        let check: BoxFuture<'static, Checked> =
+            Box::pin(Arc::clone(&attempt).check_old(target, peer.remote));
+        let checked = attempt.complete(check, |attempt, checked| attempt.conclude_old(&checked)).await;
+        let Some(outcome) = checked.err() else { return Ok(()) };
+        attempt.conclude(&outcome);
+        self.delay_failure(&outcome, before).await;
+        Err(outcome)
     }
 
     /// Logs in at the old server under the limits on failed logins, and registers the session.
@@ -199,8 +239,7 @@ impl Authenticator {
         Credentials { authzid, authcid, password }: Credentials<'_>,
         target: Box<Target>,
     ) -> Result<OldSession, Outcome> {
-        let subject =
-            target.account.as_ref().map_or(Subject::of(authcid, None), |one| Subject::Account(one.id));
+        let subject = target.subject(authcid);
         let attempt = self.begin(listener, authcid, subject, peer.remote.ip(), password.len());
         let before = self.counts(attempt.pair);
         let check: BoxFuture<'static, Checked> =

@@ -28,13 +28,18 @@ fn namesake<'f>(earlier: &SourceFolder, folders: &'f [Folder]) -> Option<&'f Fol
 }
 
 impl Pass<'_> {
-    /// Takes over the copies of the folders that still exist, and removes the others.
+    /// Takes over the copies of the folders that still exist, and removes the others. Returns whether
+    /// it has found an earlier import.
     #[crate::boxed]
-    pub(super) async fn inherit(&self, session: &mut Session<'_>, survey: &mut Survey) -> Result<(), Error> {
+    pub(super) async fn inherit(
+        &self,
+        session: &mut Session<'_>,
+        survey: &mut Survey,
+    ) -> Result<bool, Error> {
         let all = self.transfer.read(AccountView::source_folders).await?;
-        let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(()) };
+        let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(false) };
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
-        let (mut sources, is_moving) = (BTreeMap::new(), self.is_moving());
+        let (mut sources, is_moving, mut is_found) = (BTreeMap::new(), self.is_moving(), false);
         for one in all.iter().filter(|one| one.source != self.source && is_inbox(one)) {
             if has_uids_of(one, inbox) || (is_moving && one.uid_validity.is_none()) {
                 sources.insert(one.source, one.uid_validity.is_some());
@@ -47,6 +52,7 @@ impl Pass<'_> {
             if likeness.is_lt() || (likeness.is_eq() && !(is_moving && has_uids)) {
                 continue;
             }
+            is_found = true;
             session.count(&mut survey.omitted).await?;
             self.transfer.importer.require_unmoved(self.transfer.account).await?;
             for earlier in folders {
@@ -63,7 +69,7 @@ impl Pass<'_> {
                 }
             }
         }
-        Ok(())
+        Ok(is_found)
     }
 
     /// The key under which a folder was copied, if it seems to have been renamed on the old server since.

@@ -22,6 +22,8 @@ use std::time::Duration;
 
 /// The key derivation context of all keys of a pass. Changing it makes all mail new again.
 const KEY_CONTEXT: &str = "estafette import over IMAP, 1";
+/// The start of the key of every source that is read by IMAP. The keys of Maildirs are plain hashes.
+pub const IMAP_SOURCE_PREFIX: &[u8] = b"imap";
 /// The waits before the retries of something that has failed without any progress.
 const RETRY_DELAYS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(30)];
 /// The wait while this cluster cannot store mail.
@@ -130,7 +132,9 @@ impl Transfer<'_> {
     fn source_key(&self, survey: &Survey) -> MirrorKey {
         let inbox = survey.folders.iter().chain(&survey.omitted).find(|folder| folder.is_inbox());
         let inbox = inbox.and_then(|folder| self.key_of(folder)).unwrap_or_default();
-        derive_key(&[self.source.login.to_lowercase().as_bytes(), &inbox])
+        let mut key = derive_key(&[self.source.login.to_lowercase().as_bytes(), &inbox]);
+        key.iter_mut().zip(IMAP_SOURCE_PREFIX).for_each(|(byte, mark)| *byte = *mark);
+        key
     }
 
     /// The copied folders that the old server no longer has; none if that is in doubt.
@@ -289,7 +293,7 @@ impl Pass<'_> {
         if self.mode == Mode::AddOnly {
             return Ok(survey.folders);
         }
-        self.inherit(session, &mut survey).await?;
+        let has_inherited = self.inherit(session, &mut survey).await?;
         session.prepare(survey.folders.first()).await;
         let gone = self.transfer.gone_folders(session, &mut survey).await?;
         if self.mode == Mode::Mirror {
@@ -302,14 +306,15 @@ impl Pass<'_> {
         let notes = [
             note_of("these folders are excluded or in another namespace, and were left out", &names),
             note_of("no folder matches", &unused),
-            self.adopt(naming).await?,
+            self.adopt(naming, has_inherited).await?,
         ];
         self.progress.lock().notes = notes.into_iter().flatten().collect();
         Ok(folders)
     }
 
     /// Gives the account the old server's separator and prefix, or returns a note that it has others.
-    async fn adopt(&self, naming: FolderNaming) -> Result<Option<String>, Error> {
+    /// An import of files, which this pass `has_inherited`, has only guessed them.
+    async fn adopt(&self, naming: FolderNaming, has_inherited: bool) -> Result<Option<String>, Error> {
         let (mail, account) = (&self.transfer.importer.mail, self.transfer.account);
         let present = mail.directory().read().folder_naming(account).clone();
         let naming = naming.with_spellings_of(&present);
@@ -318,7 +323,8 @@ impl Pass<'_> {
         }
         let is_in_use =
             self.transfer.read(|view| read::last_sign_in(view.rows(), view.at())).await?.is_some();
-        if !mail.directory().read().adopts_folder_naming(account, is_in_use) {
+        let replaces = self.is_moving() || (has_inherited && !is_in_use);
+        if !replaces && !mail.directory().read().adopts_folder_naming(account, is_in_use) {
             let (separator, prefix) = (naming.separator(), naming.prefix());
             return Ok(Some(format!(
                 "the old server has the folder separator \"{separator}\" and the prefix \"{prefix}\"; \

@@ -7,11 +7,12 @@
 //! - Only an authenticated sender gets a DSN, and only for ham to the address that it has named.
 
 use super::filtering::Reception;
-use super::quota::Waiting;
-use super::routes::Start;
+use super::quota::{Waiting, is_postmaster};
+use super::routes::{Route, Start};
 use super::{Acceptor, Incoming, Job, Place, Problem, Source};
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::{LogDetails, SieveFacts, loops};
+use estafette_directory::{AccountHome, Directory};
 use estafette_mailstore::{Author, Charge, NewRecipient};
 use estafette_queue::{Entry, EntryId, EntryKey, Forwarder, LocalAction, RelayedCopy};
 use estafette_raft::NewBlob;
@@ -66,6 +67,14 @@ fn break_loops(earlier: &[Address], plan: &mut Plan) {
     plan.settle(&owners, Some(Problem::RelayLoop));
 }
 
+/// The forwarder against whose limits a copy for the old server of `to` counts. Only a server that a
+/// customer has named has one, because the customer can name anybody's host.
+fn charged(directory: &Directory, to: &Address) -> Option<Forwarder> {
+    let domain = directory.domain_named(&to.domain)?;
+    (!directory.old_server(domain.id)?.by_operator && directory.relays_unknown(domain))
+        .then_some(Forwarder { account: None, domain: Some(domain.id) })
+}
+
 impl Acceptor {
     /// Completes the copies for old servers in a plan that gets no further targets.
     pub(super) fn plan_relaying(
@@ -106,8 +115,26 @@ impl Acceptor {
         }
     }
 
-    /// Counts the copies for a server that a customer has named as forwards of their domain, because the
-    /// customer can name anybody's host. At a limit, their recipients are deferred.
+    /// Defers a recipient whose copy for the old server would exceed a limit. After DATA, SMTP could only
+    /// defer all recipients. Mail for `postmaster` stays here instead (RFC 5321 §4.5.1).
+    ///
+    /// # Errors
+    /// [`Problem::SendingLimit`].
+    pub fn limit_relaying(&self, route: Route, path: &ForwardPath) -> Result<Route, Problem> {
+        let (Ok(targets), ForwardPath::Address(to)) = (&route.targets, path) else { return Ok(route) };
+        let directory = self.directory().read();
+        let Some(forwarder) = charged(&directory, to) else { return Ok(route) };
+        let mut accounts = targets.mailboxes.iter().filter_map(|one| directory.account(one.account));
+        let leaves =
+            targets.is_relayed || accounts.any(|one| directory.account_home(one) != AccountHome::Here);
+        drop(directory);
+        if !leaves || self.queue.exceeding(&[(forwarder, 1)]).is_empty() {
+            return Ok(route);
+        }
+        is_postmaster(path).then(|| self.resolve_from(Start::Here, path, false)).ok_or(Problem::SendingLimit)
+    }
+
+    /// Counts the copies for old servers. At a limit, their recipients are deferred.
     fn charge_relaying(&self, plan: &mut Plan) {
         let Some(limits) = self.queue.limits() else { return };
         let (directory, mut copies) = (self.directory().read(), BTreeMap::<_, (u32, Owners)>::new());
@@ -115,19 +142,17 @@ impl Acceptor {
             plan.mailboxes.values().flatten().filter_map(|to| Some((to.relayed.as_deref()?, &to.owners)));
         for (new, owners) in plan.outside.iter().map(|(new, owners)| (new, owners)).chain(unmoved) {
             if let Some(LocalAction::Relay(copy)) = &new.local_action
-                && let Some(domain) = directory.domain_named(&copy.to.domain)
-                && directory.old_server(domain.id).is_some_and(|server| !server.by_operator)
-                && directory.relays_unknown(domain)
+                && let Some(forwarder) = charged(&directory, &copy.to)
                 && plan.is_wanted(owners)
             {
-                let (count, all) = copies.entry(domain.id).or_default();
+                let (count, all) = copies.entry(forwarder).or_default();
                 *count = count.saturating_add(1);
                 all.extend(owners.iter().copied());
             }
         }
         drop(directory);
-        for (domain, (count, owners)) in copies {
-            let forwarded = BTreeMap::from([(Forwarder { account: None, domain: Some(domain) }, count)]);
+        for (forwarder, (count, owners)) in copies {
+            let forwarded = BTreeMap::from([(forwarder, count)]);
             match Arc::clone(&limits).reserve(&Charge { written: None, forwarded }) {
                 Some(reservation) => reservation.confirm(),
                 None => plan.settle(&owners, Some(Problem::SendingLimit)),

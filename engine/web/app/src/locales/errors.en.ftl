@@ -179,6 +179,7 @@ error-old-passwords-stored = The address can change only if the stored passwords
 error-old-server-port = Only an operator can choose other ports than 25 for incoming mail, and 465 or 587 for submission.
 error-old-login-by-token = An API token cannot change an account’s name or password on the old server.
 error-old-login-unconfirmed = A customer may have named this account. Wait for its login, or confirm its old login name in a CSV file.
+error-administrator-not-moved = The old server has { $address } too. To copy that mailbox, mark the account as on the old server, and move it. To leave it behind, mark the account as moved.
 error-passwords-not-learned = Some accounts have not logged in yet, and would need a new password.
 error-release-before-move = The mailbox is still on its previous server. Release the message after the move.
 error-import-in-progress = The account has an unfinished mail import. Wait for it, or remove it.

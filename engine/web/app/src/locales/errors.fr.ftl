@@ -179,6 +179,7 @@ error-old-passwords-stored = L’adresse ne peut changer que si les mots de pass
 error-old-server-port = Seul un opérateur peut choisir d’autres ports que 25 pour le courrier entrant, et 465 ou 587 pour l’envoi.
 error-old-login-by-token = Un jeton d’API ne peut changer ni le nom ni le mot de passe d’un compte sur l’ancien serveur.
 error-old-login-unconfirmed = Un client a peut-être nommé ce compte. Attendez sa connexion, ou confirmez son ancien identifiant dans un fichier CSV.
+error-administrator-not-moved = L’ancien serveur a aussi { $address }. Pour copier cette boîte, marquez le compte comme sur l’ancien serveur, puis transférez-le. Pour y renoncer, marquez-le comme transféré.
 error-passwords-not-learned = Certains comptes ne se sont pas encore connectés et auraient besoin d’un nouveau mot de passe.
 error-release-before-move = La boîte est encore sur son ancien serveur. Libérez le message après son transfert.
 error-import-in-progress = Ce compte a un import de courrier inachevé. Attendez sa fin, ou retirez-le.

@@ -14,7 +14,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::batch;
 use estafette_directory::{MigrationRefusal, Refusal};
-use estafette_import_export::SourceMessage;
+use estafette_import_export::{IMAP_SOURCE_PREFIX, SourceMessage};
 use estafette_mailbox::{
     ADOPTED_UID_NEXT_MAX, MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse,
 };
@@ -41,19 +41,19 @@ fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> 
     Ok(account)
 }
 
-/// Refuses a folder that another import copies already, because this one would double its mail.
+/// Refuses a folder that is copied by IMAP already, because this import would double its mail.
 async fn require_sole(api: &Api, account: AccountId, mirror: &Mirror) -> Result<(), ApiError> {
     let MirrorStep::Open(open @ MirrorFolder { uid_validity: Some(_), .. }) = &mirror.step else {
         return Ok(());
     };
     let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
     let all = api.mail.read_account(at, |view| Ok(view.source_folders()?)).await?;
-    let mut others = all.iter().filter(|one| one.source != open.source && one.key != mirror.folder);
+    let mut others = all.iter().filter(|one| one.source.starts_with(IMAP_SOURCE_PREFIX));
     if !others.any(|one| one.uid_validity == open.uid_validity && one.name.as_ref() == Some(&open.name)) {
         return Ok(());
     }
     let text = format!(
-        "another import, such as `import imap`, has copied {} with this UIDVALIDITY; continue with that \
+        "`import imap` has copied {} with this UIDVALIDITY; continue with that \
          import, or add the mail of another mailbox with `import maildir`",
         open.name
     );

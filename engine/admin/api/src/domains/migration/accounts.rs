@@ -42,6 +42,7 @@ fn to_wire(directory: &Directory, account: &Account, all_folders: bool) -> wire:
         login: directory.old_login(account),
         phase: directory.migration_phase(account),
         copied: row.copied,
+        generated: directory.primary_address(account).is_some_and(|one| directory.yields_to_old_server(&one)),
         has_password: directory.old_account(account.id).is_some(),
         awaits_password: row.copied && directory.awaits_password(account),
         batch: row.batch,

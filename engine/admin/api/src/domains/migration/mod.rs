@@ -19,6 +19,7 @@ use estafette_directory::{
     Directory, HostedDomain, ImapSecurity, MasterUser, MigrationChange, MigrationPhase, OldServer,
     OldService, Sealed,
 };
+use estafette_types::ForwardPath;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -68,6 +69,7 @@ fn status(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::DomainMigr
             master: server.master.as_ref().map(|master| master.name.clone()),
             folders: server.folders.clone(),
             split_delivery: server.split_delivery,
+            by_operator: server.by_operator,
         });
     Ok(Json(wire::DomainMigration {
         domain: domain.name.to_string(),
@@ -125,6 +127,12 @@ fn merge(
         }
         if input.smtp_host.is_none() && smtp_host.is_some() {
             return Err(ApiError::field("smtp_host", reason));
+        }
+        if input.split_delivery.is_none() && former.is_some_and(|one| one.split_delivery) {
+            return Err(ApiError::field(
+                "split_delivery",
+                "a customer has switched it on; say whether it stays",
+            ));
         }
     }
     // No choice of a customer gains the trust that an operator's server has.
@@ -215,6 +223,27 @@ fn require_passwords(directory: &Directory, domain: &HostedDomain) -> Result<(),
     Ok(())
 }
 
+/// Refuses to leave the mail of the generated administrator behind. That account counts as moved without a
+/// copy, although its mail has gone to the old server if that has the address too.
+async fn require_administrator(api: &Api, domain: &HostedDomain) -> Result<(), ApiError> {
+    let address = {
+        let directory = api.directory();
+        let primary = directory.account(domain.administrator).and_then(|one| directory.primary_address(one));
+        primary.filter(|address| directory.yields_to_old_server(address))
+    };
+    let Some(address) = address else { return Ok(()) };
+    let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
+    if !acceptor.verify(acceptor.resolve(&path, false), &path).await.is_relayed() {
+        return Ok(());
+    }
+    let message = format!(
+        "the old server has {address} too; to copy that mailbox, run `estafette migration mark --unmoved` \
+         and move the account, or else leave it behind with `estafette migration mark`"
+    );
+    let error = Coded::new(StatusCode::CONFLICT, "administrator-not-moved", message);
+    Err(error.value("address", address.to_string()).into())
+}
+
 /// Collects the late mail of all moved accounts once more, and then makes the domain live.
 ///
 /// The response does not wait for that. If a collection fails, `finishing` ends and the domain stays
@@ -234,6 +263,7 @@ async fn finish(
     if !query.without_passwords {
         require_passwords(&api.directory(), &domain)?;
     }
+    require_administrator(&api, &domain).await?;
     let change = MigrationChange::Finish(domain.id);
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
     status(&api, caller, &name)

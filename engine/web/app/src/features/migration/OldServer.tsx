@@ -213,6 +213,9 @@ function Editor({
   return (
     <Dialog wide title={t('migration-server')} onClose={onClose}>
       <Form form={form} submit={t('save')} onCancel={onClose}>
+        {operator && server && !server.by_operator && (
+          <Alert tone="warning">{t('migration-server-takeover')}</Alert>
+        )}
         <TextField
           {...form.field('host')}
           label={t('migration-host')}

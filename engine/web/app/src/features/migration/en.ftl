@@ -17,6 +17,7 @@ migration-server = Old server
 migration-server-set = Name the old server
 migration-server-none = No old server is named.
 migration-server-missing = Until the old server is named, mail for unmoved accounts is deferred, and they cannot log in.
+migration-server-takeover = The customer has entered these values. If you give another host or a master user’s password, all of them count as yours and may lead to private networks. Check each one first.
 migration-server-reserved = Your provider manages the old server.
 migration-server-remove-help = Its settings and passwords are erased, and it gets no more mail from here.
 migration-host = Host

@@ -17,6 +17,7 @@ migration-server = Ancien serveur
 migration-server-set = Indiquer l’ancien serveur
 migration-server-none = Aucun ancien serveur n’est indiqué.
 migration-server-missing = Tant que l’ancien serveur n’est pas indiqué, le courrier des comptes non transférés est différé et ils ne peuvent pas se connecter.
+migration-server-takeover = Le client a saisi ces valeurs. Si vous indiquez un autre hôte ou le mot de passe d’un utilisateur maître, elles deviennent toutes les vôtres et peuvent mener à des réseaux privés. Vérifiez d’abord chacune.
 migration-server-reserved = Votre fournisseur gère l’ancien serveur.
 migration-server-remove-help = Ses réglages et mots de passe sont effacés, et il ne reçoit plus de courrier d’ici.
 migration-host = Hôte
