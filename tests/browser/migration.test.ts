@@ -96,6 +96,20 @@ test('the customer follows the migration, and puts a new colleague into service'
   await inspect(page, 'customer');
 });
 
+test('the operator is warned of the values that a customer has entered', async () => {
+  await site.cli('domain', 'create', 'own.test', '--plan', 'large', '--state', 'preparing');
+  const boss = await site.createAccount('boss@own.test', { role: 'domain-administrator' });
+  const theirs = await site.signIn(boss, '/domains/own.test/migration');
+  await button(theirs, 'Name the old server').click();
+  await field(theirs, 'host').fill('old.own.test');
+  await answer(theirs, 'Save');
+  await button(theirs, 'Edit').waitFor();
+  const page = await site.signIn('operator', '/domains/own.test/migration');
+  await button(page, 'Edit').click();
+  await dialog(page).getByText('The customer has entered these values').waitFor();
+  await inspect(page, 'takeover');
+});
+
 test('going live names the accounts that lose their password', async () => {
   await site.cli('migration', 'mark', 'bob@moving.test');
   const page = await site.signIn('operator', PAGE);
