@@ -17,6 +17,7 @@ import threading
 import time
 
 import mail
+from api import local
 from dovecot_peer import PASSWORD, Dovecot
 from nodes import PROGRAM, Node
 
@@ -102,8 +103,12 @@ def run(*command):
     return done.stdout
 
 
+def await_search_index(node):
+    mail.wait_for(lambda: local(node, "GET", "/api/v1/search-index")[1]["pending_accounts"] == 0, "the search index", 600)
+
+
 def estafette(folder, old, distance):
-    """Returns the seconds, the seconds of processor time, and the number of copied messages."""
+    """Returns the number of copied messages, and for each row its seconds and those of processor time."""
     node = Node(folder, accounts=ACCOUNTS, config=f'[egress]\nca = "{old.folder}/cert.pem"\n').start()
     try:
         rows = [f"{one['address']},u{number},{PASSWORD}\n" for number, one in enumerate(node.accounts)]
@@ -114,7 +119,10 @@ def estafette(folder, old, distance):
         start, before = time.monotonic(), used()
         jobs = run(PROGRAM, "import", "imap", "--host", "127.0.0.1", "--port", distance.port, "--csv", folder / "logins",
                    "--wait", "--json", "--data", node.data)
-        return time.monotonic() - start, used() - before, sum(job["added"] for job in json.loads(jobs))
+        rows = {"estafette import imap": (time.monotonic() - start, used() - before)}
+        await_search_index(node)
+        rows["with its search index"] = (time.monotonic() - start, used() - before)
+        return sum(job["added"] for job in json.loads(jobs)), rows
     finally:
         node.stop()
 
@@ -132,22 +140,24 @@ def mbsync(folder, old, distance):
     start, before = time.monotonic(), used()
     with concurrent.futures.ThreadPoolExecutor(distance.peak) as pool:
         list(pool.map(copy, range(ACCOUNTS)))
-    return time.monotonic() - start, used() - before, len(list(folder.rglob("*,U=*")))
+    rows = {"mbsync": (time.monotonic() - start, used() - before)}
+    return len(list(folder.rglob("*,U=*"))), rows
 
 
 def compare(bodies, count, repetitions):
-    old, results = Source().start(), {estafette: [], mbsync: []}
+    old, results = Source().start(), {}
     try:
         size, distance = old.fill(bodies), Distance(old.ports["imaps"])
-        for copy in [*results] * repetitions:
+        for copy in [estafette, mbsync] * repetitions:
             with tempfile.TemporaryDirectory() as folder:
-                *times, copied = copy(pathlib.Path(folder), old, distance)
+                copied, rows = copy(pathlib.Path(folder), old, distance)
             assert copied == count, f"{copy.__name__} has copied {copied} messages"
-            results[copy].append(times)
+            for name, times in rows.items():
+                results.setdefault(name, []).append(times)
     finally:
         old.stop()
     print(f"\n{count} messages, {size / 2**20:.0f} MiB, {ACCOUNTS} accounts, {distance.peak} connections\n")
     print("| | seconds | messages/s | rate beside mbsync | processor seconds |\n|" + " --- |" * 5)
-    medians = {copy: [statistics.median(column) for column in zip(*rounds)] for copy, rounds in results.items()}
-    for copy, (seconds, used) in medians.items():
-        print(f"| {copy.__name__} | {seconds:.2f} | {count / seconds:.0f} | {medians[mbsync][0] / seconds:.2f} | {used:.2f} |")
+    medians = {name: [statistics.median(column) for column in zip(*rounds)] for name, rounds in results.items()}
+    for name, (seconds, used) in medians.items():
+        print(f"| {name} | {seconds:.2f} | {count / seconds:.0f} | {medians['mbsync'][0] / seconds:.2f} | {used:.2f} |")

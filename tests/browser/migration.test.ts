@@ -80,6 +80,11 @@ test('a batch moves one account and leaves another with its reason', async () =>
   await inspect(page, 'failed');
   await page.goto('/domains/moving.test/accounts');
   await row(page, 'bob').getByText('On the old server').waitFor();
+  await site.cli('alias', 'create', 'team@moving.test', 'bob@moving.test', 'carl@moving.test');
+  await page.goto('/domains/moving.test/aliases');
+  await act(page, 'team', 'Test');
+  await page.getByText('Sent to the old server').first().waitFor();
+  await inspect(page, 'address-test');
 });
 
 test('the customer follows the migration, and puts a new colleague into service', async () => {

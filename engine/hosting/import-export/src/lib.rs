@@ -28,7 +28,7 @@ pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
 pub use pass::IMAP_SOURCE_PREFIX;
 pub use pop3::listing_entry;
-pub use steps::{SourceMessage, add, apply, keep_spelling};
+pub use steps::{SourceMessage, add, apply, keep_spelling, source_folders};
 pub use unique_ids::header_digest;
 
 /// The reason why an import or an export failed. Its text is shown to the administrator.

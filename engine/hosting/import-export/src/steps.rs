@@ -5,11 +5,12 @@ use bytes::Bytes;
 use estafette_directory::{Change, OwnerChange};
 use estafette_mailbox::{
     AccountRef, Action, Flags, MailboxName, Mirror, MirrorKey, MirrorMessage, MirrorStep, Mirrored, Refusal,
-    Response, read,
+    Response, SourceFolder, read,
 };
 use estafette_mailstore::{Error, MailStore};
 use estafette_storage::BlobHash;
 use estafette_types::{AccountId, Uid};
+use std::sync::Arc;
 
 /// The number of bytes of a message in which its header is sought.
 pub(crate) const HEAD_BYTES: u64 = 32 << 10;
@@ -73,6 +74,19 @@ async fn has_only_notices(mail: &MailStore, at: AccountRef, name: &MailboxName) 
         }
     }
     Ok(true)
+}
+
+/// Reads the folders that all imports have copied into an account. One that was never opened has none.
+///
+/// # Errors
+/// As [`MailStore::read_account`].
+#[crate::boxed]
+pub async fn source_folders(mail: &Arc<MailStore>, account: AccountId) -> Result<Vec<SourceFolder>, Error> {
+    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
+    match mail.read_account(at, |view| Ok(view.source_folders()?)).await {
+        Err(Error::Refused(Refusal::NoAccount)) => Ok(Vec::new()),
+        other => other,
+    }
 }
 
 /// Applies a step that adds no messages.

@@ -9,9 +9,9 @@
 //! - The earlier import is found by its INBOX, which comes last, so that an interrupted pass is continued.
 
 use super::{COPIES_MAX, Mode, Pass};
-use crate::Error;
 use crate::imap::{Folder, Session, Survey, message_key};
-use estafette_mailbox::{AccountView, MirrorKey, MirrorStep, MirroredMessage, SourceFolder};
+use crate::{Error, steps};
+use estafette_mailbox::{MirrorKey, MirrorStep, MirroredMessage, SourceFolder};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +36,7 @@ impl Pass<'_> {
         session: &mut Session<'_>,
         survey: &mut Survey,
     ) -> Result<bool, Error> {
-        let all = self.transfer.read(AccountView::source_folders).await?;
+        let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
         let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(false) };
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
         let (mut sources, is_moving, mut is_found) = (BTreeMap::new(), self.is_moving(), false);
@@ -78,7 +78,7 @@ impl Pass<'_> {
         folder: &Folder,
         folders: &[Folder],
     ) -> Result<Option<MirrorKey>, Error> {
-        let all = self.transfer.read(AccountView::source_folders).await?;
+        let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
         let present: BTreeSet<_> = folders.iter().filter_map(|one| self.transfer.key_of(one)).collect();
         let mut gone = all.iter().filter(|one| one.source == self.source && !present.contains(&one.key));
         Ok(gone.find(|one| has_uids_of(one, folder)).map(|one| one.key))

@@ -46,8 +46,7 @@ async fn require_sole(api: &Api, account: AccountId, mirror: &Mirror) -> Result<
     let MirrorStep::Open(open @ MirrorFolder { uid_validity: Some(_), .. }) = &mirror.step else {
         return Ok(());
     };
-    let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
-    let all = api.mail.read_account(at, |view| Ok(view.source_folders()?)).await?;
+    let all = estafette_import_export::source_folders(&api.mail, account).await?;
     let mut others = all.iter().filter(|one| one.source.starts_with(IMAP_SOURCE_PREFIX));
     if !others.any(|one| one.uid_validity == open.uid_validity && one.name.as_ref() == Some(&open.name)) {
         return Ok(());
