@@ -147,7 +147,10 @@ export function Moves({ status: { domain, state, server }, mayChange }: PartProp
             hidden: hidden || !isActive(move),
             onAction: () => cancel(move),
           },
-          { ...mark(move, true), hidden: !(isResting(move) || move.generated) || (!mayChange && move.batch > 0) },
+          {
+            ...mark(move, true),
+            hidden: !(isResting(move) || move.generated) || (!mayChange && move.batch > 0),
+          },
           { ...mark(move, false), hidden: !mayChange || move.phase !== 'moved' || move.copied },
         ]}
       />
