@@ -42,7 +42,8 @@ class Unpacked:
         subprocess.run(["chown", "-R", f"{USER.pw_uid}:{USER.pw_gid}", self.folder], check=True)
 
     def run(self, program, *arguments, env=(), **options):
-        options = {"cwd": self.folder, "user": USER.pw_uid, "group": USER.pw_gid} | options
+        # At its end, Cyrus's master signals its whole process group, which would include the servers of other tests.
+        options = {"cwd": self.folder, "user": USER.pw_uid, "group": USER.pw_gid, "start_new_session": True} | options
         self.processes.append(subprocess.Popen([self.usr / program, *arguments], env=dict(env, LD_LIBRARY_PATH=self.libraries), **options))
         return self.processes[-1]
 
