@@ -226,6 +226,8 @@ def test_only_an_erasure_stops_the_notices_to_a_recovery_address(start):
         erase(node, "account", erased["address"])
         assert search(node, words) == {}
         relay.answers.clear()
+        # A hold delays the mail that its account has requested for an unconfirmed address.
+        run(node, "sender", "release", tenant.ann["address"])
         wait_for(lambda: not queued(node), "the other notices")
         assert sorted(recipients[0] for _, recipients, _ in relay.messages[1:]) == to[1:]
 
