@@ -13,7 +13,8 @@ pub struct Settings {
     /// The maximum size of one log entry, including blobs. A larger proposal gets an entry of its
     /// own.
     pub max_entry_bytes: usize,
-    /// The maximum size of one command, excluding blobs.
+    /// The maximum size of one command, excluding blobs. It must fit into a frame of the mesh together
+    /// with a batch of other entries.
     pub max_command_bytes: usize,
     /// The maximum number of uncommitted entries per group.
     pub entries_in_flight: usize,
@@ -59,7 +60,7 @@ impl Settings {
             snapshots: snapshots.into(),
             max_entry_commands: 256,
             max_entry_bytes: 8 << 20,
-            max_command_bytes: 16 << 20,
+            max_command_bytes: 24 << 20,
             entries_in_flight: 1,
             entries_unanswered: 8,
             batch_delay_ms: 1,

@@ -7,9 +7,11 @@ import contextlib
 import io
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 
 import pytest
 
@@ -17,6 +19,7 @@ import programs
 
 HERE = pathlib.Path(__file__).parent
 ROOT = HERE.parents[1]
+DEBIAN = "[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian"
 
 
 class Declarations:
@@ -31,9 +34,33 @@ def run(*command, cwd=ROOT):
         sys.exit(f"failed: {' '.join(map(str, command))}")
 
 
+def unpack_from_release(source, folder):
+    """Unpacks packages of another Debian release. The command of each runs with that release's libraries."""
+    with tempfile.TemporaryDirectory() as name:
+        state = pathlib.Path(name)
+        for path in state / "lists/partial", state / "archives/partial", folder / "bin":
+            path.mkdir(parents=True)
+        (state / "status").touch()
+        (state / "sources.list").write_text(f"deb {DEBIAN} {source.release} main\n")
+        # With a state of its own, APT takes every dependency for missing, and leaves the system alone.
+        settings = {"Dir::Etc::SourceList": state / "sources.list", "Dir::Etc::SourceParts": "-", "Dir::Cache": state,
+                    "Dir::State::Lists": state / "lists", "Dir::State::Status": state / "status", "Acquire::Languages": "none",
+                    "APT::Sandbox::User": "root"}
+        apt = ["apt-get", "-qq", *(f"-o{key}={value}" for key, value in settings.items())]
+        run(*apt, "update")
+        run(*apt, "install", "--download-only", "--no-install-recommends", *source.unpacked.split())
+        for package in (state / "archives").glob("*.deb"):
+            run("dpkg-deb", "-x", package, folder)
+    loader = next(folder.glob("usr/lib/*-linux-*/ld-linux*"))
+    for name in source.unpacked.split():
+        command = shlex.join(map(str, [loader, "--library-path", loader.parent, folder / "usr/bin" / name]))
+        (folder / "bin" / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+        (folder / "bin" / name).chmod(0o755)
+
+
 def install_in_cache(source, folder):
     """Fills `folder` anew, unless it has a complete installation of the same packages."""
-    wanted = (HERE / source.pip).read_text() if source.pip else source.conda or source.unpacked
+    wanted = (HERE / source.pip).read_text() if source.pip else source.conda or f"{source.unpacked} {source.release}".strip()
     stamp = folder / "installed"
     if not wanted or (stamp.exists() and stamp.read_text() == wanted):
         return
@@ -43,6 +70,8 @@ def install_in_cache(source, folder):
     elif source.pip:
         run(sys.executable, "-m", "venv", folder)
         run(folder / "bin/pip", "install", "-q", "-r", HERE / source.pip)
+    elif source.release:
+        unpack_from_release(source, folder)
     else:
         folder.mkdir(parents=True)
         run("apt-get", "download", "-qq", *source.unpacked.split(), cwd=folder)

@@ -62,7 +62,7 @@ def check_mail(model, dice, site):
 
 def check_visibility(model, dice, site):
     for account in model.active():
-        seen, wanted = site.shared_inboxes(account), model.shared_with(account)
+        seen, wanted = site.shared_inboxes(account), {one.address for one in model.sharing_with(account, "inbox", "mailbox")}
         expect(seen == wanted, SEPARATION, f"{account.address} sees the inboxes {seen} instead of {wanted}")
     for customer, administrator in model.administrators.items():
         if customer in model.suspended:
@@ -72,6 +72,22 @@ def check_visibility(model, dice, site):
         other = dice.choice([one for one in model.existing() if one.customer != customer])
         path = site.home(other) if isinstance(other, Account) else f"/aliases/{other.address}"
         expect(site.refusal(administrator, "GET", path), SEPARATION, f"{customer} can read {other.address}")
+
+
+def check_grants(model, dice, site):
+    """One present or former guest has in JMAP, DAV and submission exactly what is shared with it."""
+    guests = [one for one in model.active() if one.was_guest]
+    if not guests:
+        return
+    guest = dice.choice(guests)
+    seen, wanted = site.shared_accounts(guest), {one.address for one in model.sharing_with(guest, "inbox", "mailbox")}
+    expect(seen == wanted, SEPARATION, f"{guest.address} has the JMAP accounts {seen} instead of {wanted}")
+    seen, wanted = site.shared_calendars(guest), {one.key for one in model.sharing_with(guest, "calendar")}
+    expect(seen == wanted, SEPARATION, f"{guest.address} sees the calendars of {seen} instead of {wanted}")
+    others = sorted((one for one in model.existing(Account) if one is not guest), key=lambda one: not one.grants)[:SENDERS_MAX]
+    wanted = [one.address for one in others if one in model.sharing_with(guest, "mailbox") and not one.is_held]
+    allowed = site.allowed_senders(guest, [one.address for one in others])
+    expect(allowed == wanted, SEPARATION, f"{guest.address} may send as {allowed} instead of {wanted}")
 
 
 def check_senders(model, dice, site):
@@ -96,4 +112,4 @@ def check_postmaster(model, dice, site):
         expect(code == (550 if model.is_remote(address) else 250), POSTMASTER, f"{address} gets {code}")
 
 
-INVARIANTS = [check_postmaster, check_mail, check_visibility, check_senders]
+INVARIANTS = [check_postmaster, check_mail, check_visibility, check_grants, check_senders]

@@ -17,6 +17,10 @@ ACCEPTED, DEFERRED, REFUSED = "accepted", "deferred", "refused"
 PREPARING, MIGRATING, LIVE = "preparing", "migrating", "live"
 # Precedes an address in the place of a copy that an old server gets.
 OLD = "old:"
+# What an account can share, with the request that grants it and the query that revokes it.
+SHARED = {"inbox": ({"mailbox": "INBOX", "rights": "lr"}, "mailbox=INBOX"),
+          "mailbox": ({"rights": "lrp"}, "mailbox=*"),
+          "calendar": ({"calendar": "default", "rights": "lr"}, "calendar=default")}
 
 
 class Skip(Exception):
@@ -65,8 +69,9 @@ class Account(Recipient):
         super().__init__(address)
         self.key, self.keeps = key, keeps
         self.is_full = self.is_held = False
-        # The keys of the accounts with which the inbox is shared.
-        self.guests = set()
+        # Pairs of the key of an account and the name of what is shared with it, out of `SHARED`.
+        self.grants = set()
+        self.was_guest = False
 
 
 @dataclasses.dataclass
@@ -292,7 +297,6 @@ class Model:
                 self.waiting.append((subject, author, copy))
         return {reply}
 
-    def shared_with(self, guest):
-        """Returns the addresses of the accounts whose inboxes a guest may see."""
-        return {one.address for one in self.active()
-                if guest.key in one.guests and domain_of(one.address) == domain_of(guest.address)}
+    def sharing_with(self, guest, *objects):
+        """Returns the accounts whose grant to a guest on one of `objects` is in force."""
+        return [one for one in self.active() if any((guest.key, name) in one.grants for name in objects)]

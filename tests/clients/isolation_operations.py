@@ -11,8 +11,8 @@ import functools
 import random
 
 from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
-from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, LIVE, MIGRATING, PREPARING, REFUSED, Account, Alias,
-                             Destination, Model, Skip, customer_of, domain_of, is_postmaster, require)
+from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, LIVE, MIGRATING, PREPARING, REFUSED, SHARED, Account,
+                             Alias, Destination, Model, Skip, customer_of, domain_of, is_postmaster, require)
 
 NAMES = ["ann", "bob", "carl", "dora", "emil", "fay"]
 ACCOUNTS_MAX = 10
@@ -145,17 +145,28 @@ def sieve(model, dice, site):
         site.request(account, "PUT", f"{site.home(account)}/sieve", script, {"content-type": "application/sieve"})
 
 
-@operation(weight=2)
-def share(model, dice, site):
+@operation(name="inbox")
+@operation(name="mailbox")
+@operation(name="calendar")
+def share(model, dice, site, name):
     account = pick(dice, model.active())
-    neighbours = [one for one in model.active() if domain_of(one.address) == domain_of(account.address)]
-    guest = pick(dice, [one for one in neighbours if one is not account])
+    guest = pick(dice, [one for one in model.active() if one.customer == account.customer and one is not account])
     stranger = pick(dice, [one for one in model.existing(Account) if one.customer != account.customer])
-    account.guests.add(guest.key)
-    yield f"share the inbox of {account.address} with {guest.address}, and try {stranger.address}"
-    path, body = f"{site.home(account)}/mailboxes/acl", {"mailbox": "INBOX", "rights": "lr"}
+    account.grants.add((guest.key, name))
+    guest.was_guest = True
+    yield f"share the {name} of {account.address} with {guest.address}, and try {stranger.address}"
+    path, body = f"{site.home(account)}/mailboxes/acl", SHARED[name][0]
     site.request(account, "PUT", f"{path}/{guest.address}", body)
     expect(site.refusal(account, "PUT", f"{path}/{stranger.address}", body), SEPARATION, "a stranger got a grant")
+
+
+@operation()
+def revoke(model, dice, site):
+    account, guest, name = pick(dice, [(account, guest, name) for account in model.active() for guest in model.existing(Account)
+                                       for name in SHARED if (guest.key, name) in account.grants])
+    account.grants.remove((guest.key, name))
+    yield f"take the {name} of {account.address} from {guest.address}"
+    site.request(account, "DELETE", f"{site.home(account)}/mailboxes/acl/{guest.address}?{SHARED[name][1]}")
 
 
 @operation(weight=2)
@@ -179,7 +190,10 @@ def move(model, dice, site, to_stranger):
     domain = pick(dice, [name for name, customer in DOMAINS.items() if (customer != account.customer) == to_stranger])
     old, new = account.address, f"{account.address.partition('@')[0]}@{domain}"
     require(not model.at(new))
-    account.address, account.guests, account.is_unmoved = new, set(), False
+    account.address, account.is_unmoved = new, False
+    for one in model.recipients:
+        if to_stranger and isinstance(one, Account):
+            one.grants = {(key, name) for key, name in one.grants if account.key not in (key, one.key)}
     has_bcc = any(not to.is_deleted_account for to in account.lists.get("bcc", []))
     model.add_alias(old, [Destination(account, by_address=has_bcc)])
     yield f"move {old} to {new}"
@@ -306,7 +320,7 @@ def change_state(model, dice, site, domain, state):
 
 def mark(model, dice, site):
     accounts = [one for one in model.existing(Account) if model.state(one.address) == MIGRATING]
-    account = pick(dice, accounts, lambda one: one.lists or one.guests)
+    account = pick(dice, accounts, lambda one: one.lists or one.grants)
     require(not any(one.to is account for _, _, one in model.waiting))
     account.is_unmoved = not account.is_unmoved
     yield f"mark {account.address} as {'unmoved' if account.is_unmoved else 'moved'}"

@@ -9,6 +9,7 @@ import time
 
 import mail
 from api import network
+from dav import Dav
 from isolation_model import ACCEPTED, DEFERRED, DOMAINS, OLD, REFUSED
 from jmap import Jmap
 from tenants import console, home
@@ -182,3 +183,12 @@ class Site:
         status, lines = self.imap(account).list('""', '"Other Users/*"')
         assert status == "OK", lines
         return set(re.findall(r'Other Users/([^/"]+)', b" ".join(filter(None, lines)).decode()))
+
+    def shared_accounts(self, account):
+        return set(Jmap(self.server, self.logins[account.key] | {"address": account.address}).shared())
+
+    def shared_calendars(self, account):
+        """Returns the keys of the accounts whose default calendar is in the home of `account`."""
+        client = Dav(self.server, self.logins[account.key] | {"address": account.address})
+        names = client.find(client.calendars, "<D:resourcetype/>")
+        return {key for key, login in self.logins.items() if f"shared~{login['id']}~default" in names}

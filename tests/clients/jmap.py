@@ -1,6 +1,7 @@
 """A plain JMAP client, for what the real clients cannot send or do not show."""
 
 import base64
+import copy
 import http.client
 import json
 
@@ -22,7 +23,7 @@ class Jmap:
     def __init__(self, server, account=None, headers=None):
         self.server, self.headers = server, headers or basic(account)
         self.session = self.json("GET", "/.well-known/jmap")[1]
-        (self.id,) = self.session["accounts"]
+        self.id = self.session["primaryAccounts"][USING[1]]
         self.limits = self.session["capabilities"][USING[0]]
 
     @staticmethod
@@ -31,6 +32,17 @@ class Jmap:
         connection = http.client.HTTPSConnection(*node.address("https"), context=node.tls(), timeout=60)
         connection.request("POST", "/jmap/api", '{"using": [], "methodCalls": []}', basic(account) | {"content-type": "application/json"})
         return connection.getresponse().status == 200
+
+    def shared(self):
+        """Reads the session again. Returns the other accounts by their names, each with its `id`."""
+        self.session = self.json("GET", "/.well-known/jmap")[1]
+        return {one["name"]: one | {"id": id} for id, one in self.session["accounts"].items() if id != self.id}
+
+    def within(self, other):
+        """The same login, whose calls go to the account of the client `other`."""
+        guest = copy.copy(self)
+        guest.id = other.id
+        return guest
 
     def connect(self):
         return http.client.HTTPSConnection(*self.server.address("https"), context=self.server.tls(), timeout=60)
@@ -85,7 +97,7 @@ class Jmap:
 
     def upload(self, content):
         status, body = self.json("POST", f"/jmap/upload/{self.id}", content, {"content-type": "application/x-test"})
-        assert status == 201 and body["size"] == len(content), body
+        assert status == 200 and body["size"] == len(content), body
         return body["blobId"]
 
     def download(self, blob, query="type=application/x-test"):

@@ -38,6 +38,8 @@ class Source:
     unpacked: str = ""
     # Whether the libraries that they depend on are installed too. Their names differ between releases.
     with_libraries: bool = False
+    # The Debian release from which they are unpacked, with all dependencies, if it is not the installed one.
+    release: str = ""
     # A shell command, which runs at the root of the repository.
     script: str = ""
     # A program of this workspace, which `deploy/test` builds.
@@ -48,6 +50,8 @@ class Source:
 
 SOURCES = {name: source for names, source in {
     "adduser": Source("adduser"),
+    # Debian 12 has no aerc and no meli that send by JMAP.
+    "aerc": Source("debian-archive-keyring", unpacked="aerc", release="trixie"),
     # Debian's age is too old for post-quantum keys.
     "age": Source(conda="age=1.3.1"),
     "clamav-milter": Source("clamav-milter"),
@@ -76,6 +80,7 @@ SOURCES = {name: source for names, source in {
     "lintian": Source("lintian"),
     "Mail::DKIM": Source("libmail-dkim-perl", is_command=False),
     "mbsync": Source("isync libsasl2-modules"),
+    "meli": Source("debian-archive-keyring m4", unpacked="meli", release="trixie"),
     "minisign": Source("minisign"),
     "mkfs.ext4": Source("e2fsprogs"),
     "mount umount": Source("mount"),
@@ -104,6 +109,7 @@ SOURCES = {name: source for names, source in {
     "swaks": Source("swaks libio-socket-ssl-perl libnet-ssleay-perl"),
     "systemd-analyze": Source("systemd"),
     "thunderbird": Source("thunderbird"),
+    "tmux": Source("tmux"),
     "unbound": Source("unbound"),
     "weed": Source(conda="seaweedfs=4.18"),
     "zstd": Source("zstd"),

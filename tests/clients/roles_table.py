@@ -91,6 +91,8 @@ TABLE = [
     (f"POST {A}/messages?id=1", OWN, MESSAGE),
     (f"POST {A}/messages/batch", OWN, ("application/octet-stream", b"")),
     (f"POST {A}/messages/file", OWN, ("application/octet-stream", b"")),
+    (f"POST {A}/dav-import/file?kind=contacts&dry_run=true", OWN, ("application/octet-stream", b"")),
+    (f"POST {A}/dav-import/server", OWN, {}),
     (f"GET {A}/messages/export", OWN),
     (f"POST {A}/messages/mirror", "operator", {}),
     (f"POST {A}/messages/mirror/batch?folder=1&pass=1", "operator", ("application/octet-stream", b"")),

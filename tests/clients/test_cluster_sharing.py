@@ -1,4 +1,4 @@
-"""Repeats the tests of shared folders on a cluster in which no node has the shards of both accounts."""
+"""Repeats the tests of sharing in IMAP and JMAP on a cluster in which no node has the shards of both accounts."""
 
 import itertools
 
@@ -6,9 +6,11 @@ import pytest
 
 from clustered import CONFIG, group_of
 from imap_talk import Talk
+from jmap import Jmap
 from mail import wait_for
 from nodes import Cluster
 from test_sharing import *  # noqa: F403 (the tests, which then use the fixtures below)
+from test_sharing_jmap import *  # noqa: F403
 from test_sharing import MEMBER, contents, idle, listed, run, text
 
 SPREAD_SECONDS_MAX = 240
@@ -64,6 +66,10 @@ def test_the_loss_of_the_owners_node_loses_no_mail(server, pair, team):
         assert waiting.update().startswith(b"* BYE [UNAVAILABLE]")
         guest.no(f'MOVE 1 "{inbox}"', b"[UNAVAILABLE]")
     wait_for(lambda: not near.command("account", "list", check=False).returncode, "a leader")
+    client = Jmap(near, pair[1])
+    (shared,) = client.shared().values()
+    (_, failed), (name, _) = client.request(("Mailbox/get", {"accountId": shared["id"]}), ("Mailbox/get", {}))
+    assert (failed["type"], name) == ("serverUnavailable", "Mailbox/get")
     with Talk(near, pair[1]) as guest:
         assert list(listed(guest, 'LIST "" "*INBOX"')) == ["INBOX"]
         guest.select("INBOX")

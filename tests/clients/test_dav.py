@@ -1,22 +1,17 @@
-"""Tests CardDAV and CalDAV with plain requests: storage, limits, access, invitations and clusters."""
+"""Tests CardDAV and CalDAV with plain requests: storage, limits, access and clusters."""
 
 import concurrent.futures
-import email
-import email.policy
-import email.utils
 import re
 
-import dkim
 import pytest
 
 import mail
 from api import local
 from clustered import equal, group_of, leader
-from dav import Dav, calendar, card, component, event, unfolded
+from dav import Dav, calendar, card, component, event
 from jmap import CONFIG
 from nodes import Cluster, Server
 from tenants import Tenant, call, console
-from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 from test_jmap_access import ELSEWHERE, PAGE, app_password, cookie, token
 
 
@@ -73,11 +68,10 @@ def test_bad_objects_and_requests_change_nothing(ann):
     for url, body, condition in [
         (book, "hello", "valid-address-data"),
         (book, card("a") * 2, "valid-address-data"),
-        (book, card(""), "valid-address-data"),
-        (book, card("a", "\x01"), "valid-address-data"),
-        (book, card("a").encode("latin-1"), "valid-address-data"),
-        (book, card("a", "n", "NOTE:" + "x" * 2**20), "max-resource-size"),
-        (agenda, event("a", "DESCRIPTION:" + "x" * 2**22), "max-resource-size"),
+        (book, card("a").replace("3.0", "5.0"), "valid-address-data"),
+        (book, card("a", "Иван").encode("cp1251"), "valid-address-data"),
+        (book, card("a", "n", "NOTE:" + "x" * 10 * 2**20), "max-resource-size"),
+        (agenda, event("a", "DESCRIPTION:" + "x" * 2**24), "max-resource-size"),
         (agenda, event("a")[:-10], "valid-calendar-data"),
         (agenda, event("a", start="DTSTART:20270230T100000Z"), "valid-calendar-data"),
         (agenda, event("a", "RRULE:FREQ=DAILY;INTERVAL=0"), "valid-calendar-data"),
@@ -89,6 +83,7 @@ def test_bad_objects_and_requests_change_nothing(ann):
         assert response.status == 403 and f":{condition}/>" in response.text, (body[:200], response.text)
     for body in "<a", "<a>" * 100, "<!DOCTYPE a><a/>", "<x:propfind/>":
         assert ann("PROPFIND", ann.book, body).status == 400
+    assert ann("PROPFIND", ann.book, " " * 2**22).status == 413
     assert (ann.sync(ann.book), ann.sync(ann.calendar), ann.used()) == before
 
 
@@ -195,164 +190,6 @@ def test_the_directory_lists_the_domain_until_it_is_switched_off(server, tenant,
     assert "directory" not in ann.find(ann.books) and ann("GET", url + name).status == 404
 
 
-def received(server, account):
-    """The subject and the iCalendar object of each message in the inbox."""
-    with mail.imap(server, account) as client:
-        messages = [email.message_from_bytes(body, policy=email.policy.default) for body in mail.bodies(client)]
-    return [(one["subject"], unfolded(one.get_body(("calendar",)).get_content())) for one in messages]
-
-
-def party(client, url, account):
-    return re.search(f"ATTENDEE(.*):mailto:{account['address']}", unfolded(client("GET", url).text))[1]
-
-
-def test_an_invitation_is_sent_answered_moved_and_cancelled(server, tenant, ann):
-    bob, url, nobody = Dav(server, tenant.bob), ann.calendar + "a.ics", {"address": f"nobody@{tenant.name}"}
-    people = [f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, nobody))]
-    alarm = "BEGIN:VALARM", "TRIGGER:-PT5M", "END:VALARM"
-    assert "etag" not in ann.put(url, event("a", "SUMMARY:Thé", "RRULE:FREQ=DAILY", *people, *alarm)).headers
-    assert "STATUS=1.1" in party(ann, url, tenant.bob) and "STATUS=3.7" in party(ann, url, nobody)
-    ((subject, text),) = received(server, tenant.bob)
-    assert subject == "Invitation: Thé" and "METHOD:REQUEST" in text and "VALARM" not in text and "SCHEDULE-" not in text
-    bob.put(bob.calendar + "b.ics", re.sub(r"METHOD.*\n", "", text).replace("NEEDS-ACTION", "ACCEPTED"))
-    mail.wait_for(lambda: "PARTSTAT=ACCEPTED" in party(ann, url, tenant.bob), "the reply")
-    assert "NEEDS-ACTION" in party(ann, url, nobody)
-    assert "etag" in ann.put(url, ann("GET", url).text.replace("-PT5M", "-PT9M")).headers
-    ann.put(url, ann("GET", url).text.replace("T100000Z", "T110000Z", 1))
-    assert "NEEDS-ACTION" in party(ann, url, tenant.bob)
-    assert ann("DELETE", url).status == 204
-    later = received(server, tenant.bob)[1:]
-    assert [(subject, re.search(r"SEQUENCE:(\d)", text)[1]) for subject, text in later] == [("Updated invitation: Thé", "1"), ("Cancelled: Thé", "2")]
-    assert [subject for subject, _ in received(server, tenant.ann)] == ["Accepted: Thé"]
-
-
-def test_an_attendee_declines_one_instance_and_then_all(server, tenant, ann):
-    bob, url = Dav(server, tenant.bob), ann.calendar + "a.ics"
-    lines = "RRULE:FREQ=DAILY", f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
-    ann.put(url, event("a", *lines), schedule_reply="F"), bob.put(bob.calendar + "a", event("a", *lines), schedule_reply="F")
-    bob.put(bob.calendar + "a", event("a", *lines, "EXDATE:20900302T100000Z"))
-    answers = lambda: re.findall(r"PARTSTAT=(\w+)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a.ics"]))
-    mail.wait_for(lambda: answers() == ["ACCEPTED", "DECLINED", "ACCEPTED"], "the reply for one instance")
-    bob("DELETE", bob.calendar + "a")
-    mail.wait_for(lambda: answers() == ["DECLINED"] * 3, "the reply for the series")
-
-
-def test_nothing_is_sent_for_imports_past_events_or_a_client_that_sends(server, tenant, ann):
-    organizer, attendee = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE:mailto:{tenant.bob['address']}"
-    by_client = lambda line: line.replace(":", ";SCHEDULE-AGENT=CLIENT:", 1)
-    for name, text, headers in [
-        ("import", event("import", organizer, attendee), {"schedule_reply": "F"}),
-        ("past", event("past", organizer, attendee, start="DTSTART:20200101T100000Z"), {}),
-        ("attendee", event("attendee", organizer, by_client(attendee)), {}),
-        ("organizer", event("organizer", by_client(organizer), attendee), {}),
-        ("detail", event("detail", organizer.replace("@", "+forged@"), attendee), {}),
-        ("foreign", event("foreign", "ORGANIZER:mailto:boss@elsewhere.test", attendee), {}),
-    ]:
-        ann.put(ann.calendar + name, text, **headers)
-        assert ann("GET", ann.calendar + name).text == text
-        assert ann("DELETE", ann.calendar + name, **headers).status == 204
-    assert received(server, tenant.bob) == []
-
-
-def test_forged_and_stale_replies_are_ignored(server, tenant, ann):
-    url, eve, last = ann.calendar + "a", tenant.create("eve"), tenant.create("last")
-    outsider, organizer = {"address": "out@elsewhere.test"}, f"ORGANIZER:mailto:{tenant.ann['address']}"
-    attendees = (f"ATTENDEE:mailto:{one['address']}" for one in (tenant.bob, outsider, last))
-    ann.put(url, event("a", "SEQUENCE:1", organizer, *attendees), schedule_reply="F")
-
-    def reply(client, author, attendee, sequence=1):
-        lines = component("a", f"SEQUENCE:{sequence}", organizer, f"ATTENDEE;PARTSTAT=DECLINED:mailto:{attendee['address']}")
-        text = f"From: {author['address']}\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n" + calendar("METHOD:REPLY", *lines)
-        with client:
-            client.sendmail(author["address"], [tenant.ann["address"]], text)
-
-    reply(mail.lmtp(server), outsider, outsider)
-    reply(mail.submission(server, eve), eve, tenant.bob)
-    reply(mail.submission(server, eve), eve, eve)
-    reply(mail.submission(server, tenant.bob), tenant.bob, tenant.bob, sequence=0)
-    reply(mail.submission(server, last), last, last)
-    mail.wait_for(lambda: "DECLINED" in party(ann, url, last), "the genuine reply")
-    assert unfolded(ann("GET", url).text).count("DECLINED") == 1
-
-
-def test_a_reply_from_outside_counts_only_if_its_domain_is_authenticated(new_server, names, key):  # noqa: F811
-    node = new_server(accounts=2, config=settings(names, "uribl = []"))
-    account, people = node.accounts[1], ["forged@plain.test", "signed-by-another@plain.test", "genuine@good.test"]
-    ann, organizer = Dav(node, account), f"ORGANIZER:mailto:{account['address']}"
-    ann.put(ann.calendar + "a", event("a", organizer, *(f"ATTENDEE:mailto:{one}" for one in people)), schedule_reply="F")
-    for author in people:
-        header = (f"From: <{author}>\r\nTo: <{account['address']}>\r\nSubject: Accepted\r\nDate: {email.utils.formatdate()}\r\n"
-                  f"Message-ID: <1.{author}>\r\nMIME-Version: 1.0\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n")
-        text = (header + calendar("METHOD:REPLY", *component("a", organizer, f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{author}"))).encode()
-        with mail.smtp(node) as client:
-            client.ehlo("mail.good.test")
-            client.sendmail("a@plain.test", [account["address"]], text if "forged" in author else dkim.sign(text, b"key", b"good.test", key[0]) + text)
-    accepted = lambda: re.findall(r"ACCEPTED.*mailto:(\S+)", unfolded(ann("GET", ann.calendar + "a").text))
-    mail.wait_for(lambda: people[2] in accepted(), "the genuine reply")
-    assert accepted() == people[2:] and len(received(node, account)) == 3
-
-
-def test_a_meeting_that_moves_to_another_calendar_is_not_cancelled(server, tenant, ann):
-    bob = Dav(server, tenant.bob)
-    lines = "SUMMARY:Tea", f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
-    for client in ann, bob:
-        client.put(client.calendar + "a", event("a", *lines), schedule_reply="F")
-        assert client("MKCALENDAR", client.calendars + "work/").status == 201
-        client.put(client.calendars + "work/a", event("a", *lines))
-        assert client("DELETE", client.calendar + "a").status == 204
-    assert received(server, tenant.ann) == received(server, tenant.bob) == []
-    ann.put(ann.calendar + "a", event("a", "SUMMARY:a private note with the same UID"))
-    assert received(server, tenant.bob) == []
-    ann("DELETE", ann.calendars + "work/a")
-    assert [subject for subject, _ in received(server, tenant.bob)] == ["Cancelled: Tea"]
-
-
-def reply_text(author, organizer, *components):
-    lines = [line for answer, *more in components for line in component(
-        "a", f"ORGANIZER:mailto:{organizer['address']}", f"ATTENDEE;PARTSTAT={answer}:mailto:{author}", *more)]
-    return f"From: {author}\r\nContent-Type: text/calendar; method=REPLY\r\n\r\n" + calendar("METHOD:REPLY", *lines)
-
-
-def test_no_reply_of_a_burst_is_lost(server, tenant, ann):
-    people = [tenant.bob["address"].replace("@", f"+{number}@") for number in range(40)]
-    lines = f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE:mailto:{one}" for one in people), *["X-NOTE:x"] * 2000
-    ann.put(ann.calendar + "a", event("a", *lines), schedule_reply="F")
-    clients = [mail.submission(server, tenant.bob) for _ in range(8)]
-
-    def send(number):
-        with clients[number] as client:
-            for one in people[number::8]:
-                client.sendmail(one, [tenant.ann["address"]], reply_text(one, tenant.ann, ["ACCEPTED"]))
-
-    with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        list(pool.map(send, range(8)))
-    mail.wait_for(lambda: unfolded(ann("GET", ann.calendar + "a").text).count("ACCEPTED") == len(people), "all replies", 30)
-
-
-def test_an_answer_for_the_series_reaches_an_instance_that_another_attendee_has_declined(server, tenant, ann):
-    eve = tenant.create("eve")
-    people = f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, eve))
-    ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=2", *people), schedule_reply="F")
-    answers = lambda: " ".join(re.findall(r"PARTSTAT=(\w)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a"])))
-    for author, answer, expected in [
-        (eve, ["DECLINED", "RECURRENCE-ID:20900302T100000Z"], "N N N D"),
-        (tenant.bob, ["ACCEPTED"], "A N A D"),
-        (eve, ["TENTATIVE"], "A T A D"),
-    ]:
-        with mail.submission(server, author) as client:
-            client.sendmail(author["address"], [tenant.ann["address"]], reply_text(author["address"], tenant.ann, answer))
-        mail.wait_for(lambda: answers() == expected, expected, 10)
-
-
-def test_invitations_count_in_the_sending_limits(new_server):
-    node = new_server(accounts=2, config='[relay]\nhost = "127.0.0.1:1"\n[limits]\naccount_messages_per_hour = 1\n')
-    account, guest = node.accounts[1], {"address": "guest@elsewhere.test"}
-    ann = Dav(node, account)
-    for name in "ab":
-        ann.put(ann.calendar + name, event(name, f"ORGANIZER:mailto:{account['address']}", f"ATTENDEE:mailto:{guest['address']}"))
-    assert [party(ann, ann.calendar + name, guest) for name in "ab"] == [";SCHEDULE-STATUS=1.1", ";SCHEDULE-STATUS=5.1"]
-
-
 def test_the_memory_of_an_expansion_is_bounded(ann):
     ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=400", *["X-A:"] * 2000))
     assert "507" in ann.expand("20900101T000000Z", "20920101T000000Z")["a"][:20]
@@ -386,14 +223,14 @@ def test_a_disabled_account_and_a_suspended_domain_have_no_access(server, tenant
 def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=2, config=CONFIG).start()
     try:
-        account, large = cluster.accounts[0], card("a", "n", "NOTE:" + "x" * 1_040_000)
+        account, large = cluster.accounts[0], card("a", "n", "NOTE:" + "x" * 10_400_000)
         groups, first = {group["group"]: group for group in cluster.status()["groups"]}, group_of(cluster, account)
         members = [member["node"] for member in groups[first]["members"]]
         (outside,) = [node for node in cluster.nodes if node.number not in members]
         client = Dav(outside, account)
         client.put(client.book + "a", large), client.put(client.book + "b", card("b"))
         direct = Dav(next(node for node in cluster.nodes if node is not outside), account)
-        for method, body in [("HEAD", ""), ("GET", ""), ("PUT", "x" * 3_000_000)]:
+        for method, body in [("HEAD", ""), ("GET", ""), ("PUT", "x" * 3_000_000), ("PUT", "x" * 11_000_000)]:
             proxied, expected = (one(method, client.book + "a", body) for one in (client, direct))
             assert (proxied.status, proxied.text) == (expected.status, expected.text), method
             for name in ["content-length", "content-type", "etag", "dav"]:

@@ -17,7 +17,10 @@ import programs
 from conftest import needs
 from dav import Dav, calendar, card, component, event
 from nodes import free_port
+from tenants import Tenant
 from test_dav import ann, server, tenant  # noqa: F401
+from test_dav_sharing import WRITE, share
+from test_scheduling import subjects
 
 PROGRAMS = pathlib.Path(os.environ.get("ESTAFETTE_DAV_VENV", programs.folder("dav-clients"))) / "bin"
 
@@ -36,6 +39,12 @@ def peer(function, **arguments):
 
 def origin(server):
     return "https://%s:%d" % server.address("https")
+
+
+def login(server, account, node=0):
+    """The arguments of a client. In a cluster, different values of `node` give different nodes."""
+    nodes = getattr(server, "nodes", [server])
+    return {"url": origin(nodes[node % len(nodes)]) + "/dav/", "username": account["address"], "password": account["password"], "ca": str(server.ca)}
 
 
 @pytest.mark.parametrize("kind, extension, make", [
@@ -68,10 +77,42 @@ username = "{tenant.ann['address']}"\npassword = "{tenant.ann['password']}"\n"""
 
 def test_python_caldav_syncs_both_ways(server, tenant, ann):
     ann.put(ann.calendar + "ours.ics", event("ours", "SUMMARY:from the server"))
-    seen = peer("caldav_session", url=origin(server) + "/dav/", username=tenant.ann["address"], password=tenant.ann["password"], ca=str(server.ca))
+    seen = peer("caldav_session", user=login(server, tenant.ann))
     assert seen == {"before": ["from the server"], "updated": 1, "deleted": 1, "instances": 3}
     (name,) = list(ann.find(ann.calendar))[1:]
     assert "SUMMARY:from caldav" in ann("GET", ann.calendar + name).text
+
+
+def test_python_caldav_invites_answers_moves_cancels_and_asks_for_busy_times(server, tenant):
+    eve, outsider = tenant.create("eve"), Tenant(server).ann
+    seen = peer("caldav_meeting", organizer=login(server, tenant.ann), guests=[login(server, tenant.bob, 1), login(server, eve, 2)], outsider=outsider["address"])
+    unknown = "3.7;Invalid calendar user"
+    assert seen == {
+        "busy when invited": [[["BUSY-TENTATIVE", 9]], [["BUSY-TENTATIVE", 9]], unknown],
+        "busy when answered": [[["BUSY", 9]], [], unknown],
+        "replies": [True, True],
+        "tag outlasts answers": True,
+        "merged": [{"bob": "ACCEPTED", "eve": "DECLINED"}] * 2,
+        "location": "Garden",
+        "stale tag is refused": True,
+        "moved": [11, {"bob": "NEEDS-ACTION", "eve": "NEEDS-ACTION"}],
+        "answered again": {"bob": "TENTATIVE", "eve": "NEEDS-ACTION"},
+        "cancelled": ["CANCEL", "CANCELLED", [[], [], unknown]],
+    }
+    assert subjects(server, tenant.bob) == ["Invitation: tea", "Updated invitation: tea", "Updated invitation: tea", "Cancelled: tea"]
+    assert subjects(server, tenant.ann) == ["Accepted: tea", "Declined: tea", "Tentative: tea"]
+
+
+def test_python_caldav_uses_shared_calendars(server, tenant):
+    bob, eve = Dav(server, tenant.bob), tenant.create("eve")
+    bob("MKCALENDAR", bob.calendars + "board/"), bob.put(bob.calendars + "board/n.ics", event("n", "SUMMARY:news"))
+    bob.put(bob.calendar + "p.ics", event("p", "SUMMARY:doctor", "CLASS:PRIVATE"))
+    share(server, tenant.bob, tenant.ann, WRITE), share(server, tenant.bob, tenant.ann, "lr", calendar="board")
+    seen, owner = peer("caldav_sharing", user=login(server, tenant.ann), guest=login(server, eve, 1)), tenant.bob["address"]
+    assert seen == {"Calendar": [], f"board ({owner})": ["news"], f"Calendar ({owner})": ["Private"],
+                    "read-only": True, "answers": {"eve": "ACCEPTED"}, "own": 0}
+    assert subjects(server, eve) == ["Invitation: tea", "Updated invitation: tea", "Cancelled: tea"]
+    assert list(bob.sync(bob.calendar)[0]) == ["p.ics"]
 
 
 PRIVATE_ZONE = """BEGIN:VTIMEZONE TZID:Private BEGIN:STANDARD DTSTART:19701025T030000 TZOFFSETFROM:+0400 TZOFFSETTO:+0300
@@ -125,26 +166,31 @@ def test_recurrence_agrees_with_recurring_ical_events(ann):
     assert sum(map(len, ours.values())) > 5000
 
 
-def test_caldav_server_tester_finds_nothing_that_only_radicale_does(server, tenant, tmp_path):
-    def features(url, username, password):
-        login = "--caldav-url", url, "--caldav-username", username, "--caldav-password", password
-        hints = run("caldav-server-tester", *login, "--format", "hints")
+def test_caldav_server_tester_finds_nothing_that_only_radicale_does(server, tenant, tmp_path, monkeypatch):
+    def features(url, *accounts):
+        sections = {one["address"]: {"caldav_url": url, "caldav_username": one["address"], "caldav_password": one["password"]} for one in accounts}
+        config.write_text(json.dumps(sections))
+        hints = run("caldav-server-tester", *(f"--config-section={name}" for name in sections), "--format", "hints")
         return dict(re.findall(r"'([\w.-]+)': \{.*?'support': '(\w+)'", hints))
 
     def is_listening():
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
-    port = free_port("127.0.0.1")
-    options = "--server-hosts", f"127.0.0.1:{port}", "--auth-type", "none", "--storage-filesystem-folder", tmp_path, "--logging-level", "error"
+    port, config = free_port("127.0.0.1"), tmp_path / "accounts.json"
+    monkeypatch.setenv("CALDAV_CONFIG_FILE", str(config))
+    options = "--server-hosts", f"127.0.0.1:{port}", "--auth-type", "none", "--storage-filesystem-folder", tmp_path / "radicale", "--logging-level", "error"
     with subprocess.Popen([PROGRAMS / "radicale", *options]) as radicale:
         try:
             mail.wait_for(is_listening, "Radicale")
-            ours = features("http://%s:%d/dav/" % server.address("http"), tenant.ann["address"], tenant.ann["password"])
-            theirs = features(f"http://127.0.0.1:{port}/", "user", "password")
+            ours = features("http://%s:%d/dav/" % server.address("http"), tenant.ann, tenant.bob)
+            theirs = features(f"http://127.0.0.1:{port}/", *({"address": name, "password": "password"} for name in ("ann", "bob")))
         finally:
             radicale.kill()
     for name in sorted(ours | theirs):
         print(name, ours.get(name), theirs.get(name))
     assert len(ours) > 50
+    # The tester wants a guest's own PUT to keep the schedule tag, which RFC 6638 §3.2.10 forbids.
+    assert {name for name, support in ours.items() if name.startswith("scheduling") and support != "full"} == {"scheduling.schedule-tag.stable-partstat"}
+    assert ours["scheduling.auto-schedule"] == ours["scheduling.freebusy-query"] == "full"
     assert [name for name, support in theirs.items() if support == "full" and ours.get(name) != "full"] == []

@@ -143,7 +143,7 @@ def test_other_sites_can_use_only_credentials_that_they_were_given(server, tenan
     plain = {"content-type": "Text/Plain; charset=utf-8"}
     for headers, path, status in [
         (password | ELSEWHERE, "/jmap/api", 200), (bearer | ELSEWHERE, "/jmap/api", 200), (ELSEWHERE, "/jmap/api", 401),
-        (password | ELSEWHERE, upload, 201), (bearer | ELSEWHERE | plain, upload, 201), (password | ELSEWHERE | plain, upload, 403),
+        (password | ELSEWHERE, upload, 200), (bearer | ELSEWHERE | plain, upload, 200), (password | ELSEWHERE | plain, upload, 403),
         (session | PAGE, "/jmap/api", 200), (session, "/jmap/api", 403), (session, upload, 403),
         (session | PAGE | ELSEWHERE, "/jmap/api", 403), (session | PAGE | password | ELSEWHERE, "/jmap/api", 403),
     ]:
@@ -152,13 +152,3 @@ def test_other_sites_can_use_only_credentials_that_they_were_given(server, tenan
         assert (response.headers["access-control-allow-origin"], response.headers["access-control-allow-credentials"]) == ("*", None)
     assert ask(server, ELSEWHERE, "OPTIONS", "/api/v1/me").headers["access-control-allow-origin"] is None
     assert ask(server, password | ELSEWHERE, "POST", "/api/v1/api-tokens", "{}").status == 403
-
-
-def test_push_subscriptions_are_refused(server, tenant):
-    ann = Jmap(server, tenant.ann)
-
-    def push(method, **arguments):
-        return ann.json("POST", "/jmap/api", json.dumps({"using": USING, "methodCalls": [[f"PushSubscription/{method}", arguments, "0"]]}))[1]["methodResponses"][0][1]
-
-    assert push("set", create={"new": {"deviceClientId": "a", "url": "https://push.test/"}})["notCreated"]["new"]["type"] == "forbidden"
-    assert (push("get", ids=None), push("get", properties=["url"])["type"]) == ({"list": [], "notFound": []}, "forbidden")

@@ -89,6 +89,20 @@ def test_a_hold_stops_every_route_through_the_account(server, relay, ann):
     mail.wait_for(lambda: set(stopped) <= reached(relay), "the release")
 
 
+def test_a_hold_on_a_team_stops_the_queued_mail_of_its_members(server, relay, ann):
+    team, (stopped, free) = new_account(server, server.domain)["address"], strangers(2)
+    run(server, "account", "acl", "set", team, ann["address"], "p")
+    relay.answers.update({address: ["451 4.3.0 later"] * 100 for address in (stopped, free)})
+    assert not send(server, ann | {"address": team}, [stopped]) and not send(server, ann, [free])
+    run(server, "sender", "hold", team)
+    wait_reply(server, [stopped], "450 4.7.1 The outgoing mail of this address is on hold")
+    relay.answers.update({stopped: [], free: []})
+    mail.wait_for(lambda: free in reached(relay), "the member's own mail")
+    assert stopped not in reached(relay)
+    run(server, "sender", "release", team)
+    mail.wait_for(lambda: stopped in reached(relay), "the release")
+
+
 def test_a_hold_covers_the_only_mailbox_behind_an_alias(server, ann):
     bob, to = new_account(server, server.domain), strangers(1)
     assert rules(server, bob, f'redirect "{to[0]}";')[0] == 200

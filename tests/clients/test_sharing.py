@@ -12,6 +12,7 @@ import mail
 from api import local
 from conftest import Server
 from imap_talk import Talk, tokens
+from tenants import call
 
 MEMBER = "lrswite"
 
@@ -326,16 +327,38 @@ def test_a_guest_cannot_rename_the_inbox_under_any_spelling(team):
 
 def test_operators_share_a_team_mailbox(server, pair, team):
     ann, bob = pair[0]["username"], pair[1]["address"]
-    assert len(run(server, "account", "acl", "set", ann, bob, MEMBER)) == 5
-    run(server, "account", "acl", "set", ann, bob, "-te", "--folder", "Sent")
-    for folder in ("Drafts", "Junk", "Trash"):
-        run(server, "account", "acl", "remove", ann, bob, "--folder", folder)
-    assert run(server, "account", "acl", "list", ann) == [{"mailbox": "INBOX", "grantee": bob, "rights": MEMBER},
-                                                           {"mailbox": "Sent", "grantee": bob, "rights": "lrswi"}]
-    assert sorted(listed(team.guest)) == [team.root, f"{team.root}/INBOX", f"{team.root}/Sent"]
+    owner, guest, root = team.owner, team.guest, team.root
+    acl = lambda verb, *more: [(one["kind"], one["mailbox"], one["rights"]) for one in run(server, "account", "acl", verb, ann, bob, *more)]
+    assert acl("set", "lrk") == [("mail", "*", "lrk")]
+    owner.ok("CREATE Later")
+    guest.ok(f'CREATE "{root}/Top"')
+    assert len(listed(guest)) == 8 and guest.ok(f'MYRIGHTS "{root}/Later"')[0].endswith(b" lrkc")
+    guest.no(f'SELECT "{root}/#quarantine"', b"[NONEXISTENT]")
+    # The list of a folder shows the grant on the whole mailbox, and cannot reduce it.
+    owner.ok(f"SETACL Sent {bob} +i")
+    assert owner.ok("GETACL Sent")[0].endswith(f"{bob} lrikc".encode())
+    assert b" lrkc s w i " in owner.ok(f"LISTRIGHTS Sent {bob}")[0]
+    for command in (f"DELETEACL Sent {bob}", f"SETACL Sent {bob} -r", f"SETACL Sent {bob} lri"):
+        owner.no(command, b"[CANNOT]")
+    acl("set", "lr", "--calendar", "default")
+    acl("set", "lr", "--address-book", "collected")
+    acl("set", "+l", "--folder", "Sent")
+    assert acl("remove", "--folder", "*") == [("folder", "Sent", "li"), ("calendar", "default", "lr"), ("address-book", "collected", "lr")]
+    assert sorted(listed(guest)) == [root, f"{root}/Sent"]
+    # The right `a` opens the grants on its own object, and no others.
+    path = f"/accounts/{ann}/mailboxes/acl"
+    assert call(server, pair[1], "GET", path)[0] == 403
+    acl("set", "+a", "--calendar", "default")
+    status, shown = call(server, pair[1], "PUT", f"{path}/anyone", {"calendar": "default", "rights": "r"})
+    assert status == 200 and [one["kind"] for one in shown["items"]] == ["calendar"] * 2
+    assert call(server, pair[1], "PUT", f"{path}/anyone", {"rights": "lr"})[0] == 404
+    run(server, "account", "acl", "remove", ann, "anyone")
     for grantee, body, code in [(bob, {"rights": "z"}, "invalid-rights"), (ann, {"rights": "l"}, "unknown-grantee"),
+                                (bob, {"rights": "read"}, "invalid-rights"),
                                 ("a@elsewhere.test", {"rights": "l"}, "unknown-grantee"),
                                 (bob, {"rights": "l", "mailbox": "Missing"}, "unknown-mailbox"),
+                                (bob, {"rights": "r", "calendar": "missing"}, "unknown-collection"),
+                                (bob, {"rights": "r", "calendar": "inbox"}, "unknown-collection"),
                                 (bob, {"rights": "l", "mailbox": "#quarantine"}, "invalid-mailbox-name")]:
         assert local(server, "PUT", f"/api/v1/accounts/{ann}/mailboxes/acl/{grantee}", body)[1]["code"] == code
     assert run(server, "account", "acl", "remove", ann, bob) == []

@@ -43,8 +43,8 @@ RESTORE = DELETION | MARGINS
 # The next login derives the verifiers again, and the old cluster sends the waiting notices.
 IMPORT = RESTORE | {"directory/Account": ["shard"], "directory/Scram": ANY, "directory/Announcements": ANY}
 RENAME = {"directory/Domain": ["name", "former_names"], "directory/DomainAlias": GROWS, "directory/Dkim": GROWS}
-# A moved account shares no folder. It has one address, so the restriction on its other one ends.
-MOVE = {"directory/Account": ["domain", "addresses"], "directory/Acl": ANY, "directory/Restrictions": ANY}
+# A moved account has one address, so the restriction on its other one ends.
+MOVE = {"directory/Account": ["domain", "addresses"], "directory/Acl": ["domain"], "directory/Restrictions": ANY}
 
 
 def archive(server, name):
@@ -221,6 +221,7 @@ def test_an_owners_export_is_complete_and_holds_no_secret(other):
     settings = json.loads(files["account/settings.json"])
     own = {table.split("/")[1] for table, rows in subject.rows.items() if any("AccountId" in key for key in rows)}
     assert set(settings) == own - {"Scram", "Announcements"} | {"Disposable"}
+    assert [sorted(grant)[0] for grant in settings["Acl"][0]["grants"]] == ["folder", "folder", "address_book", "calendar"]
     assert all(isinstance(record, dict) for records in settings.values() for record in records)
     for secret in (subject.ann["password"], subject.ann["app_password"], subject.ann["totp"], "$argon2", "old password"):
         assert secret not in everything and secret not in json.dumps(subject.rows)

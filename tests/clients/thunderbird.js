@@ -282,8 +282,12 @@ async function subscribe(origin, user, password) {
   await books.find(book => book.name == "Contacts").create();
   const found = await calendars().provider.detection.detect(user, password, origin, false, [], {});
   const all = [...found].find(([provider]) => provider.type == "caldav")[1];
-  all[0].setProperty("imip.identity.key", "id1");
-  calendars().manager.registerCalendar(all[0]);
+  for (const calendar of all) {
+    calendar.setProperty("imip.identity.key", "id1");
+    calendar.setProperty("cache.enabled", true);
+    calendar.setProperty("refreshInterval", 0);
+    calendars().manager.registerCalendar(calendar);
+  }
   return [...books, ...all].map(one => one.name);
 }
 
@@ -291,8 +295,8 @@ function calendars() {
   return ChromeUtils.importESModule("resource:///modules/calendar/calUtils.sys.mjs").cal;
 }
 
-function remoteCalendar() {
-  return calendars().manager.getCalendars().find(one => one.type == "caldav");
+function remoteCalendar(name = "Calendar") {
+  return calendars().manager.getCalendars().find(one => one.type == "caldav" && one.name == name);
 }
 
 function remoteBook() {
@@ -300,9 +304,9 @@ function remoteBook() {
   return CardDAVDirectory.forFile(MailServices.ab.directories.find(one => one.dirName == "Contacts").fileName);
 }
 
-function remoteEvents() {
+function remoteEvents(name) {
   const filter = Ci.calICalendar.ITEM_FILTER_TYPE_EVENT;
-  return remoteCalendar().getItemsAsArray(filter, 0, null, null);
+  return remoteCalendar(name).getItemsAsArray(filter, 0, null, null);
 }
 
 // Starts a synchronization, and returns the names of the cards and the titles of the events so far.
@@ -317,13 +321,115 @@ function addContact(text) {
   remoteBook().addCard(VCardUtils.vCardToAbCard(text));
 }
 
-// As "Send and Close" in the event dialog, which also gives Thunderbird the chance to send mail itself.
-async function addEvent(text) {
-  const { CalEvent } = ChromeUtils.importESModule("resource:///modules/CalEvent.sys.mjs");
-  const added = await remoteCalendar().addItem(new CalEvent(text));
-  calendars().itip.checkAndSend(Ci.calIOperationListener.ADD, added, null, { responseMode: Ci.calIItipItem.AUTO });
+// Synchronizes a calendar, and returns its events by title.
+async function agenda(name) {
+  await remoteCalendar(name).wrappedJSObject.synchronize();
+  const answers = event => event.getAttendees().map(one => [one.id.replace(/^mailto:|@.*/g, ""), one.participationStatus]);
+  return Object.fromEntries((await remoteEvents(name)).map(event => [event.title, {
+    hour: event.startDate.hour, status: event.status, answers: Object.fromEntries(answers(event)),
+  }]));
 }
 
-async function deleteEvent(title) {
-  await remoteCalendar().deleteItem((await remoteEvents()).find(one => one.title == title));
+// Gives the first account a further identity, and makes it that of the calendar.
+function organizeAs(address) {
+  const identity = MailServices.accounts.createIdentity();
+  identity.email = address;
+  identity.smtpServerKey = "smtp1";
+  MailServices.accounts.getAccount("account1").addIdentity(identity);
+  remoteCalendar().setProperty("imip.identity.key", identity.key);
+}
+
+// As "Send and Close" in the event dialog, which also gives Thunderbird the chance to send mail itself.
+function transact(action, event, calendar, former = null) {
+  const main = Services.wm.getMostRecentWindow("mail:3pane");
+  return main.doTransaction(action, event, calendar, former, null, { responseMode: Ci.calIItipItem.AUTO });
+}
+
+// Thunderbird chooses the organizer.
+function addEvent(text, name) {
+  const { CalEvent } = ChromeUtils.importESModule("resource:///modules/CalEvent.sys.mjs");
+  const event = new CalEvent(text);
+  event.calendar = remoteCalendar(name);
+  event.organizer = calendars().itip.createOrganizer(event.calendar);
+  event.setProperty("X-MOZ-SEND-INVITATIONS", "TRUE");
+  return transact("add", event, event.calendar);
+}
+
+async function eventTitled(title, name) {
+  return (await remoteEvents(name)).find(one => one.title == title);
+}
+
+async function postpone(title, name) {
+  const event = await eventTitled(title, name);
+  const moved = event.clone();
+  calendars().item.shiftOffset(moved, calendars().createDuration("PT1H"));
+  await transact("modify", moved, event.calendar, event);
+}
+
+async function deleteEvent(title, name) {
+  const event = await eventTitled(title, name);
+  await transact("delete", event, event.calendar);
+}
+
+// As the dialog that invites attendees. Returns whether each period is tentative, and its hours.
+function busyTimes(address, start, end) {
+  const { freeBusyService, createDateTime } = calendars();
+  const kinds = Ci.calIFreeBusyInterval;
+  const periods = [];
+  return new Promise(resolve => {
+    freeBusyService.getFreeBusyIntervals(`mailto:${address}`, createDateTime(start), createDateTime(end), kinds.BUSY_ALL, {
+      onResult(operation, found) {
+        periods.push(...(found ?? []).map(({ freeBusyType, interval }) =>
+          [Object.keys(kinds).find(key => kinds[key] == freeBusyType), interval.start.hour, interval.end.hour]));
+        if (!operation.isPending) {
+          resolve(periods.sort());
+        }
+      },
+    });
+  });
+}
+
+// Opens a message of the first inbox in a tab. Returns false if it has not arrived.
+function read(subject) {
+  const inbox = folder("server1", ["INBOX"]);
+  const header = [...inbox.messages].find(one => one.mime2DecodedSubject == subject);
+  if (!header) {
+    inbox.updateFolder(null);
+    return false;
+  }
+  const tabs = Services.wm.getMostRecentWindow("mail:3pane").document.getElementById("tabmail");
+  tabs.closeOtherTabs(0);
+  tabs.openTab("mailMessageTab", { messageURI: inbox.getUriForMsg(header), background: false });
+  return true;
+}
+
+function messageWindow() {
+  return Services.wm.getMostRecentWindow("mail:3pane").document.getElementById("tabmail").currentAboutMessage;
+}
+
+// The buttons of the invitation bar above the open message, which appear once Thunderbird has looked for the event.
+function invitationButtons() {
+  const bar = messageWindow()?.calImipBar;
+  const buttons = bar?.itipItem ? bar.getButtons() : [];
+  return buttons.filter(one => !one.hidden).map(one => one.id.replace(/^imip|Button$/g, ""));
+}
+
+// Ends when the server has taken the change. A refusal fails instead of opening an alert.
+function press(button) {
+  const { calImipBar, document } = messageWindow();
+  const action = calImipBar.actionFunc;
+  return new Promise((resolve, reject) => {
+    const listening = listener => ({
+      onOperationComplete(...outcome) {
+        if (Components.isSuccessCode(outcome[1])) {
+          listener.onOperationComplete(...outcome);
+          resolve();
+        } else {
+          reject(failure(outcome[1]));
+        }
+      },
+    });
+    calImipBar.actionFunc = Object.assign((listener, ...rest) => action(listening(listener), ...rest), { method: action.method });
+    document.getElementById(`imip${button}Button`).doCommand();
+  });
 }

@@ -78,6 +78,8 @@ def fill_settings(server, tenant, marker, folder):
     cli(server, "sender", "limit", ann, "--messages-per-day", 700)
     cli(server, "account", "login-name", "add", ann, f"web12p3@{tenant.name}")
     cli(server, "account", "send-as", "add", ann, f"sales@{tenant.name}")
+    for rights, *options in (["lrp"], ["lr", "--calendar", "default"], ["lrw", "--address-book", "default"]):
+        cli(server, "account", "acl", "set", ann, bob, rights, *options)
     cli(server, "account", "disposable", "create", ann, "--note", f"{marker}-note")
     (folder / "file.txt").write_text(f"{marker}-file")
     cli(server, "account", "file", "add", ann, folder / "file.txt")
@@ -101,7 +103,7 @@ def fill_mail(server, tenant, marker, folder):
     with mail.smtp(server) as client:
         client.sendmail("a@bad.test", [ann["address"]], letter(ann, marker, "spam"))
     with mail.imap(server, ann) as client:
-        replies = [client.create("Team"), client.subscribe("Team"), client.setacl("Team", bob["address"], "lr"),
+        replies = [client.create("Team"), client.subscribe("Team"), client.setacl("Team", bob["address"], "+w"),
                    client.xatom("SETMETADATA", f'Team (/private/comment "{marker}-comment")')]
         replies += [client.append("Team", None, None, letter(ann, marker, name)) for name in ("expunged", "flagged")]
         replies += [client.select("Team"), client.uid("store", "1", "+flags", r"(\Deleted)"), client.expunge(),

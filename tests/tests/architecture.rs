@@ -109,13 +109,13 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "dav-server",
-        "dav delivery directory http-proxy mailbox mailstore message mime node reactor record smtp-server \
-        storage types",
+        "dav delivery directory egress http-proxy mailbox mailstore message mime model node reactor record \
+        smtp-server storage types",
     ),
     (
         "jmap-server",
-        "delivery directory egress http-proxy jmap mailbox mailstore message message-log mime model node raft \
-        reactor record smtp-server storage types",
+        "auth delivery directory egress http-proxy jmap mailbox mailstore message message-log mime model node \
+        raft reactor record smtp-server storage types",
     ),
     // engine/admin
     (

@@ -4,7 +4,7 @@ use crate::content::COPIES_MAX_BYTES;
 use crate::recurrence::{Instance, Moment, Timeline};
 use crate::rule::Rule;
 use crate::time::{DAY, Duration, Form, Time, TimeRange};
-use crate::{Component, Condition, Error, Property, Zone};
+use crate::{Component, Condition, Error, Property, Zone, itip};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
@@ -13,8 +13,9 @@ pub const COMPONENTS: [&str; 3] = ["VEVENT", "VTODO", "VJOURNAL"];
 /// The most instances into which one object is expanded.
 pub const INSTANCES_MAX: usize = 10_000;
 /// The most time zones that one object names.
-const ZONES_MAX: usize = 100;
-const TIMES: [&str; 6] = ["DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE"];
+pub(crate) const ZONES_MAX: usize = 100;
+/// The properties whose times may have a zone.
+pub(crate) const TIMES: [&str; 6] = ["DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE"];
 pub(crate) const RECURRENCE: [&str; 4] = ["RRULE", "RDATE", "EXDATE", "EXRULE"];
 
 /// An iCalendar object whose events, tasks or journal entries have one type and one UID.
@@ -41,6 +42,16 @@ fn invalid(reason: impl std::fmt::Display) -> Error {
     Condition::CALENDAR_DATA.failed(format!("the iCalendar object is invalid: {reason}"))
 }
 
+fn malformed(property: &Property) -> Error {
+    let value = property.value().to_ascii_uppercase();
+    match value.split(';').find_map(|part| part.strip_prefix("RSCALE=")) {
+        Some(scale) if scale != "GREGORIAN" => {
+            Condition::SCALE.failed("events can repeat only by the Gregorian calendar")
+        }
+        _ => invalid(format_args!("the value of {} is malformed", property.name)),
+    }
+}
+
 fn too_complex() -> Error {
     Condition::LIMITS.failed("the recurrence is too dense to expand; ask for a shorter time range")
 }
@@ -64,7 +75,8 @@ impl Calendar {
     /// Parses an object that is to be stored.
     ///
     /// # Errors
-    /// [`Condition::CALENDAR_DATA`], [`Condition::CALENDAR_OBJECT`], [`Condition::COMPONENT`].
+    /// [`Condition::CALENDAR_DATA`], [`Condition::CALENDAR_OBJECT`], [`Condition::COMPONENT`],
+    /// [`Condition::SCALE`].
     pub fn parse(text: &str) -> Result<Calendar, Error> {
         let calendar = Calendar::parse_message(text)?;
         if calendar.root.get("METHOD").is_some() {
@@ -76,7 +88,11 @@ impl Calendar {
         Ok(calendar)
     }
 
-    pub(crate) fn parse_message(text: &str) -> Result<Calendar, Error> {
+    /// Parses an object that may also be a scheduling message (RFC 5546 §3).
+    ///
+    /// # Errors
+    /// As [`Calendar::parse`].
+    pub fn parse_message(text: &str) -> Result<Calendar, Error> {
         let mut calendar =
             Calendar { root: Component::parse(text, "VCALENDAR").map_err(invalid)?, zones: BTreeMap::new() };
         let (kind, uid) = (calendar.kind(), calendar.uid());
@@ -93,7 +109,7 @@ impl Calendar {
         let mut zones = BTreeMap::new();
         for property in calendar.items().flat_map(|item| &item.properties) {
             if !is_valid(property) {
-                return Err(invalid(format_args!("the value of {} is malformed", property.name)));
+                return Err(malformed(property));
             }
             let name = property.parameter("TZID").filter(|_| TIMES.contains(&property.name.as_str()));
             let Some(name) = name.filter(|name| !zones.contains_key(*name)) else { continue };
@@ -141,10 +157,17 @@ impl Calendar {
     pub fn bounds(&self) -> TimeRange {
         let timeline = Timeline::new(self, None);
         let mut rules = self.items().flat_map(|item| item.all("RRULE"));
-        if self.kind() == "VTODO"
-            || rules.any(|rule| Rule::parse(rule.value()).is_some_and(|r| r.is_endless()))
-        {
+        if self.kind() == "VTODO" {
             return TimeRange::ALL;
+        }
+        // A rule adds nothing before its start. A day allows for the zone of each of the two.
+        let lines =
+            self.items().flat_map(|item| &item.properties).filter(|one| TIMES.contains(&one.name.as_str()));
+        let earliest =
+            lines.flat_map(|line| timeline.moments(line)).map(|(one, _)| one.time.wall - 2 * DAY).min();
+        let open = TimeRange { start: earliest.unwrap_or(TimeRange::ALL.start), ..TimeRange::ALL };
+        if rules.any(|rule| Rule::parse(rule.value()).is_some_and(|rule| rule.is_endless())) {
+            return open;
         }
         let mut bounds = TimeRange { start: TimeRange::ALL.end, end: TimeRange::ALL.start };
         let _ = timeline.each(TimeRange::ALL, &mut |instance| {
@@ -152,7 +175,7 @@ impl Calendar {
             bounds = TimeRange { start: bounds.start.min(start - DAY), end: bounds.end.max(end + DAY) };
             timeline.budget.spend(10)
         });
-        if timeline.budget.is_spent() { TimeRange::ALL } else { bounds }
+        if timeline.budget.is_spent() { open } else { bounds }
     }
 
     /// Returns a VCALENDAR with one component for each instance in `range`, by start and in UTC (RFC 4791
@@ -176,17 +199,34 @@ impl Calendar {
         Ok(Component { children, ..Component::new("VCALENDAR", self.root.properties.clone()) })
     }
 
-    /// The busy times in `range`, each with whether it is tentative (RFC 4791 §7.10).
+    /// The busy times in `range`, each with whether it is tentative (RFC 4791 §7.10). `is_own` recognises
+    /// the lower-case addresses of the calendar's owner, who is free during meetings that it has declined.
     ///
     /// # Errors
     /// As [`Calendar::expand`].
-    pub fn busy(&self, range: TimeRange, floating: Option<&Zone>) -> Result<Vec<(bool, i64, i64)>, Error> {
+    pub fn busy(
+        &self,
+        range: TimeRange,
+        floating: Option<&Zone>,
+        is_own: &dyn Fn(&str) -> bool,
+    ) -> Result<Vec<(bool, i64, i64)>, Error> {
         let timeline = Timeline::new(self, floating);
+        let is_owner = |party: &&Property| itip::address(party).is_some_and(|address| is_own(&address));
+        let answer = |item: &Component| {
+            let is_guest = item.get("ORGANIZER").is_some_and(|organizer| !is_owner(&organizer));
+            item.all("ATTENDEE").find(|party| is_guest && is_owner(party)).map(itip::answer)
+        };
+        let answers: Vec<_> = self.items().map(answer).collect();
         let period = |one: Instance<'_>| {
             let (start, end) = timeline.span(one);
-            let is_free = one.item.has("TRANSP", "TRANSPARENT") || one.item.has("STATUS", "CANCELLED");
+            let answer = answers.get(one.index).copied().flatten();
+            let is_free = one.item.has("TRANSP", "TRANSPARENT")
+                || one.item.has("STATUS", "CANCELLED")
+                || matches!(answer, Some("DECLINED" | "DELEGATED"));
+            let is_tentative =
+                one.item.has("STATUS", "TENTATIVE") || matches!(answer, Some("TENTATIVE" | "NEEDS-ACTION"));
             (one.item.name == "VEVENT" && !is_free && end > start)
-                .then(|| (one.item.has("STATUS", "TENTATIVE"), start.max(range.start), end.min(range.end)))
+                .then(|| (is_tentative, start.max(range.start), end.min(range.end)))
         };
         Ok(instances(&timeline, range)?.into_iter().filter_map(period).collect())
     }
@@ -233,7 +273,11 @@ pub(crate) fn single(timeline: &Timeline<'_>, instance: Instance<'_>) -> Compone
 
 /// Writes the answer to a free-busy query from the results of [`Calendar::busy`]. `now` is in seconds
 /// since 1970.
-pub fn free_busy(range: TimeRange, mut periods: Vec<(bool, i64, i64)>, now: i64) -> String {
+pub fn free_busy(range: TimeRange, periods: Vec<(bool, i64, i64)>, now: i64) -> String {
+    envelope(vec![vfreebusy(range, periods, now)]).to_string()
+}
+
+pub(crate) fn vfreebusy(range: TimeRange, mut periods: Vec<(bool, i64, i64)>, now: i64) -> Component {
     periods.sort_unstable();
     periods.dedup_by(|next, last| {
         let is_joined = next.0 == last.0 && next.1 <= last.2;
@@ -250,5 +294,5 @@ pub fn free_busy(range: TimeRange, mut periods: Vec<(bool, i64, i64)>, now: i64)
         property.set_parameter("FBTYPE", Some(if is_tentative { "BUSY-TENTATIVE" } else { "BUSY" }));
         properties.push(property);
     }
-    envelope(vec![Component::new("VFREEBUSY", properties)]).to_string()
+    Component::new("VFREEBUSY", properties)
 }

@@ -19,6 +19,8 @@ const LINE_BYTES: usize = 75;
 pub struct Property {
     /// The name in upper case, without the group of a vCard.
     pub name: String,
+    /// The group of a vCard with its dot (RFC 6350 §3.3), or nothing.
+    group: Box<str>,
     /// The value, still escaped.
     value: String,
     /// Names in upper case, and values as they are written.
@@ -42,6 +44,19 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
+/// Escapes a text of one line (RFC 5545 §3.3.11).
+pub(crate) fn escape(text: &str) -> String {
+    let text = text.replace(|one: char| one.is_control() || !is_allowed(one), " ");
+    text.replace('\\', "\\\\").replace(',', "\\,").replace(';', "\\;")
+}
+
+/// Whether a line of vCard 2.1 is in quoted-printable, in which `=` at the end continues it.
+pub(crate) fn is_quoted_printable(line: &[u8]) -> bool {
+    const MARK: &[u8] = b"QUOTED-PRINTABLE";
+    let head = line.split(|byte| *byte == b':').next().unwrap_or_default();
+    head.windows(MARK.len()).any(|part| part == MARK)
+}
+
 /// Splits at the first `;` or `:` outside quotes, which begins the second part.
 fn split_unquoted(text: &str) -> Option<(&str, &str)> {
     let mut is_quoted = false;
@@ -55,15 +70,17 @@ fn split_unquoted(text: &str) -> Option<(&str, &str)> {
 impl Property {
     /// Makes a property from a value that is already escaped.
     pub fn new(name: &str, value: impl Into<String>) -> Property {
-        let (name, value) = (name.to_owned(), value.into());
-        let mut property = Property { name, value, parameters: Vec::new(), text: String::new() };
+        let (name, group, value) = (name.to_owned(), Box::default(), value.into());
+        let mut property = Property { name, group, value, parameters: Vec::new(), text: String::new() };
         property.fold();
         property
     }
 
-    fn parse(line: &str, text: String) -> Option<Property> {
+    /// Parses an unfolded line, which was written as `text`.
+    pub(crate) fn parse(line: &str, text: String) -> Option<Property> {
         let (name, mut rest) = split_unquoted(line)?;
-        let name = name.rsplit('.').next().filter(|name| is_name(name))?.to_ascii_uppercase();
+        let (group, name) = name.split_at_checked(name.rfind('.').map_or(0, |dot| dot + 1))?;
+        let (group, name) = (group.into(), is_name(name).then(|| name.to_ascii_uppercase())?);
         let mut parameters = Vec::new();
         while let Some(more) = rest.strip_prefix(';') {
             let parameter;
@@ -72,23 +89,54 @@ impl Property {
             let (key, value) = parameter.split_once('=').unwrap_or(("TYPE", parameter));
             parameters.push((key.to_ascii_uppercase(), value.to_owned()));
         }
-        Some(Property { name, value: rest.strip_prefix(':')?.to_owned(), parameters, text })
+        Some(Property { name, group, value: rest.strip_prefix(':')?.to_owned(), parameters, text })
     }
 
-    fn fold(&mut self) {
-        let mut line = self.name.clone();
+    /// Writes the text anew.
+    pub(crate) fn fold(&mut self) {
+        let mut line = format!("{}{}", self.group, self.name);
         self.parameters.iter().for_each(|(key, value)| line.extend([";", key, "=", value]));
         line.extend([":", &self.value]);
-        let (mut text, mut length) = (String::new(), 0);
-        for character in line.chars() {
-            if length + character.len_utf8() > LINE_BYTES {
-                text.push_str("\r\n ");
-                length = 1;
-            }
-            text.push(character);
-            length += character.len_utf8();
+        let (mut text, mut rest) = (String::new(), line.as_str());
+        // A fold after `=` would be read as a soft line break.
+        let mut room = if is_quoted_printable(line.as_bytes()) { line.len() } else { LINE_BYTES };
+        while rest.len() > room {
+            let (first, more) = rest.split_at(rest.floor_char_boundary(room));
+            text.extend([first, "\r\n "]);
+            (rest, room) = (more, LINE_BYTES - 1);
         }
-        self.text = text + "\r\n";
+        self.text = text + rest + "\r\n";
+    }
+
+    /// The folded text, with CRLF after each line.
+    pub(crate) fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// The group of a vCard with its dot; empty if there is none.
+    pub(crate) fn group(&self) -> &str {
+        &self.group
+    }
+
+    /// Moves the property to another [`Property::group`].
+    pub(crate) fn in_group(mut self, group: &str) -> Property {
+        self.group = group.into();
+        self.fold();
+        self
+    }
+
+    /// Replaces the value with one that is already escaped.
+    pub(crate) fn set_value(&mut self, value: String) {
+        if self.value != value {
+            self.value = value;
+            self.fold();
+        }
+    }
+
+    /// Whether the value is in base64, as iCalendar, vCard 3.0 or vCard 2.1 says that.
+    pub(crate) fn is_base64(&self) -> bool {
+        let mut encodings = self.parameters("ENCODING").chain(self.parameters("TYPE"));
+        encodings.any(|one| one.eq_ignore_ascii_case("B") || one.eq_ignore_ascii_case("BASE64"))
     }
 
     /// The value, still escaped.
@@ -124,29 +172,65 @@ impl Property {
             self.fold();
         }
     }
+
+    /// Replaces a parameter with any text, in quotes and with the escapes of RFC 6868.
+    pub(crate) fn set_text_parameter(&mut self, name: &str, text: &str) {
+        let escaped = text.replace('^', "^^").replace('\n', "^n").replace('"', "^'");
+        let allowed = escaped.replace(|one: char| one.is_control() || !is_allowed(one), " ");
+        self.parameters.retain(|(key, _)| key != name);
+        self.parameters.push((name.to_owned(), format!("\"{allowed}\"")));
+        self.fold();
+    }
+
+    /// Removes the parameters whose names `is_kept` rejects.
+    pub(crate) fn retain_parameters(&mut self, is_kept: impl Fn(&str) -> bool) {
+        if !self.parameters.iter().all(|(key, _)| is_kept(key)) {
+            self.parameters.retain(|(key, _)| is_kept(key));
+            self.fold();
+        }
+    }
+
+    /// Makes these parameters equal to those of another property.
+    pub(crate) fn copy_parameters(&mut self, from: &Property, names: &[&str]) {
+        if names.iter().any(|name| !self.parameters(name).eq(from.parameters(name))) {
+            let is_named = |(key, _): &(String, String)| names.contains(&key.as_str());
+            self.parameters.retain(|parameter| !is_named(parameter));
+            self.parameters.extend(from.parameters.iter().filter(|parameter| is_named(parameter)).cloned());
+            self.fold();
+        }
+    }
+
+    /// Makes a property with the parameters of this one, from a value that is already escaped.
+    pub(crate) fn like(&self, name: &str, value: String) -> Property {
+        let (group, parameters) = (self.group.clone(), self.parameters.clone());
+        let mut property = Property { name: name.to_owned(), group, value, parameters, text: String::new() };
+        property.fold();
+        property
+    }
 }
 
 /// Joins folded lines. Returns each content line with its original text.
 fn unfold(text: &str) -> Result<Vec<(String, String)>, &'static str> {
-    let (mut lines, mut is_quoted_printable) = (Vec::<(String, String)>::new(), false);
+    let (mut lines, mut has_soft_breaks) = (Vec::<(String, String)>::new(), false);
     for line in text.trim_start_matches('\u{feff}').lines().map(|line| line.trim_end_matches('\r')) {
         if line.contains(|character| character == '\r' || !is_allowed(character)) {
             return Err("it contains a control character");
         }
         let is_full = lines.len() == ITEMS_MAX;
         match (lines.last_mut(), line.strip_prefix([' ', '\t'])) {
-            _ if line.is_empty() => is_quoted_printable = false,
-            (Some((joined, original)), rest)
-                if rest.is_some() || (is_quoted_printable && joined.ends_with('=')) =>
-            {
-                joined.push_str(rest.unwrap_or(line));
+            _ if line.is_empty() => has_soft_breaks = false,
+            (Some((joined, original)), _) if has_soft_breaks && joined.ends_with('=') => {
+                joined.pop();
+                joined.push_str(line);
+                original.extend([line, "\r\n"]);
+            }
+            (Some((joined, original)), Some(rest)) => {
+                joined.push_str(rest);
                 original.extend([line, "\r\n"]);
             }
             _ if is_full => return Err("it has too many lines"),
             _ => {
-                // The soft line breaks of vCard 2.1.
-                is_quoted_printable =
-                    line.split(':').next().is_some_and(|head| head.contains("QUOTED-PRINTABLE"));
+                has_soft_breaks = is_quoted_printable(line.as_bytes());
                 lines.push((line.to_owned(), format!("{line}\r\n")));
             }
         }

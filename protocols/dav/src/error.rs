@@ -15,6 +15,8 @@ impl Condition {
     pub const COMPONENT: Condition = Condition(403, CALDAV, "supported-calendar-component");
     /// RFC 4791 §5.3.2.1: the event has too many attendees.
     pub const ATTENDEES: Condition = Condition(403, CALDAV, "max-attendees-per-instance");
+    /// RFC 7529 §5: a rule counts in a calendar other than the Gregorian.
+    pub const SCALE: Condition = Condition(403, CALDAV, "supported-rscale");
     /// RFC 6352 §6.3.2.1: the text is not a valid vCard.
     pub const ADDRESS_DATA: Condition = Condition(403, CARDDAV, "valid-address-data");
     /// RFC 3744 §7.1.1: the user may not do this.

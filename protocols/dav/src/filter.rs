@@ -1,12 +1,12 @@
 //! The filters of `calendar-query` (RFC 4791 §9.7) and `addressbook-query` (RFC 6352 §10.5).
 //!
-//! An object whose recurrence takes too long to follow matches every time range, so that it is never
-//! hidden from a client.
+//! An object whose recurrence takes too long to follow matches every time range after its start, so that it
+//! is never hidden from a client.
 
 use crate::recurrence::{Instance, Timeline};
 use crate::time::{DAY, Duration, Time, TimeRange};
 use crate::xml::{CALDAV, CARDDAV, Element};
-use crate::{COMPONENTS, Calendar, Component, Condition, Error, Property, Zone};
+use crate::{COMPONENTS, Calendar, Component, Condition, Error, Extent, Property, Zone};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use unicode_normalization::UnicodeNormalization;
@@ -175,10 +175,15 @@ impl CalendarFilter {
         })
     }
 
-    /// False only if no object within these [`Calendar::bounds`] matches.
-    pub fn may_match(&self, bounds: TimeRange) -> bool {
-        let items = self.components.iter().filter(|one| !one.is_not_defined);
-        items.filter_map(|one| one.range).all(|range| range.overlaps(bounds))
+    /// False only if no object of this extent matches.
+    pub fn may_match(&self, extent: Extent) -> bool {
+        let is_in_range =
+            |filter: &CalendarFilter| filter.range.is_none_or(|range| extent.may_overlap(range));
+        let mut items = self
+            .components
+            .iter()
+            .filter(|one| !one.is_not_defined && COMPONENTS.contains(&one.name.as_str()));
+        is_in_range(self) && items.all(|one| extent.may_be(&one.name) && is_in_range(one))
     }
 
     /// Whether an object matches. `floating` is the zone of dates and floating times.

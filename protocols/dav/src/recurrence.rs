@@ -3,6 +3,7 @@
 //!
 //! Rules count in wall-clock time. Instances are compared in UTC, or by date if they last whole days.
 
+use crate::calendar::TIMES;
 use crate::rule::{Budget, Rule};
 use crate::time::{DAY, Duration, Form, Time, TimeRange};
 use crate::{Calendar, Component, Property, Zone};
@@ -54,6 +55,13 @@ struct Exclusions {
 }
 
 type Visit<'a, 'v> = &'v mut dyn FnMut(Instance<'a>) -> ControlFlow<()>;
+
+/// The work of reading the times of a component. Its texts and attachments are only passed over.
+fn reading_steps(item: &Component) -> usize {
+    let lists =
+        item.properties.iter().filter(|one| TIMES.contains(&one.name.as_str()) || one.name == "RRULE");
+    1 + item.properties.len() + lists.map(|list| list.text().len() / 16).sum::<usize>()
+}
 
 impl<'a> Timeline<'a> {
     pub(crate) fn new(calendar: &'a Calendar, floating: Option<&'a Zone>) -> Timeline<'a> {
@@ -155,7 +163,7 @@ impl<'a> Timeline<'a> {
     pub(crate) fn each(&self, range: TimeRange, visit: Visit<'a, '_>) -> ControlFlow<()> {
         // Measuring the object is work too, which a filter would repeat for each alarm.
         self.budget.spend(1)?;
-        self.budget.spend(self.calendar.items().map(|item| item.size() / 16 + 1).sum())?;
+        self.budget.spend(self.calendar.items().map(reading_steps).sum())?;
         let mut all: Vec<_> =
             self.calendar.items().enumerate().filter_map(|(i, item)| self.own(i, item)).collect();
         // Of two components for one instance, the later revision stays.

@@ -1,7 +1,9 @@
 //! The XML bodies of PROPFIND, PROPPATCH, MKCOL, MKCALENDAR and REPORT.
 
-use crate::xml::{CALDAV, CARDDAV, DAV, Element};
-use crate::{Calendar, CalendarFilter, CardFilter, Component, Condition, Error, TimeRange, Zone};
+use crate::xml::{CALDAV, CALENDAR_SERVER, CARDDAV, DAV, Element};
+use crate::{
+    Calendar, CalendarFilter, CardFilter, Component, Condition, Error, PrincipalSearch, TimeRange, Zone, card,
+};
 
 /// The maximum number of properties that a request names.
 const PROPERTIES_MAX: usize = 200;
@@ -30,8 +32,13 @@ pub enum Report {
     Sync(String, Option<usize>),
     /// `free-busy-query`.
     FreeBusy(TimeRange),
-    /// `principal-property-search` (RFC 3744 §9.4), with the texts to find.
-    PrincipalSearch(Vec<String>),
+    /// A search for principals, with its limit.
+    PrincipalSearch(PrincipalSearch, Option<usize>),
+    /// `principal-search-property-set` (RFC 3744 §9.5).
+    Searchable,
+    /// `expand-property` (RFC 3253 §3.8). The children of each property are those that are wanted of the
+    /// resources that it names.
+    Expand(Vec<Element>),
 }
 
 fn count(element: &Element) -> usize {
@@ -46,7 +53,27 @@ fn check_count(count: usize) -> Result<(), Error> {
     }
 }
 
+fn expansions(parent: &Element) -> Result<Vec<Element>, Error> {
+    let one = |property: &Element| {
+        let namespace = property.attribute("namespace").unwrap_or(DAV);
+        Ok(Element::named(namespace, property.attribute("name").unwrap_or_default())?
+            .with_all(expansions(property)?))
+    };
+    parent.all(DAV, "property").map(one).collect()
+}
+
 impl Wanted {
+    /// Asks for this version of vCard wherever `address-data` names none.
+    pub fn prefer_version(&mut self, version: &str) {
+        let Wanted::Some(names) = self else { return };
+        for data in names
+            .iter_mut()
+            .filter(|one| one.is(CARDDAV, "address-data") && one.attribute("version").is_none())
+        {
+            data.attributes.push(("version".to_owned(), version.to_owned()));
+        }
+    }
+
     fn of(root: &Element) -> Result<Wanted, Error> {
         let Some(list) = root.child(DAV, "prop") else {
             return Ok(if root.child(DAV, "propname").is_some() { Wanted::Names } else { Wanted::All });
@@ -123,15 +150,18 @@ pub fn report(body: &[u8]) -> Result<(Report, Wanted), Error> {
             Report::Sync(root.child(DAV, "sync-token").map(text).unwrap_or_default(), limit.transpose()?)
         }
         (CALDAV, "free-busy-query") => Report::FreeBusy(TimeRange::parse(required("time-range")?)?),
-        (DAV, "principal-property-search") => {
-            let searches = root.all(DAV, "property-search");
-            Report::PrincipalSearch(searches.filter_map(|one| one.child(DAV, "match")).map(text).collect())
+        (DAV, "principal-property-search") | (CALENDAR_SERVER, "calendarserver-principal-search") => {
+            Report::PrincipalSearch(PrincipalSearch::parse(&root)?, limit.transpose()?)
+        }
+        (DAV, "principal-search-property-set") => Report::Searchable,
+        (DAV, "expand-property") => {
+            Report::Expand(check_count(count(&root)).and_then(|()| expansions(&root))?)
         }
         _ => return Err(Condition::REPORT.failed("the report is not supported")),
     };
     let wanted = match (&report, Wanted::of(&root)?) {
         // Python's caldav names the properties after an empty `prop`, instead of inside it.
-        (Report::PrincipalSearch(_), Wanted::Some(names)) if names.is_empty() => {
+        (Report::PrincipalSearch(..), Wanted::Some(names)) if names.is_empty() => {
             Wanted::Some(vec![Element::dav("displayname"), Element::new(CALDAV, "calendar-home-set")])
         }
         (_, wanted) => wanted,
@@ -159,18 +189,33 @@ fn select(component: &mut Component, list: &Element) {
     }
 }
 
+/// Converts a card as `address-data` asks. A request that names neither a type nor a version gets the stored
+/// one, although RFC 6352 §10.4 implies 3.0: its clients read both, and some compare the bytes.
+fn converted(request: &Element, text: String) -> Result<String, Error> {
+    let is_vcard =
+        |kind: &str| ["text/vcard", "text/x-vcard"].contains(&kind.split(';').next().unwrap_or_default());
+    match (request.attribute("content-type"), request.attribute("version")) {
+        (None, None) => Ok(text),
+        (Some(kind), _) if !is_vcard(&kind.to_ascii_lowercase()) => Err(card::unsupported()),
+        (_, version) => card::convert(text, version.unwrap_or("3.0")),
+    }
+}
+
 /// Shapes a stored object as `calendar-data` (RFC 4791 §9.6) or `address-data` (RFC 6352 §10.4) asks.
-/// Without `expand` or a selection, the text is returned unchanged.
+/// Without `expand`, a version or a selection, the text is returned unchanged.
 ///
 /// # Errors
-/// As [`Calendar::expand`].
+/// As [`Calendar::expand`] and [`card::convert`].
 pub fn shape(request: &Element, text: String, floating: Option<&Zone>) -> Result<String, Error> {
+    let text = if request.namespace == CARDDAV { converted(request, text)? } else { text };
     let (expand, list) = (request.child(CALDAV, "expand"), request.child(CALDAV, "comp"));
     let (mut component, list) = match (expand, list) {
-        _ if request.child(CARDDAV, "prop").is_some() => (crate::card::parse(&text)?, Some(request)),
+        _ if request.child(CARDDAV, "prop").is_some() => (card::parse(&text)?, Some(request)),
         (None, None) => return Ok(text),
-        (Some(range), _) => (Calendar::parse(&text)?.expand(TimeRange::parse(range)?, floating)?, list),
-        (None, _) => (Calendar::parse(&text)?.root, list),
+        (Some(range), _) => {
+            (Calendar::parse_message(&text)?.expand(TimeRange::parse(range)?, floating)?, list)
+        }
+        (None, _) => (Calendar::parse_message(&text)?.root, list),
     };
     if let Some(list) = list {
         select(&mut component, list);

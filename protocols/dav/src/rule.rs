@@ -1,4 +1,4 @@
-//! Recurrence rules (RFC 5545 §3.3.10), counted in wall-clock time.
+//! Recurrence rules (RFC 5545 §3.3.10, RFC 7529) in the Gregorian calendar, counted in wall-clock time.
 //!
 //! Invariant: every day and time that is examined is charged to a [`Budget`], so a rule that never
 //! matches ends like any other. A rule without COUNT starts at the period that is asked for.
@@ -10,7 +10,7 @@ use std::ops::{ControlFlow, RangeInclusive};
 
 /// The steps that one question about one object may take.
 const STEPS_MAX: usize = 500_000;
-const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
+pub(crate) const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
 
 /// The work that is left.
 pub(crate) struct Budget(Cell<usize>);
@@ -44,6 +44,15 @@ enum Frequency {
     Yearly,
 }
 
+/// What becomes of a day that its month does not have (RFC 7529 §4.1).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Skip {
+    #[default]
+    Omit,
+    Backward,
+    Forward,
+}
+
 /// A rule. Its lists are sorted and have no duplicates.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rule {
@@ -63,6 +72,7 @@ pub(crate) struct Rule {
     months: Vec<i64>,
     positions: Vec<i64>,
     week_start: i64,
+    skip: Skip,
 }
 
 fn list<T: Ord>(text: &str, parse: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
@@ -132,6 +142,8 @@ impl Rule {
                 "BYMONTH" => rule.months = numbers(value, 1..=12)?,
                 "BYSETPOS" => rule.positions = numbers(value, -366..=366)?,
                 "WKST" => rule.week_start = weekday_named(value)?,
+                "SKIP" if value == "BACKWARD" => rule.skip = Skip::Backward,
+                "SKIP" if value == "FORWARD" => rule.skip = Skip::Forward,
                 _ if name.starts_with("X-") || matches!(part, "RSCALE=GREGORIAN" | "SKIP=OMIT") => {}
                 _ => return None,
             }
@@ -141,6 +153,13 @@ impl Rule {
 
     pub(crate) fn is_endless(&self) -> bool {
         self.count.is_none() && self.until.is_none()
+    }
+
+    /// Whether a rule that begins at `start` has at most one day in each year, which is the date of `start`.
+    pub(crate) fn is_anniversary(&self, start: i64) -> bool {
+        let (rule, civil) = (self.completed(start), to_civil(start));
+        rule.frequency == Frequency::Yearly
+            && (rule.months, rule.month_days) == (vec![civil.month().into()], vec![civil.day().into()])
     }
 
     /// Takes from the start what the rule leaves open.
@@ -205,6 +224,7 @@ impl Rule {
         allows(&self.weeks, week, week + (count - place) / 7)
     }
 
+    /// Whether the parts other than BYMONTH and BYMONTHDAY allow a day.
     fn allows_day(&self, day: i64, date: Date) -> bool {
         let in_month = (i64::from(date.day()), i64::from(date.days_in_month()));
         let in_year = (i64::from(date.day_of_year()), i64::from(date.days_in_year()));
@@ -212,10 +232,23 @@ impl Rule {
         let (place, count) = if is_yearly { in_year } else { in_month };
         let places = [0, (place - 1) / 7 + 1, -((count - place) / 7 + 1)];
         let is_listed = |place: &i64| self.weekdays.binary_search(&(weekday(day), *place)).is_ok();
-        allows(&self.month_days, in_month.0, in_month.1)
-            && allows(&self.year_days, in_year.0, in_year.1)
+        allows(&self.year_days, in_year.0, in_year.1)
             && (self.weekdays.is_empty() || places.iter().any(is_listed))
             && (self.weeks.is_empty() || self.allows_week(day))
+    }
+
+    /// The days that take the place of those before and after the month that begins with the day `first`.
+    fn substitutes(&self, first: i64, length: i64) -> impl Iterator<Item = i64> {
+        let step = match self.skip {
+            Skip::Omit => None,
+            Skip::Backward => Some(-1),
+            Skip::Forward => Some(0),
+        };
+        let step = step.filter(|_| self.frequency >= Frequency::Monthly);
+        let before = self.month_days.first().filter(|day| **day < -length).map(|_| first);
+        let after = self.month_days.last().filter(|day| **day > length).map(|_| first + length);
+        let days = before.into_iter().chain(after).filter_map(move |day| Some(day + step?));
+        days.filter(|day| self.allows_day(*day, to_civil(day * DAY).date()))
     }
 
     /// The starts of the allowed days of a period; for a period below a day, its own start if allowed.
@@ -223,14 +256,22 @@ impl Rule {
         let (mut wall, end, mut days) = (self.start_of(period), self.start_of(period + 1), Vec::new());
         while wall < end.min(LATEST) {
             budget.spend(1)?;
-            let date = to_civil(wall).date();
+            let (day, date) = (wall.div_euclid(DAY), to_civil(wall).date());
+            let (place, length) = (i64::from(date.day()), i64::from(date.days_in_month()));
             if !allows(&self.months, date.month().into(), 12) {
-                wall += i64::from(date.days_in_month() - date.day()) * DAY;
-            } else if self.allows_day(wall.div_euclid(DAY), date) {
+                wall += (length - place + 1) * DAY;
+                continue;
+            }
+            if place == 1 {
+                days.extend(self.substitutes(day, length).map(|day| day * DAY));
+            }
+            if allows(&self.month_days, place, length) && self.allows_day(day, date) {
                 days.push(wall);
             }
             wall += DAY;
         }
+        days.sort_unstable();
+        days.dedup();
         ControlFlow::Continue(days)
     }
 
@@ -283,9 +324,11 @@ impl Rule {
         budget.spend(offsets.len() + rule.weekdays.len() + rule.year_days.len() + rule.positions.len())?;
         // The last period of the rule that begins no later than a time.
         let aligned = |wall| first + (rule.period_of(wall) - first).max(0) / rule.interval * rule.interval;
-        let mut period = if rule.count.is_none() { aligned(*window.start()) } else { first };
+        // A substitute may lie one day outside its period, and may be an instance of the next one too.
+        let (reach, mut latest) = (if rule.skip == Skip::Omit { 0 } else { DAY }, start);
+        let mut period = if rule.count.is_none() { aligned(*window.start() - reach) } else { first };
         let mut left = rule.count.map_or(u64::MAX, |count| count.saturating_sub(1));
-        while left > 0 && rule.start_of(period) <= last {
+        while left > 0 && rule.start_of(period) <= last + reach {
             budget.spend(1 + rule.positions.len())?;
             let (begin, days) = (rule.start_of(period), rule.days(period, budget)?);
             let count = if rule.allows_clock(begin) { days.len() * offsets.len() } else { 0 };
@@ -296,10 +339,11 @@ impl Rule {
                 if wall > last || left == 0 {
                     return ControlFlow::Continue(());
                 }
-                left -= u64::from(wall > start);
-                if wall > start && window.contains(&wall) {
+                left -= u64::from(wall > latest);
+                if wall > latest && window.contains(&wall) {
                     visit(wall)?;
                 }
+                latest = latest.max(wall);
             }
             if days.is_empty() && rule.frequency < Frequency::Daily {
                 period = aligned((begin.div_euclid(DAY) + 1) * DAY - 1);

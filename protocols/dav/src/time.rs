@@ -117,6 +117,22 @@ pub(crate) fn parse_offset(text: &str) -> Option<i64> {
     Some(sign * (hours * 3600 + minutes * 60 + digits(text, 5..7).unwrap_or(0))).filter(|all| all.abs() < DAY)
 }
 
+/// Parses an offset such as `+2`, `-0330` or `+05:30` into seconds.
+pub(crate) fn parse_loose_offset(text: &str) -> Option<i64> {
+    let (sign, rest) = text.split_at_checked(1).filter(|(sign, _)| matches!(*sign, "+" | "-"))?;
+    let hours = if rest.len() > 2 { rest.len() - 2 } else { rest.len() };
+    let (hours, minutes) = rest.split_once(':').or(rest.split_at_checked(hours))?;
+    let is_valid = matches!((hours.len(), minutes.len()), (1 | 2, 0 | 2)) && minutes < "60";
+    parse_offset(&format!("{sign}{hours:0>2}{minutes:0>2}")).filter(|_| is_valid)
+}
+
+/// The inverse of [`parse_offset`].
+pub(crate) fn format_offset(offset: i64) -> String {
+    let (sign, all) = (if offset < 0 { '-' } else { '+' }, offset.abs());
+    let seconds = if all % 60 == 0 { String::new() } else { format!("{:02}", all % 60) };
+    format!("{sign}{:02}{:02}{seconds}", all / 3600, all / 60 % 60)
+}
+
 /// A span of time in seconds since 1970 UTC, which excludes its end (RFC 4791 §9.9).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeRange {

@@ -16,6 +16,8 @@ pub const CALDAV: &str = "urn:ietf:params:xml:ns:caldav";
 pub const CARDDAV: &str = "urn:ietf:params:xml:ns:carddav";
 /// The namespace of `getctag`.
 pub const CALENDAR_SERVER: &str = "http://calendarserver.org/ns/";
+/// The namespace of the properties that only this server has.
+pub const ESTAFETTE: &str = "urn:estafette:dav";
 
 const PREFIXES: [(&str, &str); 3] = [(DAV, "D:"), (CALDAV, "C:"), (CARDDAV, "A:")];
 pub(crate) const PROLOG: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n";
@@ -67,11 +69,7 @@ fn open(reader: &NsReader<&[u8]>, start: &BytesStart<'_>) -> Result<Element, Err
         ResolveResult::Unbound => "".into(),
         ResolveResult::Unknown(_) => return Err(malformed("a prefix is not declared")),
     };
-    let is_reserved = ["http://www.w3.org/XML/1998/namespace", "http://www.w3.org/2000/xmlns/"];
-    let mut element = Element::new(&namespace, name.into_inner());
-    if namespace.len() > NAME_MAX_BYTES || is_reserved.contains(&&*namespace) || !is_name(&element.name) {
-        return Err(malformed("the name of an element is invalid"));
-    }
+    let mut element = Element::named(&namespace, name.into_inner())?;
     for (count, attribute) in start.attributes().enumerate() {
         let attribute = attribute.map_err(malformed)?;
         let key = attribute.key.0;
@@ -91,6 +89,15 @@ impl Element {
     /// # Errors
     /// Status 400 if it is malformed, too deep or has too many elements.
     pub fn parse(bytes: &[u8]) -> Result<Element, Error> {
+        Element::parse_sifting(bytes, Some)
+    }
+
+    /// As [`Element::parse`]. Each child of the root passes through `sift`, which returns all of them or
+    /// none. In the second case, the limit on elements applies to each child.
+    pub(crate) fn parse_sifting(
+        bytes: &[u8],
+        mut sift: impl FnMut(Element) -> Option<Element>,
+    ) -> Result<Element, Error> {
         let mut reader = NsReader::from_str(std::str::from_utf8(bytes).map_err(malformed)?);
         reader.config_mut().expand_empty_elements = true;
         let (mut stack, mut count) = (Vec::<Element>::new(), 0);
@@ -106,8 +113,12 @@ impl Element {
                 }
                 Event::End(_) => {
                     let done = stack.pop().ok_or_else(|| malformed("an end tag has no start"))?;
+                    let is_top = stack.len() == 1;
                     let Some(parent) = stack.last_mut() else { return Ok(done) };
-                    parent.children.push(done);
+                    match if is_top { sift(done) } else { Some(done) } {
+                        Some(child) => parent.children.push(child),
+                        None => count = 1,
+                    }
                     continue;
                 }
                 Event::Text(text) => text.xml10_content(),
@@ -129,6 +140,15 @@ impl Element {
     /// Makes an empty element.
     pub fn new(namespace: &str, name: &str) -> Element {
         Element { namespace: namespace.to_owned(), name: name.to_owned(), ..Element::default() }
+    }
+
+    /// Makes an empty element whose name a client has chosen.
+    pub(crate) fn named(namespace: &str, name: &str) -> Result<Element, Error> {
+        let reserved = ["http://www.w3.org/XML/1998/namespace", "http://www.w3.org/2000/xmlns/"];
+        if namespace.len() > NAME_MAX_BYTES || reserved.contains(&namespace) || !is_name(name) {
+            return Err(malformed("the name of an element is invalid"));
+        }
+        Ok(Element::new(namespace, name))
     }
 
     /// Makes an empty element of WebDAV.

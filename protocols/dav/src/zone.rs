@@ -1,13 +1,16 @@
 //! Time zones, which turn wall-clock times into UTC.
 //!
 //! A name of the IANA database or of Windows gets the current rules of that database, because the
-//! VTIMEZONE in an old event is often out of date. Other names get the rules of their VTIMEZONE.
+//! VTIMEZONE in an old event is often out of date. So does a path that ends in an IANA name. Other names get
+//! the rules of their VTIMEZONE, or else the offset in the name.
 //! A skipped or repeated time has the offset from before the change (RFC 5545 §3.3.5).
 
+mod definition;
+
 use crate::rule::{Budget, Rule};
-use crate::time::{DAY, Time, parse_offset, to_civil};
+use crate::time::{DAY, Time, parse_loose_offset, parse_offset, to_civil};
 use crate::{Component, Condition, Error};
-use jiff::tz::TimeZone;
+use jiff::tz::{Offset, TimeZone};
 use std::cell::RefCell;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::ControlFlow;
@@ -18,6 +21,9 @@ const ONSET_WINDOW: i64 = 400 * DAY;
 const ONSETS_MAX: usize = 8;
 /// The most windows that an observance remembers. The zone of a query outlives each object's budget.
 const WINDOWS_MAX: usize = 16;
+
+/// The most parts of an IANA name, as in `America/Argentina/Salta`.
+const NAME_PARTS_MAX: usize = 3;
 
 /// A time zone.
 #[derive(Clone, Debug)]
@@ -83,6 +89,15 @@ impl Observance {
     }
 }
 
+/// The zone of a name such as `GMT+0200`, `UTC-3`, `+05:30` or `(UTC+05:30) Somewhere`.
+fn fixed(name: &str) -> Option<Zone> {
+    let name = name.strip_prefix('(').and_then(|rest| rest.split(')').next()).unwrap_or(name);
+    let name = name.to_ascii_uppercase();
+    let offset = name.strip_prefix("GMT").or(name.strip_prefix("UTC")).unwrap_or(&name);
+    let offset = Offset::from_seconds(parse_loose_offset(offset.trim())?.try_into().ok()?).ok()?;
+    Some(Zone(Rules::Database(TimeZone::fixed(offset))))
+}
+
 impl Zone {
     /// Parses the iCalendar object of `calendar-timezone` (RFC 4791 §5.2.2).
     ///
@@ -104,11 +119,26 @@ impl Zone {
             let guess = name.parse::<calcard::common::timezone::Tz>().ok().and_then(|zone| zone.name());
             let observances = definition.into_iter().flat_map(|definition| &definition.children);
             let observances: Vec<_> = observances.filter_map(Observance::parse).collect();
-            // A fixed offset is guessed from names such as "(UTC+01:00) Somewhere", and has no summer time.
-            let guess = guess.filter(|guess| observances.is_empty() || !guess.starts_with("Etc/"));
             let defined = (!observances.is_empty()).then_some(Zone(Rules::Defined(observances)));
-            guess.and_then(|guess| known(&guess)).or(defined)
+            let own = defined.or_else(|| fixed(name));
+            // Whole hours are guessed from names such as "(UTC+01:00) Somewhere", without summer time.
+            let guess = guess.filter(|guess| own.is_none() || !guess.starts_with("Etc/"));
+            let slashes = name.rmatch_indices('/').take(NAME_PARTS_MAX);
+            let ending = || slashes.filter_map(|(slash, _)| known(name.get(slash + 1..)?)).last();
+            guess.and_then(|guess| known(&guess)).or_else(ending).or(own)
         })
+    }
+
+    /// Whether a name is in the IANA database.
+    pub(crate) fn is_standard(name: &str) -> bool {
+        TimeZone::get(name).is_ok()
+    }
+
+    /// Writes a VTIMEZONE that covers all times from `since`, in seconds since 1970. Returns `None` for a
+    /// zone that was read from one.
+    pub(crate) fn definition(&self, name: &str, since: i64) -> Option<Component> {
+        let Rules::Database(zone) = &self.0 else { return None };
+        Some(definition::write(zone, name, since))
     }
 
     /// The result is meaningless once the budget is spent.

@@ -28,6 +28,8 @@ pub enum Id {
     Submission = b'S',
     /// A quota.
     Quota = b'Q',
+    /// A push subscription.
+    PushSubscription = b'P',
 }
 
 fn number<T: std::str::FromStr + ToString>(text: &str) -> Option<T> {

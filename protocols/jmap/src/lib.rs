@@ -1,5 +1,5 @@
 //! JMAP without I/O (RFC 8620, RFC 8621): requests, result references, the arguments and responses
-//! of the standard methods, patches, filters, and the conversion between MIME and Email objects.
+//! of the standard methods, patches, filters, the conversion between MIME and Email objects, and Web Push.
 //!
 //! Invariant: the memory that a request can cause is bounded. [`Request::parse`] limits the input,
 //! and everything that can be larger than its input is charged to a [`Budget`].
@@ -19,6 +19,7 @@ mod fields;
 mod id;
 pub mod limits;
 mod patch;
+pub mod push;
 mod query;
 mod range;
 mod request;

@@ -30,11 +30,13 @@ pub enum Capability {
     Mdn,
     /// The methods that this server adds for its webmail.
     Webmail,
+    /// The server's key for Web Push (RFC 9749). It belongs to no account.
+    WebPush,
 }
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Capability; 7] = [
+    pub const ALL: [Capability; 8] = [
         Capability::Core,
         Capability::Mail,
         Capability::Submission,
@@ -42,6 +44,7 @@ impl Capability {
         Capability::Quota,
         Capability::Mdn,
         Capability::Webmail,
+        Capability::WebPush,
     ];
 
     /// The identifier in `using` and in the session object.
@@ -54,6 +57,7 @@ impl Capability {
             Capability::Quota => "urn:ietf:params:jmap:quota",
             Capability::Mdn => "urn:ietf:params:jmap:mdn",
             Capability::Webmail => "urn:estafette:jmap:webmail",
+            Capability::WebPush => "urn:ietf:params:jmap:webpush-vapid",
         }
     }
 }
@@ -78,7 +82,7 @@ impl Serialize for Invocation {
 /// A request to the API endpoint.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// The capabilities that the client uses.
+    /// The capabilities that the client uses. They always include the core, which aerc leaves out.
     pub using: Vec<Capability>,
     /// The method calls, in order.
     pub calls: Vec<Invocation>,
@@ -144,7 +148,12 @@ impl Request {
         let calls =
             wire.method_calls.into_iter().map(|(name, arguments, id)| Invocation { name, arguments, id });
         Ok(Request {
-            using: wire.using.iter().map(capability).collect::<Result<_, _>>()?,
+            using: wire
+                .using
+                .iter()
+                .map(capability)
+                .chain([Ok(Capability::Core)])
+                .collect::<Result<_, _>>()?,
             calls: calls.collect(),
             created_ids: wire.created_ids,
         })

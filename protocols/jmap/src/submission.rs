@@ -1,8 +1,8 @@
 //! The envelope of an email submission (RFC 8621 §7), and its SMTP parameters.
 
-use crate::Error;
 use crate::email::header;
 use crate::limits::DELAY_MAX_SECONDS;
+use crate::{Error, Fields};
 use estafette_smtp::codec;
 use estafette_types::Address;
 use serde::{Deserialize, Serialize};
@@ -21,10 +21,27 @@ pub struct Path {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Envelope {
-    /// The sender.
+    /// The sender. The library go-jmap, which aerc uses, writes the name in lower case.
+    #[serde(alias = "mailfrom")]
     pub mail_from: Path,
     /// The recipients.
+    #[serde(alias = "rcptto")]
     pub rcpt_to: Vec<Path>,
+}
+
+/// Removes the properties of a new submission that the server sets. Some clients, such as meli, send them
+/// and overlook a refusal. Those that could ask for a delay or for no sending are not ignored.
+///
+/// # Errors
+/// `invalidProperties` if `undoStatus` is neither `pending` nor `final`.
+pub fn ignore_server_set(fields: &mut Fields) -> Result<(), Error> {
+    for name in ["id", "threadId", "deliveryStatus", "dsnBlobIds", "mdnBlobIds"] {
+        fields.take::<serde_json::Value>(name)?;
+    }
+    match fields.take::<String>("undoStatus")?.as_deref() {
+        None | Some("pending" | "final") => Ok(()),
+        Some(_) => Err(Error::property("undoStatus", "a new submission is pending or final")),
+    }
 }
 
 fn is_hold(name: &str) -> bool {

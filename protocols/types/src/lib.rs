@@ -33,7 +33,7 @@ pub use ids::{
 pub use keyword::{KEYWORD_MAX_BYTES, Keyword, KeywordError};
 pub use mailbox_name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};
 pub use network::{Network, NetworkError, Networks, client_network};
-pub use rights::{Rights, RightsEdit, UnknownRight};
+pub use rights::{MailRights, Rights, RightsEdit, UnknownRight};
 pub use setting::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
 pub use status::{EnhancedStatus, StatusClass};
 pub use uid_set::UidSet;

@@ -1,6 +1,8 @@
 //! The rights of a user on a mailbox (RFC 4314 §2.1).
 
+use crate::MailboxId;
 use estafette_record::{Decode, Encode};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::BitOr;
 
@@ -30,7 +32,7 @@ impl Rights {
     pub const WRITE: Rights = Rights(1 << 3);
     /// `i`: adding messages.
     pub const INSERT: Rights = Rights(1 << 4);
-    /// `p`: posting. It is stored, and has no effect.
+    /// `p`: on the whole mailbox, sending as its account. On one folder it has no effect.
     pub const POST: Rights = Rights(1 << 5);
     /// `k`: creating children.
     pub const CREATE: Rights = Rights(1 << 6);
@@ -92,6 +94,63 @@ impl fmt::Display for Rights {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut held = LETTERS.char_indices().filter(|(bit, _)| self.has(Rights(1 << *bit)));
         held.try_for_each(|(_, letter)| write!(f, "{letter}"))
+    }
+}
+
+/// The rights of one user on all mail of another account. The default is none.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MailRights {
+    whole: Rights,
+    folders: BTreeMap<MailboxId, Rights>,
+}
+
+impl MailRights {
+    /// `lr`, without which the messages of a mailbox are not shown by ID.
+    const SHOWN: Rights = Rights(Rights::LOOKUP.0 | Rights::READ.0);
+
+    /// Adds rights on one mailbox, or with `None` on all present and future ones.
+    pub fn add(&mut self, mailbox: Option<MailboxId>, rights: Rights) {
+        let held = match mailbox {
+            Some(id) => self.folders.entry(id).or_default(),
+            None => &mut self.whole,
+        };
+        *held = *held | rights;
+    }
+
+    /// The rights that apply to every mailbox.
+    pub fn whole(&self) -> Rights {
+        self.whole
+    }
+
+    /// The rights on a mailbox.
+    pub fn on(&self, mailbox: MailboxId) -> Rights {
+        self.whole | self.folders.get(&mailbox).copied().unwrap_or_default()
+    }
+
+    /// The rights that the user has on at least one mailbox.
+    pub fn anywhere(&self) -> Rights {
+        self.folders.values().fold(self.whole, |all, rights| all | *rights)
+    }
+
+    /// Whether the user has no right at all.
+    pub fn is_empty(&self) -> bool {
+        self.anywhere() == Rights::NONE
+    }
+
+    /// Whether the user sees a mailbox and its messages.
+    pub fn reads(&self, mailbox: MailboxId) -> bool {
+        self.on(mailbox).has(MailRights::SHOWN)
+    }
+
+    /// Whether the user sees every mailbox and every message.
+    pub fn reads_all(&self) -> bool {
+        self.whole.has(MailRights::SHOWN)
+    }
+
+    /// Whether the user still reads everything that it read with the `earlier` rights.
+    pub fn reads_as_much_as(&self, earlier: &MailRights) -> bool {
+        let is_kept = |id: &MailboxId| self.reads(*id) || !earlier.reads(*id);
+        self.reads_all() || (!earlier.reads_all() && earlier.folders.keys().all(is_kept))
     }
 }
 

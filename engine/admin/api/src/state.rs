@@ -8,6 +8,7 @@ use crate::{ListenerKind, Listings, audit, domains, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
+use estafette_dav_server::Dav;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
 use estafette_node::admission::{Pool, RateLimit, Shares, Workers};
@@ -16,7 +17,7 @@ use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The memory for the bodies of all imports in progress, in bytes.
@@ -25,6 +26,9 @@ const IMPORT_BODIES: Shares = Shares::new(512 << 20, 192 << 20);
 const FILE_IMPORTS: Shares = Shares::new(6, 2).per_account(1);
 /// The logins to other IMAP servers that are being tested.
 const IMPORT_TESTS: Shares = Shares::new(32, 4);
+/// The imports from other DAV servers that an account can have in a row, and the interval of further ones.
+const DAV_LOGIN_BURST: u32 = 10;
+const DAV_LOGIN_INTERVAL: Duration = Duration::from_secs(60);
 /// The running exports. Each holds a thread and a snapshot of the store.
 const EXPORTS: Shares = Shares::new(16, 4).per_account(2);
 /// The scans of mailboxes for rules, storage and the history.
@@ -107,6 +111,9 @@ pub struct Server {
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
+    /// Imports calendars and contacts; see [`Server::import_through`].
+    pub(crate) dav: OnceLock<Arc<Dav>>,
+    pub(crate) dav_logins: RateLimit,
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
     pub(crate) ticket_changes: RateLimit,
@@ -135,6 +142,8 @@ impl Server {
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
             file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
+            dav: OnceLock::new(),
+            dav_logins: RateLimit::new("dav-import-logins", DAV_LOGIN_BURST, DAV_LOGIN_INTERVAL),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),
             ticket_changes: RateLimit::new("ticket-changes", TICKET_BURST, TICKET_INTERVAL),
@@ -144,6 +153,12 @@ impl Server {
             throttles: login::credentials::Throttles::default(),
             findings: domains::warnings::Findings::default(),
         })
+    }
+
+    /// Has `dav` import calendars and contacts, for the API and for the moves of migrating accounts.
+    pub fn import_through(&self, dav: &Arc<Dav>) {
+        crate::accounts::import::dav::serve_moves(&self.for_mail.importer, dav);
+        self.dav.get_or_init(|| Arc::clone(dav));
     }
 
     /// The common services, on which the jobs of the API work.

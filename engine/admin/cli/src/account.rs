@@ -133,7 +133,7 @@ pub enum AccountCommand {
     /// Manage the names with which an account logs in besides its username and addresses
     #[command(subcommand)]
     LoginName(LoginNameCommand),
-    /// Share the folders of an account with other accounts of its domain
+    /// Share the mail, calendars and address books of an account with its colleagues
     #[command(subcommand)]
     Acl(AclCommand),
     /// Manage the files that auto-replies can attach

@@ -1,4 +1,4 @@
-//! `estafette account acl`: the rights of other accounts on an account's folders.
+//! `estafette account acl`: the rights of other accounts on an account's mail, calendars and address books.
 
 use crate::account::AccountArgument;
 use crate::client::{Client, escape, with_query};
@@ -9,18 +9,18 @@ use estafette_api_types as wire;
 
 #[derive(Debug, Subcommand)]
 pub enum AclCommand {
-    /// List the grants on the folders of an account
+    /// List what an account shares, and with whom
     List(AccountArgument),
-    /// Share folders with another account of the same domain, or with all of them
+    /// Share a folder, a calendar, an address book, or by default the whole mailbox
     Set {
         #[command(flatten)]
         grant: Grant,
-        /// Letters of RFC 4314: lr to read, lrswite to work with messages, lrswitekxa for everything;
-        /// after + or -, they are added or removed
+        /// Letters of RFC 4314: lr to read, lrswikxte to change, p on the whole mailbox to send as the
+        /// account, a to share; after + or -, they are added or removed
         #[arg(allow_hyphen_values = true)]
         rights: String,
     },
-    /// Take all rights from a grantee
+    /// Remove one grant, or by default all grants to a grantee; --folder '*' names the whole mailbox
     Remove(Grant),
 }
 
@@ -28,15 +28,34 @@ pub enum AclCommand {
 pub struct Grant {
     #[command(flatten)]
     account: AccountArgument,
-    /// A username, an address, or 'anyone' for all accounts of the domain
+    /// A username or an address at the same customer, or 'anyone' for all accounts of the domain
     grantee: String,
-    /// The full name of a folder; the default is every folder that the account has now
-    #[arg(long)]
+    /// The full name of a folder
+    #[arg(long, conflicts_with_all = ["calendar", "address_book"])]
     folder: Option<String>,
+    /// The last segment of a calendar's URL, such as 'default'
+    #[arg(long, conflicts_with = "address_book")]
+    calendar: Option<String>,
+    /// The last segment of an address book's URL, such as 'default'
+    #[arg(long)]
+    address_book: Option<String>,
 }
 
-const GRANTS: [Column<wire::MailboxGrant>; 3] =
-    [("FOLDER", |v| v.mailbox.clone()), ("GRANTEE", |v| v.grantee.clone()), ("RIGHTS", |v| v.rights.clone())];
+const GRANTS: [Column<wire::MailboxGrant>; 4] = [
+    ("KIND", |v| kind(v.kind).to_owned()),
+    ("NAME", |v| v.mailbox.clone()),
+    ("GRANTEE", |v| v.grantee.clone()),
+    ("RIGHTS", |v| v.rights.clone()),
+];
+
+fn kind(kind: wire::GrantKind) -> &'static str {
+    match kind {
+        wire::GrantKind::Mail => "mail",
+        wire::GrantKind::Folder => "folder",
+        wire::GrantKind::Calendar => "calendar",
+        wire::GrantKind::AddressBook => "address-book",
+    }
+}
 
 impl Grant {
     fn path(&self) -> String {
@@ -50,11 +69,14 @@ impl AclCommand {
             AclCommand::List(account) => client.get(&format!("{}/mailboxes/acl", account.path()))?,
             AclCommand::Set { grant, rights } => {
                 let path = grant.path();
-                client.put(&path, &wire::NewMailboxGrant { mailbox: grant.folder, rights })?
+                let Grant { folder: mailbox, calendar, address_book, .. } = grant;
+                client.put(&path, &wire::NewMailboxGrant { mailbox, calendar, address_book, rights })?
             }
             AclCommand::Remove(grant) => {
-                let path = with_query(&grant.path(), &wire::MailboxGrantQuery { mailbox: grant.folder })?;
-                client.delete(&path)?
+                let path = grant.path();
+                let Grant { folder: mailbox, calendar, address_book, .. } = grant;
+                let query = wire::MailboxGrantQuery { mailbox, calendar, address_book };
+                client.delete(&with_query(&path, &query)?)?
             }
         };
         context.output.list(&all.items, &GRANTS)

@@ -122,6 +122,13 @@ pub struct Server {
     /// The port of that host [default: 25]
     #[arg(long, value_name = "PORT")]
     smtp_port: Option<u16>,
+    /// Also copy calendars and contacts, from this CalDAV and CardDAV service; with a master user, the URL of
+    /// a principal, in which `{login}` stands for the login name
+    #[arg(long, value_name = "URL")]
+    dav_url: Option<String>,
+    /// Copy no calendars and contacts
+    #[arg(long, conflicts_with = "dav_url")]
+    no_dav: bool,
     /// Copy the mail as this master user, so that no password of an account is stored
     #[arg(long, value_name = "USER", requires = "password_stdin")]
     master: Option<String>,
@@ -255,6 +262,7 @@ fn print_status(context: &Context, status: &wire::DomainMigration) -> Result<(),
             ("POP3", optional(server.pop3.map(service))),
             ("submission", optional(server.submission.map(service))),
             ("SMTP", format!("{}, port {}", server.smtp_host, server.smtp_port)),
+            ("DAV", optional(server.dav_url.as_ref())),
             ("master user", optional(server.master.as_ref())),
             ("excluded folders", joined(&server.folders.exclude)),
             (
@@ -410,6 +418,7 @@ impl Server {
             submission: (self.no_submission || submission.is_some()).then_some(submission),
             smtp_host: self.smtp_host,
             smtp_port: self.smtp_port,
+            dav_url: (self.no_dav || self.dav_url.is_some()).then_some(self.dav_url),
             master: (self.no_master || self.master.is_some()).then_some(self.master),
             password: password_from_stdin(self.password_stdin)?,
             folders: (self.no_folder_rules || folders != wire::FolderRules::default()).then_some(folders),

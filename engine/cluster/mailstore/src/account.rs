@@ -89,9 +89,24 @@ impl MailStore {
     /// Watches the change log of a local account. Read the state after this call, so that no change
     /// falls between the two.
     pub fn watch_account(&self, account: AccountId) -> AccountWatch {
+        self.signal_of(Topic::Account(account))
+    }
+
+    /// Like [`MailStore::watch_account`], for the account's documents.
+    pub fn watch_documents(&self, account: AccountId) -> AccountWatch {
+        self.signal_of(Topic::Documents(account))
+    }
+
+    fn signal_of(&self, topic: Topic) -> AccountWatch {
         let signal = Arc::new(Signal::default());
-        let watch = self.watchers.watch(Topic::Account(account), Arc::clone(&signal) as _, 0);
+        let watch = self.watchers.watch(topic, Arc::clone(&signal) as _, 0);
         AccountWatch { signal, _watch: watch }
+    }
+
+    /// Like [`MailStore::watch_all_accounts`], with notifications of [`Topic::Documents`].
+    #[must_use = "dropping the guard cancels the watch"]
+    pub fn watch_all_documents(&self, listener: Arc<dyn Listener>) -> Watch {
+        self.watchers.watch(Topic::AllDocuments, listener, 0)
     }
 
     /// Wakes this node's watches of an account, after a change that is not in its change log.

@@ -13,7 +13,7 @@ use crate::QueueClient;
 use estafette_directory::Directory;
 use estafette_queue::{Entry, Forwarder, Forwarders};
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, Address};
+use estafette_types::{AccountId, Address, ReversePath};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -167,6 +167,17 @@ pub enum Stop {
     Author,
     /// A forwarder is held, suspended or deleted. The recipient is deferred, and expires with a DSN.
     Forwarder,
+    /// A member has sent it from the address of a team that is held or suspended. The recipient is
+    /// deferred, and expires with a DSN.
+    Team,
+}
+
+fn is_from_stopped_team(directory: &Directory, entry: &Entry) -> bool {
+    let (Some(member), ReversePath::Address(sender)) = (entry.submitter, &entry.reverse_path) else {
+        return false;
+    };
+    let mut stopped = directory.owners(sender).into_iter().filter(|id| directory.is_sending_stopped(*id));
+    stopped.any(|team| directory.posting_accounts(member).contains(&team))
 }
 
 impl Stop {
@@ -174,6 +185,9 @@ impl Stop {
     pub fn of(directory: &Directory, entry: &Entry, index: u32) -> Option<Stop> {
         if entry.author().is_some_and(|author| directory.is_sending_stopped(author)) {
             return Some(Stop::Author);
+        }
+        if is_from_stopped_team(directory, entry) {
+            return Some(Stop::Team);
         }
         let hops = entry.control.forwarders.get(&index)?;
         fail::fail_point!("planted::forward-without-hold", |_| None);

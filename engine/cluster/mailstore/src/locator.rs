@@ -224,9 +224,37 @@ impl AccountLocator {
         blobs: Vec<NewBlob>,
         deadline: Deadline,
     ) -> Result<(AccountRef, Response), Error> {
+        self.propose(at, action, None, blobs, deadline).await
+    }
+
+    /// Like [`AccountLocator::mailbox`]. A command that has succeeded under `request` is not executed
+    /// again for [`estafette_mailbox::REQUEST_DEDUP_WINDOW_MS`], and has its first response.
+    ///
+    /// # Errors
+    /// As [`AccountLocator::mailbox`].
+    #[crate::boxed]
+    pub async fn mailbox_once(
+        &self,
+        at: AccountRef,
+        action: Action,
+        request: estafette_mailbox::RequestId,
+    ) -> Result<(AccountRef, Response), Error> {
+        let deadline = self.shards.deadline_in(self.of(at.account).unwrap_or(at).shard);
+        self.propose(at, action, Some(request), Vec::new(), deadline).await
+    }
+
+    async fn propose(
+        &self,
+        at: AccountRef,
+        action: Action,
+        request: Option<estafette_mailbox::RequestId>,
+        blobs: Vec<NewBlob>,
+        deadline: Deadline,
+    ) -> Result<(AccountRef, Response), Error> {
         self.require_data(at.account).await?;
         let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
         let mut command = self.shards.command(at, action)?;
+        command.request = request.or(command.request);
         command.retention = command.action.concerns_history().then(|| self.retention(at.account));
         loop {
             // Avoid a proposal that the local rows show would be rejected.

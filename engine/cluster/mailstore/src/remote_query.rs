@@ -5,7 +5,7 @@
 
 use crate::{Error, MailStore, quarantine};
 use estafette_mailbox::read::{self as mailboxes, Listed};
-use estafette_mailbox::{AccountRef, Lookup, MailboxName, SignInHistory};
+use estafette_mailbox::{AccountRef, AccountView, Lookup, MailboxName, SignInHistory};
 pub use estafette_model::MailboxInfo;
 use estafette_node::PeerCall;
 use estafette_queue::{Counters, EntryId, EntryKey, Filter, Selection, Transcript, read, select};
@@ -63,6 +63,20 @@ enum Query {
     #[n(14)] Names(#[n(0)] AccountId),
     /// Whether one more copy can wait for the mailbox of each account.
     #[n(15)] CanWait(#[n(0)] Vec<AccountId>),
+    /// The keys of an account's stored collections, after a read barrier.
+    #[n(16)] Collections(#[n(0)] AccountId),
+}
+
+impl Query {
+    /// The account whose rows must be current.
+    fn current_account(&self) -> Option<AccountId> {
+        match *self {
+            Query::Mailboxes(id) | Query::Lookups(id, _) | Query::Names(id) | Query::Collections(id) => {
+                Some(id)
+            }
+            _ => None,
+        }
+    }
 }
 
 #[rustfmt::skip]
@@ -91,6 +105,7 @@ pub(crate) enum Response {
     #[n(13)] Lookups(#[n(0)] Vec<Option<String>>),
     #[n(14)] Names(#[n(0)] Vec<(MailboxId, MailboxName)>),
     #[n(15)] CanWait(#[n(0)] Vec<bool>),
+    #[n(16)] Collections(#[n(0)] Vec<String>),
 }
 
 impl MailStore {
@@ -161,6 +176,14 @@ impl MailStore {
     pub async fn mailbox_names(&self, at: AccountRef) -> Result<Vec<(MailboxId, MailboxName)>, Error> {
         match self.query(at.shard, Query::Names(at.account)).await? {
             Response::Names(names) => Ok(names),
+            _ => Err(Error::NoShard(at.shard)),
+        }
+    }
+
+    /// Returns the keys of the collections that have a row in an account.
+    pub(crate) async fn collection_keys(&self, at: AccountRef) -> Result<Vec<String>, Error> {
+        match self.query(at.shard, Query::Collections(at.account)).await? {
+            Response::Collections(keys) => Ok(keys),
             _ => Err(Error::NoShard(at.shard)),
         }
     }
@@ -315,7 +338,7 @@ impl MailStore {
         // Without a leader, the possibly stale local rows are used.
         let has_leader = self.shards.group(shard).is_ok_and(|group| group.status().leader.is_some());
         let is_current = has_leader && self.shards.read_barrier(shard).await.is_ok();
-        if let Query::Mailboxes(account) | Query::Lookups(account, _) | Query::Names(account) = query {
+        if let Some(account) = query.current_account() {
             let at = self.read_barrier(AccountRef { shard, account }).await?;
             if at.shard != shard {
                 return Err(Error::NoShard(shard));
@@ -350,6 +373,7 @@ impl MailStore {
                     Response::Lookups(lookups.iter().map(answer).collect::<Result<_, _>>()?)
                 }
                 Query::Names(account) => Response::Names(names(&view, at(account))?),
+                Query::Collections(account) => Response::Collections(collections(&view, at(account))?),
                 Query::MessageLog(query) => Response::MessageLog(query.run(&view, shard)?, is_current),
                 Query::SignIns(account) => Response::SignIns(mailboxes::sign_ins(&view, at(account))?),
                 Query::Quarantine(query) => {
@@ -381,6 +405,12 @@ fn names(
     crate::session::require_present(rows, at)?;
     let visible = mailboxes::names(rows, at)?.into_iter().filter(|(name, _)| !name.is_hidden());
     Ok(visible.filter_map(|(name, row)| Some((row.mailbox?, name))).collect())
+}
+
+fn collections(rows: &estafette_storage::View, at: AccountRef) -> Result<Vec<String>, Error> {
+    crate::session::require_present(rows, at)?;
+    let Some(view) = AccountView::new(rows.clone(), at)? else { return Ok(Vec::new()) };
+    Ok(view.collections()?.into_iter().map(|(key, _)| key).collect())
 }
 
 fn activity(rows: &impl estafette_storage::Read, at: AccountRef) -> Result<AccountActivity, Error> {

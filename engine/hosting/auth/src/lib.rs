@@ -48,7 +48,8 @@ pub use scram::ScramOutcome;
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 pub use web::{
-    SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
+    CredentialId, Fingerprint, SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession,
+    WebSessionMachine, WebSessionView,
 };
 
 use app_passwords::{RECORD_INTERVAL, password_login};

@@ -85,6 +85,7 @@ pub struct Importer {
     pub(crate) places: Pool,
     pub(crate) collections: Pool,
     pub(crate) learner: std::sync::OnceLock<mover::Learner>,
+    pub(crate) copier: std::sync::OnceLock<mover::Copier>,
 }
 
 pub(crate) fn first_turn() -> Duration {
@@ -125,6 +126,7 @@ impl Importer {
             places: Pool::new("imap-imports", JOBS),
             collections: Pool::new("late-arrivals", mover::COLLECTIONS),
             learner: std::sync::OnceLock::new(),
+            copier: std::sync::OnceLock::new(),
         })
     }
 

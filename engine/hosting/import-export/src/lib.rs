@@ -26,6 +26,7 @@ use async_recursion::async_recursion as boxed;
 pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
+pub use mover::CollectionCopy;
 pub use pass::IMAP_SOURCE_PREFIX;
 pub use pop3::listing_entry;
 pub use steps::{SourceMessage, add, apply, keep_spelling, source_folders};
@@ -76,6 +77,14 @@ pub enum Error {
     /// The switch of an account was abandoned after this number of seconds.
     #[error("the switch has not ended within {0} seconds, so the account stays on the old server")]
     SwitchTimeout(u64),
+    /// The calendars and contacts of a move were not copied.
+    #[error("cannot copy the calendars and contacts: {reason}")]
+    Collections {
+        /// The explanation.
+        reason: String,
+        /// Whether a later attempt may succeed.
+        is_temporary: bool,
+    },
     /// The archive cannot be written, usually because its reader has gone.
     #[error("cannot write the archive: {0}")]
     Archive(std::io::Error),

@@ -1,5 +1,5 @@
 //! A small HTTPS client: one request per connection, and a verified certificate. Only
-//! [`Http::download`] follows redirects.
+//! [`Http::download`] and [`Http::follow`] follow redirects.
 //!
 //! One deadline covers the look-up, the connection and the whole response, whose size is limited.
 
@@ -7,7 +7,7 @@ use crate::{ConnectError, DnsError, Guard, Net};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::header::{
-    ACCEPT, ACCEPT_ENCODING, CONNECTION, CONTENT_TYPE, HOST, HeaderValue, LOCATION, USER_AGENT,
+    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST, HeaderValue, LOCATION, USER_AGENT,
 };
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
@@ -124,22 +124,46 @@ impl Http {
         accept: &str,
         limits: HttpLimits,
     ) -> Result<Response<Bytes>, HttpError> {
-        let (client, started) = (self.clone().with_plaintext(), tokio::time::Instant::now());
         let invalid = || HttpError::Url(url.to_owned());
-        let mut next = Url::parse(url);
+        let target = Url::parse(url).ok().filter(is_web_url).ok_or_else(invalid)?;
+        let request = Request::get(&target[..Position::AfterQuery])
+            .header(ACCEPT, accept)
+            .header(ACCEPT_ENCODING, "identity")
+            .header(USER_AGENT, DOWNLOAD_AGENT)
+            .body(Bytes::new())
+            .map_err(|_| invalid())?;
+        let client = self.clone().with_plaintext();
+        Ok(client.follow(request, limits).await?.1)
+    }
+
+    /// Sends a request, and repeats it with the same method and body at each redirect, which passes the
+    /// guard too. From the first redirect to another origin on, `Authorization` is left out (RFC 9110
+    /// §15.4). Returns the final response and its URL.
+    ///
+    /// # Errors
+    /// As [`Http::download`].
+    #[crate::boxed]
+    pub async fn follow(
+        &self,
+        request: Request<Bytes>,
+        limits: HttpLimits,
+    ) -> Result<(Url, Response<Bytes>), HttpError> {
+        let (started, (mut head, body)) = (tokio::time::Instant::now(), request.into_parts());
+        let first = head.uri.to_string();
+        let (invalid, mut next) = (|| HttpError::Url(first.clone()), Url::parse(&first));
+        let origin = next.as_ref().ok().map(Url::origin);
         for _ in 0..=REDIRECTS_MAX {
-            let target = next.ok().filter(is_web_url).ok_or_else(invalid)?;
-            let request = Request::get(&target[..Position::AfterQuery])
-                .header(ACCEPT, accept)
-                .header(ACCEPT_ENCODING, "identity")
-                .header(USER_AGENT, DOWNLOAD_AGENT)
-                .body(Bytes::new())
-                .map_err(|_| invalid())?;
+            let target = next.ok().filter(|url| !self.is_guarded || is_web_url(url)).ok_or_else(invalid)?;
+            if origin != Some(target.origin()) {
+                head.headers.remove(AUTHORIZATION);
+            }
+            head.uri = target[..Position::AfterQuery].parse().map_err(|_| invalid())?;
             let timeout = limits.timeout.saturating_sub(started.elapsed());
-            let response = client.send(request, HttpLimits { timeout, ..limits }).await?;
+            let request = Request::from_parts(head.clone(), body.clone());
+            let response = self.send(request, HttpLimits { timeout, ..limits }).await?;
             match response.headers().get(LOCATION).filter(|_| response.status().is_redirection()) {
                 Some(location) => next = target.join(&String::from_utf8_lossy(location.as_bytes())),
-                None => return Ok(response),
+                None => return Ok((target, response)),
             }
         }
         Err(HttpError::Protocol(format!("more than {REDIRECTS_MAX} redirects")))
@@ -253,6 +277,16 @@ fn is_web_url(url: &Url) -> bool {
         && matches!(url.port(), None | Some(HTTP_PORT | HTTPS_PORT | USER_PORT_MIN..))
         && url.username().is_empty()
         && url.password().is_none()
+}
+
+/// Checks a URL that a user names for later requests. Returns it in its normal form, and its origin
+/// (RFC 6454 §6.2). `None` unless it is `https`, without credentials and on a port for the web. The guard
+/// judges its address at each request.
+pub fn https_url(text: &str) -> Option<(String, String)> {
+    let url = parse(text).ok().filter(is_web_url)?;
+    let normal = url[..Position::AfterQuery].to_owned();
+    normal.parse::<hyper::Uri>().ok()?;
+    Some((normal, url.origin().ascii_serialization()))
 }
 
 /// Moves the host from the request target into the `Host` header (RFC 9112 §3.2.1).

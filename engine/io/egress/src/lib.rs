@@ -16,7 +16,7 @@ mod settings;
 
 pub use dial::DialError;
 pub use guard::{ConnectError, Guard, is_public};
-pub use http::{Http, HttpError, HttpLimits};
+pub use http::{Http, HttpError, HttpLimits, https_url};
 pub use resolver::{Answer, DnsError, Dnssec, Mx, Resolver, Srv, Tlsa};
 pub use settings::{DnsSettings, EgressSettings};
 

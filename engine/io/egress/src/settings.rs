@@ -38,7 +38,7 @@ impl DnsSettings {
 }
 
 /// Connections to hosts that outsiders or users can name: mail exchangers, MTA-STS policy hosts, the
-/// URLs of reports, and the remote images of the webmail.
+/// URLs of reports, push services, subscribed calendars, and the remote images of the webmail.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct EgressSettings {

@@ -2,15 +2,15 @@
 //!
 //! - An entry that is scheduled too far ahead is retried at once. This happens if a clock was
 //!   ahead: that of this node, that of a former leader, or the log's time, which never goes back.
-//! - So is an entry that had no route, once a relay host takes it, and one whose forwarder was held
-//!   or suspended, once that has ended.
+//! - So is an entry that had no route, once a relay host takes it, and one whose forwarder or team
+//!   was held or suspended, once that has ended.
 //! - An entry that still waits for its turn when its delay DSN or its expiry is due is passed to the
 //!   scheduler. This happens behind a long queue for a slow or unreachable destination.
 //!
 //! The shards that this node leads are scanned periodically, so a failed scan is simply repeated.
 //! One scan runs at a time, off the runtime's threads.
 
-use super::job::{Context, FORWARDING_STOPPED};
+use super::job::{Context, FORWARDING_STOPPED, TEAM_STOPPED};
 use super::scheduler::{LaneKey, LaneRef};
 use crate::settings::ms;
 use crate::{Error, Router};
@@ -132,7 +132,7 @@ fn page(context: &Context, shard: ShardId, after: Option<EntryId>) -> Result<Pag
     for (id, entry) in entries.iter().filter(|(_, entry)| entry.control.hold.is_none()) {
         if schedule.waits_too_long(entry, now_ms)
             || (entry.next_ms > now_ms && has_got_a_route(context, entry))
-            || may_forward_again(context, entry, now_ms)
+            || is_no_longer_stopped(context, entry, now_ms)
         {
             page.retries.push(Command::RetryNow { id: *id });
         } else if schedule.is_late(entry, waited_ms) {
@@ -146,9 +146,10 @@ fn page(context: &Context, shard: ShardId, after: Option<EntryId>) -> Result<Pag
     Ok(page)
 }
 
-fn may_forward_again(context: &Context, entry: &Entry, now_ms: u64) -> bool {
+fn is_no_longer_stopped(context: &Context, entry: &Entry, now_ms: u64) -> bool {
+    let is_stop = |text: &str| [FORWARDING_STOPPED, TEAM_STOPPED].contains(&text);
     entry.pending().any(|(index, recipient)| {
-        recipient.last.as_ref().is_some_and(|last| last.server.is_empty() && last.text == FORWARDING_STOPPED)
+        recipient.last.as_ref().is_some_and(|last| last.server.is_empty() && is_stop(&last.text))
             && entry.retry(index).next_ms > now_ms
             && Stop::of(&context.acceptor.directory().read(), entry, index).is_none()
     })

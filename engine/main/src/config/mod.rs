@@ -38,6 +38,7 @@ pub(crate) struct Config {
     pub(crate) imap: estafette_imap_pop3::ImapSettings,
     pub(crate) pop3: estafette_imap_pop3::Pop3Settings,
     pub(crate) managesieve: estafette_imap_pop3::ManageSieveSettings,
+    pub(crate) dav: estafette_dav_server::Settings,
     pub(crate) relay: estafette_outbound::RelaySettings,
     pub(crate) delivery: estafette_outbound::DeliverySettings,
     pub(crate) shaping: estafette_outbound::ShapingSettings,
@@ -332,6 +333,7 @@ impl Config {
         self.acme.validate()?;
         self.reports.validate()?;
         self.imap.validate()?;
+        self.dav.validate()?;
         self.delivery.validate()?;
         self.login.validate()?;
         self.limits.validate()?;

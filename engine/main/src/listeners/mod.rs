@@ -239,8 +239,10 @@ pub(crate) fn start(
     let managesieve = |listener| ImapPop3::serve_managesieve(imap_pop3, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(ImapPop3::serve_proxied(imap_pop3, sessions));
-    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, jobs);
-    let web = estafette_api::WebProtocols { jmap, dav: estafette_dav_server::Dav::start(inbound) };
+    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, &services.sign_ins, jobs);
+    let dav = estafette_dav_server::Dav::start(inbound, &services.net, &config.dav, jobs);
+    api.import_through(&dav);
+    let web = estafette_api::WebProtocols { jmap, dav };
     opener.open_http("http", &listen.http, |socket| {
         estafette_api::serve_network(api, &web, socket, &forwarded_from, jobs)
     })?;

@@ -5,10 +5,14 @@
 
 use crate::context::{Context, OrFail, not_found};
 use crate::digest;
+use crate::principals::Listed;
+use crate::scheduling::State;
+use crate::sharing::{MOUNT_PREFIX, Mount};
 use crate::target::{Home, Target};
-use estafette_dav::xml::{CALDAV, DAV, Element};
-use estafette_dav::{Calendar, Condition, Error, TimeRange, Zone, card};
+use estafette_dav::xml::{CALDAV, DAV, ESTAFETTE, Element};
+use estafette_dav::{Calendar, Condition, Error, Extent, Zone, card, itip};
 use estafette_mailbox::{self as mailbox, Document, DocumentEdit};
+use estafette_types::Rights;
 use std::collections::BTreeMap;
 
 pub(crate) const DEFAULT: &str = "default";
@@ -21,8 +25,8 @@ const BUILT_IN: [(Home, &str, &str, Role); 6] = [
     (Home::Books, "collected", "Collected recipients", Role::Default),
     (Home::Books, DIRECTORY, "Directory", Role::Directory),
     (Home::Calendars, DEFAULT, "Calendar", Role::Default),
-    (Home::Calendars, INBOX, "Inbox", Role::Scheduling),
-    (Home::Calendars, OUTBOX, "Outbox", Role::Scheduling),
+    (Home::Calendars, INBOX, "Inbox", Role::Inbox),
+    (Home::Calendars, OUTBOX, "Outbox", Role::Outbox),
 ];
 const TOKEN_PREFIX: &str = "urn:estafette:sync:";
 
@@ -32,16 +36,23 @@ pub(crate) enum Role {
     Own,
     /// Writable, but cannot be deleted.
     Default,
+    /// Made by the user, and filled from a URL; read-only.
+    Subscription,
     /// The accounts of the domain; read-only.
     Directory,
-    /// The inbox and outbox of RFC 6638 §2. They stay empty, because messages travel by mail.
-    Scheduling,
+    /// The latest scheduling messages (RFC 6638 §2.2), which clients read and delete.
+    Inbox,
+    /// The target of POST (RFC 6638 §2.1). It has no members.
+    Outbox,
 }
 
 pub(crate) struct Collection {
     pub(crate) home: Home,
+    /// The name in the user's home.
     pub(crate) name: String,
     pub(crate) role: Role,
+    /// The user's rights. Those that its role allows nobody are missing.
+    pub(crate) rights: Rights,
     /// The name in the store.
     pub(crate) key: String,
     pub(crate) row: Option<mailbox::Collection>,
@@ -56,57 +67,83 @@ pub(crate) struct Collection {
 }
 
 pub(crate) fn is_reserved(home: Home, name: &str) -> bool {
-    BUILT_IN.iter().any(|known| (known.0, known.1) == (home, name))
+    name.starts_with(MOUNT_PREFIX) || BUILT_IN.iter().any(|known| (known.0, known.1) == (home, name))
 }
 
 pub(crate) fn storage_key(home: Home, name: &str) -> String {
-    format!("{}/{name}", home.pick('a', 'c'))
+    let is_transient = (home, name) == (Home::Calendars, INBOX);
+    format!("{}/{name}", if is_transient { 'x' } else { home.pick('a', 'c') })
+}
+
+/// The key of the row with the properties of a home, such as its default alarms.
+pub(crate) fn home_key(home: Home) -> String {
+    format!("h/{}", home.segment())
 }
 
 pub(crate) fn etag(document: &Document) -> String {
     format!("\"{}\"", hex::encode(document.tag))
 }
 
-/// Describes a valid object for the store. The summary of a calendar object is its bounds.
+/// Describes a valid object for the store. The summary of a calendar object is its extent.
 pub(crate) fn describe(text: &str, uid: &str, calendar: Option<&Calendar>) -> Document {
-    let bounds = calendar.map(Calendar::bounds);
-    let summary = bounds.map(|bounds| [bounds.start.to_be_bytes(), bounds.end.to_be_bytes()].concat());
+    let summary = calendar.map(|calendar| Extent::of(calendar).to_bytes());
     let (tag, key) = (digest(text.as_bytes()), digest(uid.as_bytes()));
+    let meeting = calendar.filter(|calendar| itip::has_organizer(calendar));
     Document {
         tag,
         key,
         summary: summary.unwrap_or_default(),
         size: text.len() as u64,
+        state: meeting
+            .map(|_| estafette_record::encode(&State { tag, ..State::default() }))
+            .unwrap_or_default(),
         ..Document::default()
     }
 }
 
-pub(crate) fn bounds(document: &Document) -> TimeRange {
-    let read = |bytes: Option<&[u8; 8]>| bytes.map(|bytes| i64::from_be_bytes(*bytes));
-    let parts = read(document.summary.first_chunk()).zip(read(document.summary.last_chunk()));
-    parts.map_or(TimeRange::ALL, |(start, end)| TimeRange { start, end })
+pub(crate) fn extent(document: &Document) -> Extent {
+    Extent::from_bytes(&document.summary)
 }
 
 impl Context {
     /// The vCards of the domain's accounts; `None` if its administrator has switched the directory off.
     fn directory_cards(&self) -> Option<BTreeMap<String, String>> {
-        let people: Vec<_> = {
-            let directory = self.dav.mail.directory().read();
-            let domain = self.account.domain.filter(|domain| directory.has_address_book(*domain))?;
-            let listed = directory.accounts_of(domain).filter(|account| {
-                !account.disabled && account.addresses.first().is_some_and(|one| one.enabled)
-            });
-            listed.filter_map(|one| Some((one.real_name.clone(), directory.primary_address(one)?))).collect()
-        };
-        let card = |(name, address): (Box<str>, estafette_types::Address)| {
-            let address = address.to_string();
+        let card = |Listed { name, address, .. }| {
             let uid = hex::encode(digest(address.as_bytes()));
             (format!("{uid}.vcf"), card::of_address(&uid, &name, &address))
         };
-        Some(people.into_iter().map(card).collect())
+        Some(self.dav.listed(self.account.id)?.into_iter().map(card).collect())
     }
 
+    /// Finds a collection of the job's account by its name in the user's home.
     pub(crate) fn find_collection(&self, home: Home, name: &str) -> Result<Option<Collection>, Error> {
+        if !self.is_guest() {
+            return self.owned_collection(home, name);
+        }
+        let Some(mount) = Mount::parse(name).filter(|mount| mount.owner == self.account.id) else {
+            return Ok(None);
+        };
+        let granted = mount.rights(&self.dav.mail, home, self.user.account);
+        let found = self.owned_collection(home, &mount.name)?.filter(|_| granted != Rights::NONE);
+        let Some(mut collection) = found else { return Ok(None) };
+        let (owner, own) = (self.dav.person(mount.owner).primary_address(), collection.properties.children);
+        let overlay = self.overlay.as_ref().map(|text| Element::parse(text.as_bytes())).transpose()?;
+        collection.properties = overlay.unwrap_or_else(|| Element::dav("prop"));
+        for mut property in own {
+            if property.is(DAV, "displayname") {
+                property.text = format!("{} ({owner})", property.text);
+            }
+            let is_private = property.name.starts_with("default-alarm-") || property.name == "source";
+            if !is_private && collection.properties.child(&property.namespace, &property.name).is_none() {
+                collection.properties.children.push(property);
+            }
+        }
+        collection.properties.children.push(Element::new(ESTAFETTE, "owner-address").with_text(owner));
+        let rights = collection.rights.without(Rights::ALL.without(granted));
+        Ok(Some(Collection { name: name.to_owned(), rights, ..collection }))
+    }
+
+    fn owned_collection(&self, home: Home, name: &str) -> Result<Option<Collection>, Error> {
         let (key, built_in) =
             (storage_key(home, name), BUILT_IN.iter().find(|one| (one.0, one.1) == (home, name)));
         let (row, role) = (self.view.collection(&key).or_fail()?, built_in.map_or(Role::Own, |one| one.3));
@@ -125,25 +162,22 @@ impl Context {
                 .children
                 .push(Element::dav("displayname").with_text(built_in.map_or(name, |one| one.2)));
         }
-        let (owner, epoch_ms) = (self.user.account.0, self.view.row().epoch_ms);
-        Ok(Some(Collection {
-            home,
-            name: name.to_owned(),
-            role,
-            key,
-            row,
-            properties,
-            owner,
-            epoch_ms,
-            cards,
-        }))
+        let (owner, epoch_ms) = (self.account.id.0, self.view.row().epoch_ms);
+        let rights = match role {
+            Role::Own | Role::Default => Rights::ALL,
+            Role::Inbox => Rights::READ | Rights::DELETE_MESSAGES,
+            Role::Directory | Role::Outbox | Role::Subscription => Rights::READ,
+        };
+        let name = name.to_owned();
+        let stored = Collection { home, name, role, rights, key, row, properties, owner, epoch_ms, cards };
+        self.with_subscription(stored).map(Some)
     }
 
     pub(crate) fn collection(&self, home: Home, name: &str) -> Result<Collection, Error> {
         self.find_collection(home, name)?.ok_or_else(not_found)
     }
 
-    /// The collections of a home, the built-in ones first.
+    /// The collections of the job's account that the user sees in a home, the built-in ones first.
     pub(crate) fn collections(&self, home: Home) -> Result<Vec<Collection>, Error> {
         let (stored, prefix) = (self.view.collections().or_fail()?, storage_key(home, ""));
         let own = stored
@@ -151,7 +185,11 @@ impl Context {
             .filter_map(|(key, _)| key.strip_prefix(&prefix))
             .filter(|name| !is_reserved(home, name));
         let names = BUILT_IN.iter().filter(|one| one.0 == home).map(|one| one.1).chain(own);
-        names.filter_map(|name| self.find_collection(home, name).transpose()).collect()
+        let shown = |name: &str| match self.is_guest() {
+            true => Mount { owner: self.account.id, name: name.to_owned() }.segment(),
+            false => name.to_owned(),
+        };
+        names.filter_map(|name| self.find_collection(home, &shown(name)).transpose()).collect()
     }
 }
 
@@ -164,16 +202,22 @@ impl Collection {
         Target::Object(self.home, self.name.clone(), name.to_owned())
     }
 
+    /// Whether the user may change its objects.
     pub(crate) fn is_writable(&self) -> bool {
-        matches!(self.role, Role::Own | Role::Default)
+        self.rights.has(Rights::WRITE)
     }
 
-    pub(crate) fn require_writable(&self) -> Result<(), Error> {
-        if self.is_writable() {
-            Ok(())
-        } else {
-            Err(Condition::PRIVILEGES.failed("the collection is read-only"))
+    pub(crate) fn require(&self, rights: Rights) -> Result<(), Error> {
+        match self.rights.has(rights) {
+            true => Ok(()),
+            false => Err(Condition::PRIVILEGES.failed("you may not make this change in the collection")),
         }
+    }
+
+    /// Whether a calendar takes this type of component.
+    pub(crate) fn takes(&self, kind: &str) -> bool {
+        let set = self.properties.child(CALDAV, "supported-calendar-component-set");
+        set.is_none_or(|set| set.children.iter().any(|one| one.attribute("name") == Some(kind)))
     }
 
     /// The zone of floating times, if a client has set one.
@@ -189,8 +233,8 @@ impl Collection {
             return (u64::from_be_bytes(hash.first_chunk().copied().unwrap_or_default()), 0);
         }
         // A default collection lives as long as its account, whose name a later one can have.
-        let identity =
-            |row: &mailbox::Collection| if self.role == Role::Own { row.created_ms } else { self.owner };
+        let is_made = matches!(self.role, Role::Own | Role::Subscription);
+        let identity = |row: &mailbox::Collection| if is_made { row.created_ms } else { self.owner };
         self.row.as_ref().map_or((self.owner, 0), |row| (identity(row), row.change))
     }
 
@@ -221,7 +265,22 @@ impl Collection {
         }
     }
 
+    /// The text of an object as the user may see it.
     pub(crate) fn text(&self, context: &Context, name: &str, document: &Document) -> Result<String, Error> {
+        let text = self.stored_text(context, name, document)?;
+        match context.is_guest() && self.home == Home::Calendars {
+            true => Ok(Calendar::parse(&text)?.for_others().unwrap_or(text)),
+            false => Ok(text),
+        }
+    }
+
+    /// The text of an object as its owner sees it.
+    pub(crate) fn stored_text(
+        &self,
+        context: &Context,
+        name: &str,
+        document: &Document,
+    ) -> Result<String, Error> {
         if let Some(text) = self.cards.get(name) {
             return Ok(text.clone());
         }

@@ -2,15 +2,17 @@
 //! commit its edits.
 
 use crate::http::{Answer, Call, METHODS};
-use crate::proxy::Job;
+use crate::proxy::{Access, Job, Task};
+use crate::scheduling::shared::Elsewhere;
 use crate::target::Target;
-use crate::{Dav, User, imip, manage, objects, properties, replies, report};
-use estafette_dav::{Condition, Error};
+use crate::{Dav, User, file, manage, objects, properties, report};
+use estafette_dav::{Condition, Error, TimeRange};
 use estafette_directory::Account;
-use estafette_mailbox::{AccountRef, AccountView, Action, DocumentEdit, Refusal, Response};
+use estafette_mailbox::{
+    AccountRef, AccountView, Action, DOCUMENT_EDITS_MAX_BYTES, DocumentEdit, Refusal, RequestId, Response,
+};
 use estafette_mailstore::Error as StoreError;
 use estafette_node::admission::{while_idle, yield_turn};
-use estafette_types::Address;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -18,16 +20,20 @@ use std::time::{Duration, Instant};
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a change is tried when others come between its reading and its writing.
 const ATTEMPTS_MAX: usize = 64;
-/// The most former addresses with which an account can organize meetings.
-const FORMER_ADDRESSES_MAX: usize = 64;
 
 pub(crate) struct Context {
     pub(crate) dav: Arc<Dav>,
     pub(crate) user: User,
+    /// The account that the job works in. It is the user's, unless the job concerns a shared collection.
     pub(crate) account: Arc<Account>,
+    /// A `DAV:prop` with the user's own properties for that collection.
+    pub(crate) overlay: Option<String>,
+    pub(crate) elsewhere: Elsewhere,
+    /// The entry of the outbox that the job has added, for which its client waits.
+    pub(crate) queued: Option<String>,
     /// Has all changes from before the job, and the job's own.
     pub(crate) view: AccountView,
-    /// The name of the account in URLs: the one that the client has used, or else the username.
+    /// The name of the user in URLs: the one that the client has used, or else the username.
     pub(crate) name: String,
     deadline: Instant,
 }
@@ -42,6 +48,13 @@ pub(crate) fn not_found() -> Error {
 
 fn conflict() -> Error {
     Error::http(503, "other clients are changing the resource; try again")
+}
+
+/// Whether edits are small enough for one commit.
+pub(crate) fn fit<'a>(edits: impl IntoIterator<Item = &'a DocumentEdit>) -> bool {
+    let size =
+        |edit: &DocumentEdit| if let DocumentEdit::Put { content, .. } = edit { content.len() } else { 0 };
+    edits.into_iter().map(size).sum::<usize>() <= DOCUMENT_EDITS_MAX_BYTES
 }
 
 /// Converts the result of a call to the store, and hides the details of a failure from the client.
@@ -73,16 +86,24 @@ impl<T, E: Into<StoreError>> OrFail<T> for Result<T, E> {
 }
 
 impl Context {
-    pub(crate) fn open(dav: Arc<Dav>, user: User, at: AccountRef) -> Result<Context, Error> {
-        let account = dav.mail.directory().read().account(user.account).cloned().ok_or_else(not_found)?;
-        let (view, name) = (dav.mail.account_view(at).or_fail()?, account.username.to_string());
-        Ok(Context { dav, user, account, view, name, deadline: Instant::now() + JOB_TIMEOUT })
+    pub(crate) fn open(dav: Arc<Dav>, access: Access, at: AccountRef) -> Result<Context, Error> {
+        let Access { user, owner, overlay, elsewhere } = access;
+        let find = |id| dav.mail.directory().read().account(id).cloned().ok_or_else(not_found);
+        let (account, name) = (find(owner)?, find(user.account)?.username.to_string());
+        let (view, deadline) = (dav.mail.account_view(at).or_fail()?, Instant::now() + JOB_TIMEOUT);
+        Ok(Context { dav, user, account, overlay, elsewhere, queued: None, view, name, deadline })
     }
 
     pub(crate) fn run(&mut self, job: &Job) -> Result<Answer, Error> {
         match job {
             Job::Call(call) => self.dispatch(call),
-            Job::Reply { author, text } => self.retrying(|context| replies::apply(context, author, text)),
+            Job::Task(Task::Deliver(delivery)) => self.retrying(|context| context.receive(delivery)),
+            Job::Task(Task::Busy(start, end, masked)) => {
+                self.busy_times(TimeRange { start: *start, end: *end }, masked.as_deref())
+            }
+            Job::Task(Task::Twin(text, is_stored)) => self.find_twin(text, *is_stored),
+            Job::Task(Task::Overlays) => self.overlays(),
+            Job::Task(Task::Import(step)) => self.retrying(|context| context.import(step)),
         }
     }
 
@@ -96,7 +117,7 @@ impl Context {
             "GET" | "HEAD" => return objects::get(self, call, &target),
             "PROPFIND" => return properties::find(self, call, &target),
             "REPORT" => return report::run(self, call, &target),
-            "POST" => return imip::post(&target),
+            "POST" if let Target::Home(home) = target => return Ok(file::repaired(call, home)),
             "PUT" => objects::put,
             "DELETE" if matches!(target, Target::Object(..)) => objects::delete,
             "MOVE" => objects::relocate,
@@ -151,42 +172,40 @@ impl Context {
         edits: Vec<DocumentEdit>,
         is_subject_to_quota: bool,
     ) -> Result<(), Error> {
+        self.commit_once(edits, is_subject_to_quota, None)
+    }
+
+    /// As [`Context::commit`], which has no effect if an earlier commit had the same `request`.
+    pub(crate) fn commit_once(
+        &mut self,
+        edits: Vec<DocumentEdit>,
+        is_subject_to_quota: bool,
+        request: Option<RequestId>,
+    ) -> Result<(), Error> {
+        if !fit(&edits) {
+            let condition = Condition(403, estafette_dav::xml::CALDAV, "max-resource-size");
+            return Err(condition.failed("the meeting and its invitations are too large; remove attachments"));
+        }
         let (mail, at) = (Arc::clone(&self.dav.mail), self.view.at());
-        if edits.iter().any(|edit| matches!(edit, DocumentEdit::Put { .. })) && !mail.accepts_mail() {
+        let is_stored = |edit: &DocumentEdit| matches!(edit, DocumentEdit::Put { collection, .. } if !estafette_mailbox::is_transient(collection));
+        if edits.iter().any(is_stored) && !mail.accepts_mail() {
             return Err(
                 Condition(507, estafette_dav::xml::DAV, "sufficient-disk-space").failed("the disk is full")
             );
         }
         let action =
             Action::Documents { edits, quota: mail.quota(at.account).filter(|_| is_subject_to_quota) };
-        let (at, response) =
-            self.wait(async move { mail.execute(at, action, Vec::new()).await })?.or_fail()?;
+        let execute = async move {
+            match request {
+                Some(request) => mail.locator().mailbox_once(at, action, request).await,
+                None => mail.execute(at, action, Vec::new()).await,
+            }
+        };
+        let (at, response) = self.wait(execute)?.or_fail()?;
         // If the account has just left this node, the old view stays, and a further edit conflicts.
         if let Ok(view) = self.dav.mail.account_view(at) {
             self.view = view;
         }
         if let Response::Refused(refusal) = response { Err(refusal).or_fail() } else { Ok(()) }
-    }
-
-    /// Whether an address is the account's own. Grants to send as others do not count.
-    pub(crate) fn is_own(&self, address: &str) -> bool {
-        Address::parse(address)
-            .is_ok_and(|address| self.dav.mail.directory().read().owns(self.user.account, &address))
-    }
-
-    /// The enabled addresses of the account, the primary one first. They are followed by those that a
-    /// rename or a move has left in service, because existing meetings name them.
-    pub(crate) fn addresses(&self) -> Vec<String> {
-        let directory = self.dav.mail.directory().read();
-        let Some(domain) = self.account.domain.and_then(|id| directory.domain(id)) else { return Vec::new() };
-        let enabled = self.account.addresses.iter().filter(|address| address.enabled);
-        let at = |name: estafette_types::Domain| {
-            enabled.clone().map(move |one| Address { local: one.local.clone(), domain: name.clone() })
-        };
-        let renamed = domain.former_names.iter().rev().flat_map(|(name, _)| at(name.clone()));
-        let renamed = renamed.filter(|address| directory.owns(self.user.account, address));
-        let moved = directory.own_aliases(self.user.account).filter(|address| address.domain != domain.name);
-        let former = renamed.chain(moved).take(FORMER_ADDRESSES_MAX);
-        at(domain.name.clone()).chain(former).map(|address| address.to_string()).collect()
     }
 }

@@ -2,50 +2,74 @@
 //! time.
 
 use crate::context::busy;
-use crate::proxy::Job;
+use crate::target::Target;
 use crate::{Dav, User};
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use bytes::Bytes;
-use estafette_dav::Error;
-use estafette_mailbox::DOCUMENT_MAX_BYTES;
-use estafette_node::admission::{Claimant, Permit};
+use estafette_dav::{Error, card, repair};
+use estafette_node::admission::{Claimant, Permit, Pool};
+use estafette_record::Record;
+use estafette_types::Size;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
-/// The timeout for a slot, for a request body, and for each chunk of a large response.
+/// The timeout for a slot, for memory, for a small request body, and for each chunk of a large response.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-/// The maximum size of a request body.
-const BODY_MAX_BYTES: usize = 2 * DOCUMENT_MAX_BYTES;
+/// The timeout for a large request body, which gives 10 MiB the rate of a poor mobile connection.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(300);
+/// The maximum size of a request body in XML.
+const XML_MAX_BYTES: usize = 2 << 20;
+/// The size up to which a request body needs no memory from a pool.
+const SMALL_BODY_BYTES: usize = 256 * 1024;
 /// The size of the chunks of a large response.
 const CHUNK_BYTES: usize = 256 * 1024;
 /// The request headers that matter. Credentials are not among them.
-const HEADERS: [&str; 7] =
-    ["content-type", "depth", "destination", "if-match", "if-none-match", "overwrite", "schedule-reply"];
+const HEADERS: [&str; 10] = [
+    "accept",
+    "content-type",
+    "depth",
+    "destination",
+    "if-match",
+    "if-none-match",
+    "if-schedule-tag-match",
+    "overwrite",
+    "schedule-reply",
+    "user-agent",
+];
+/// How Apple's applications name themselves. They read only vCard 3.0, and do not ask for it.
+const APPLE_AGENTS: [&str; 4] = ["AddressBook/", "AddressBookCore/", "CardDAVPlugin/", "dataaccessd/"];
 const XML: &str = "application/xml; charset=utf-8";
 pub(crate) const METHODS: &str =
-    "OPTIONS, GET, HEAD, PUT, DELETE, MOVE, PROPFIND, PROPPATCH, REPORT, MKCOL, MKCALENDAR";
-const CLASSES: &str = "1, 3, extended-mkcol, addressbook, calendar-access, calendar-auto-schedule";
+    "OPTIONS, GET, HEAD, POST, PUT, DELETE, MOVE, PROPFIND, PROPPATCH, REPORT, MKCOL, MKCALENDAR";
+const CLASSES: &str = "1, 3, extended-mkcol, addressbook, calendar-access, calendar-auto-schedule, \
+                       calendarserver-principal-property-search, calendarserver-principal-search";
 
 /// A complete request.
+#[derive(Clone)]
 pub(crate) struct Call {
     pub(crate) method: String,
     pub(crate) path: String,
     headers: Vec<(String, String)>,
-    /// The body, which is incomplete if it exceeds [`BODY_MAX_BYTES`].
-    body: Vec<u8>,
+    body: Bytes,
+    /// The memory for a large body.
+    memory: Option<Permit>,
 }
 
 /// A complete response.
 pub(crate) struct Answer {
     pub(crate) status: u16,
     headers: Vec<(String, String)>,
-    body: Bytes,
+    pub(crate) body: Bytes,
+}
+
+fn too_large(max_bytes: usize) -> Error {
+    Error::http(413, format!("the body of the request has at most {}", Size::from_bytes(max_bytes as u64)))
 }
 
 impl Call {
@@ -54,9 +78,34 @@ impl Call {
         self.headers.iter().find(|(key, _)| key == name).map(|(_, value)| value.trim())
     }
 
+    /// The body, if it is not too large for XML.
     pub(crate) fn body(&self) -> Result<&[u8], Error> {
-        let body = Some(self.body.as_slice()).filter(|body| body.len() <= BODY_MAX_BYTES);
-        body.ok_or_else(|| Error::http(413, "the body of a request has at most 2 MiB"))
+        Some(self.content())
+            .filter(|body| body.len() <= XML_MAX_BYTES)
+            .ok_or_else(|| too_large(XML_MAX_BYTES))
+    }
+
+    /// The body, which may be as large as an object.
+    pub(crate) fn content(&self) -> &[u8] {
+        &self.body
+    }
+
+    /// The charset that is declared for the body.
+    pub(crate) fn charset(&self) -> Option<&str> {
+        self.header("content-type").and_then(repair::charset_of)
+    }
+
+    /// The version of vCard that the client needs; `None` if it takes cards as they are stored.
+    pub(crate) fn card_version(&self) -> Option<&'static str> {
+        let is_apple = |agent: &str| APPLE_AGENTS.iter().any(|known| agent.contains(known));
+        let implied = self.header("user-agent").is_some_and(is_apple).then_some("3.0");
+        self.header("accept").and_then(card::accepted_version).or(implied)
+    }
+
+    /// The same request with Depth 0, for a member of its collection.
+    pub(crate) fn for_member(&self, path: String) -> Call {
+        let headers = vec![("depth".to_owned(), "0".to_owned())];
+        Call { path, headers, ..self.clone() }
     }
 
     /// The inverse of [`Call::receive`].
@@ -68,15 +117,34 @@ impl Call {
             .body(self.body.into())
     }
 
-    pub(crate) async fn receive(request: Request) -> Result<Call, Error> {
+    /// Reads a request. The status is 413 if its body exceeds `max_bytes`.
+    pub(crate) async fn receive(
+        request: Request,
+        max_bytes: usize,
+        (pool, claimant): (&Pool, Claimant),
+    ) -> Result<Call, Error> {
         let (head, mut body) = request.into_parts();
-        let mut bytes = Vec::new();
-        while let Some(frame) = body.frame().await {
+        let announced =
+            head.headers.get(header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
+        let length: usize = announced.unwrap_or(max_bytes);
+        if length > max_bytes {
+            return Err(too_large(max_bytes));
+        }
+        let (mut bytes, mut memory, mut deadline) = (Vec::new(), None, Instant::now() + WAIT_TIMEOUT);
+        let too_slow = |_| Error::http(408, "the body arrives too slowly");
+        while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
             let frame = frame.map_err(|_| Error::http(400, "the body is incomplete"))?;
-            bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
-            if bytes.len() > BODY_MAX_BYTES {
-                break;
+            let data = frame.into_data().unwrap_or_default();
+            if bytes.len() + data.len() > length {
+                return Err(too_large(max_bytes));
+            } else if bytes.len() + data.len() > SMALL_BODY_BYTES && memory.is_none() {
+                memory = Some(
+                    timeout(WAIT_TIMEOUT, pool.acquire_many(claimant, length)).await.map_err(|_| busy())?,
+                );
+                bytes.reserve_exact(length - bytes.len());
+                deadline = Instant::now() + UPLOAD_TIMEOUT;
             }
+            bytes.extend_from_slice(&data);
         }
         let header = |name: &str| {
             let values =
@@ -87,7 +155,8 @@ impl Call {
             method: head.method.to_string(),
             path: head.uri.path().to_owned(),
             headers: HEADERS.into_iter().filter_map(header).collect(),
-            body: bytes,
+            body: bytes.into(),
+            memory,
         })
     }
 }
@@ -103,6 +172,19 @@ impl Answer {
 
     pub(crate) fn xml(status: u16, body: String) -> Answer {
         Answer::of(status, XML, body)
+    }
+
+    /// The result of a task.
+    pub(crate) fn record(record: &impl Record) -> Answer {
+        Answer { body: estafette_record::encode(record).into(), ..Answer::empty(200) }
+    }
+
+    /// The inverse of [`Answer::record`].
+    pub(crate) fn into_record<T: Record>(self) -> Result<T, Error> {
+        let record = Some(&self.body)
+            .filter(|_| self.status == 200)
+            .and_then(|body| estafette_record::decode(body).ok());
+        record.ok_or_else(|| Error::http(self.status.max(400), "the account is unavailable"))
     }
 
     pub(crate) fn with(mut self, name: &str, value: &str) -> Answer {
@@ -162,11 +244,21 @@ impl Dav {
             let Ok(slot) = timeout(WAIT_TIMEOUT, self.requests.acquire(claimant)).await else {
                 return self.respond(claimant, busy().into(), None);
             };
-            let answer = match timeout(WAIT_TIMEOUT, Call::receive(request)).await {
-                Ok(Ok(_)) if !is_valid() => Error::http(401, "the login has been revoked").into(),
-                Ok(Ok(call)) => self.run(user, Job::Call(call), Some(slot.clone())).await,
-                Ok(Err(error)) => error.into(),
-                Err(_) => Error::http(408, "the body arrives too slowly").into(),
+            let path = (request.method() == "PUT").then(|| request.uri().path().to_owned());
+            let max_bytes = self.object_max_bytes().max(XML_MAX_BYTES);
+            let answer = match Call::receive(request, max_bytes, (&self.bodies, claimant)).await {
+                Ok(_) if !is_valid() => Error::http(401, "the login has been revoked").into(),
+                Ok(call) => {
+                    // The body of a call that goes to another node outlives the call.
+                    let _memory = call.memory.clone();
+                    Box::pin(self.route(user, call, &slot)).await.unwrap_or_else(Answer::from)
+                }
+                Err(error) => match path.and_then(|path| Target::parse(&path).ok()) {
+                    Some((_, Target::Object(home, ..))) if error.status() == 413 => {
+                        self.too_large(home).into()
+                    }
+                    _ => error.into(),
+                },
             };
             self.respond(claimant, answer, Some(slot))
         })

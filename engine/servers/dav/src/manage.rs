@@ -1,13 +1,14 @@
 //! Creates, changes and deletes collections: MKCALENDAR (RFC 4791 §5.3.1), extended MKCOL (RFC 5689),
 //! PROPPATCH and DELETE.
 
-use crate::collection::{Role, is_reserved, storage_key};
-use crate::context::Context;
+use crate::collection::{INBOX, Role, home_key, is_reserved, storage_key};
+use crate::context::{Context, OrFail};
 use crate::http::{Answer, Call};
 use crate::properties::is_settable;
+use crate::sharing::Mount;
 use crate::target::{Home, Target};
 use estafette_dav::multistatus::{Multistatus, propstat};
-use estafette_dav::xml::{CALDAV, DAV, Element};
+use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
 use estafette_dav::{Condition, Error, Zone, request};
 use estafette_mailbox::DocumentEdit;
 
@@ -51,6 +52,7 @@ pub(crate) fn create(context: &mut Context, call: &Call, target: &Target) -> Res
         is_settable(property)
             || (property.is(DAV, "resourcetype") && property.children.iter().all(is_own_type))
             || (property.is(CALDAV, "supported-calendar-component-set") && home == Home::Calendars)
+            || (property.is(CALENDAR_SERVER, "source") && is_calendar)
     });
     if !is_done {
         let root = if is_calendar {
@@ -64,9 +66,24 @@ pub(crate) fn create(context: &mut Context, call: &Call, target: &Target) -> Res
     for (property, is_set) in updates.iter().filter(|(property, _)| !property.is(DAV, "resourcetype")) {
         update(&mut properties, property, *is_set)?;
     }
+    context.prepare_subscription(&mut properties)?;
     let (collection, properties) = (storage_key(home, name), properties.to_document().into_bytes());
+    context.forget_grants(&collection)?;
     context.commit(vec![DocumentEdit::PutCollection { collection, expected: None, properties }], true)?;
     Ok(Answer::empty(201))
+}
+
+/// Whether a property, if it names the calendar for new invitations, is the inbox's and names an own one.
+fn is_valid_default(context: &Context, target: &Target, property: &Element) -> bool {
+    let is_own = |url: &Element| match context.resolve(url.text.trim()) {
+        Ok((_, Target::Collection(Home::Calendars, name))) => {
+            context.collection(Home::Calendars, &name).is_ok_and(|calendar| calendar.is_writable())
+        }
+        _ => false,
+    };
+    !property.is(CALDAV, "schedule-default-calendar-URL")
+        || (*target == Target::Collection(Home::Calendars, INBOX.to_owned())
+            && property.children.iter().all(is_own))
 }
 
 pub(crate) fn patch(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, Error> {
@@ -74,37 +91,51 @@ pub(crate) fn patch(context: &mut Context, call: &Call, target: &Target) -> Resu
     if updates.is_empty() {
         return Err(Error::http(400, "the request names no property"));
     }
-    let collection = match target {
-        Target::Collection(home, name) => {
-            Some(context.collection(*home, name)?).filter(|one| one.role != Role::Directory)
-        }
+    let key = match target {
+        Target::Collection(home, name) => match Mount::parse(name) {
+            Some(mount) => Some(mount.overlay_key(*home)),
+            None => Some(context.collection(*home, name)?)
+                .filter(|one| one.role != Role::Directory)
+                .map(|_| storage_key(*home, name)),
+        },
+        Target::Home(home) => Some(home_key(*home)),
         _ => None,
     };
-    let (is_done, outcomes) = outcomes(&updates, |property| collection.is_some() && is_settable(property));
-    if let Some(mut collection) = collection.filter(|_| is_done) {
+    let is_allowed = |property: &Element| {
+        key.is_some() && is_settable(property) && is_valid_default(context, target, property)
+    };
+    let (is_done, outcomes) = outcomes(&updates, is_allowed);
+    if let Some(collection) = key.filter(|_| is_done) {
+        let expected = context.view.collection(&collection).or_fail()?.map(|row| row.properties);
+        let stored =
+            expected.as_ref().filter(|stored| !stored.is_empty()).map(|stored| Element::parse(stored));
+        let mut properties = stored.transpose()?.unwrap_or_else(|| Element::dav("prop"));
         for (property, is_set) in &updates {
-            update(&mut collection.properties, property, *is_set)?;
+            update(&mut properties, property, *is_set)?;
         }
-        let (expected, properties) =
-            (collection.row.map(|row| row.properties), collection.properties.to_document().into_bytes());
-        context.commit(
-            vec![DocumentEdit::PutCollection { collection: collection.key, expected, properties }],
-            true,
-        )?;
+        let mut edits = if expected.is_none() { context.prune_overlays()? } else { Vec::new() };
+        let properties = properties.to_document().into_bytes();
+        edits.push(DocumentEdit::PutCollection { collection, expected, properties });
+        context.commit(edits, true)?;
     }
     let mut out = Multistatus::default();
     out.add(&context.href(target), outcomes)?;
     Ok(Answer::xml(207, out.finish(None)))
 }
 
-/// Deletes a collection with its objects. No attendee is told.
+/// Deletes a collection with its objects and its grants. No attendee is told.
 pub(crate) fn delete(context: &mut Context, _: &Call, target: &Target) -> Result<Answer, Error> {
     let permanent = || Condition::PRIVILEGES.failed("this collection cannot be deleted");
     let Target::Collection(home, name) = target else { return Err(permanent()) };
     let collection = context.collection(*home, name)?;
-    if collection.role != Role::Own {
+    if !matches!(collection.role, Role::Own | Role::Subscription) || context.is_guest() {
         return Err(permanent());
     }
-    context.commit(vec![DocumentEdit::DeleteCollection { collection: collection.key }], true)?;
+    let key = storage_key(*home, name);
+    let mut edits = context.unsubscribing_edits(&key)?;
+    edits.push(DocumentEdit::DeleteCollection { collection: key.clone() });
+    context.commit(edits, true)?;
+    // Grants that stay give no access, and are removed when the name is used again.
+    let _ = context.forget_grants(&key);
     Ok(Answer::empty(204))
 }

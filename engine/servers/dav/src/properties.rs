@@ -1,14 +1,17 @@
 //! The properties of resources, and PROPFIND (RFC 4918 §9.1).
 
-use crate::collection::{Collection, DEFAULT, INBOX, OUTBOX, Role, etag};
-use crate::context::{Context, not_found};
+use crate::collection::{Collection, INBOX, OUTBOX, Role, etag, home_key};
+use crate::context::{Context, OrFail, not_found};
 use crate::http::{Answer, Call};
+use crate::principals::email_address;
+use crate::scheduling::schedule_tag;
 use crate::target::{Home, Target};
-use estafette_dav::multistatus::{Multistatus, propstat};
+use estafette_dav::multistatus::{Multistatus, propstats};
 use estafette_dav::request::{self, Wanted};
-use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, CARDDAV, DAV, Element};
-use estafette_dav::{COMPONENTS, Condition, Error, Zone, http_date};
-use estafette_mailbox::{DOCUMENT_MAX_BYTES, Document};
+use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, CARDDAV, DAV, ESTAFETTE, Element};
+use estafette_dav::{COMPONENTS, Condition, Error, Zone, card, http_date};
+use estafette_mailbox::Document;
+use estafette_types::Rights;
 
 /// The computed properties that `allprop` returns.
 const COMMON: [&str; 7] = [
@@ -20,12 +23,21 @@ const COMMON: [&str; 7] = [
     "getlastmodified",
     "current-user-principal",
 ];
-const WRITE_PRIVILEGES: [&str; 5] = ["write", "write-properties", "write-content", "bind", "unbind"];
+/// The reports of the root, the principals and the homes.
+const PRINCIPAL_REPORTS: [(&str, &str); 4] = [
+    (DAV, "expand-property"),
+    (DAV, "principal-property-search"),
+    (DAV, "principal-search-property-set"),
+    (CALENDAR_SERVER, "calendarserver-principal-search"),
+];
+/// The privileges of RFC 3744 §3 that change members, with the rights that they need.
+const WRITE_PRIVILEGES: [(&str, Rights); 3] =
+    [("write-content", Rights::WRITE), ("bind", Rights::INSERT), ("unbind", Rights::DELETE_MESSAGES)];
 
 /// Something that exists.
 #[derive(Clone, Copy)]
 pub(crate) enum Resource<'a> {
-    /// The root, the principal or a home.
+    /// The root, a principal or a home.
     Fixed(&'a Target),
     Collection(&'a Collection),
     /// With the zone of floating times.
@@ -46,10 +58,12 @@ pub(crate) fn is_settable(property: &Element) -> bool {
                     "schedule-calendar-transp",
                     "calendar-free-busy-set",
                     "calendar-availability",
+                    "schedule-default-calendar-URL",
                 ]
                 .contains(&property.name.as_str())
         }
-        CALENDAR_SERVER => property.name != "getctag",
+        CALENDAR_SERVER => !["getctag", "source"].contains(&property.name.as_str()),
+        ESTAFETTE => false,
         _ => true,
     }
 }
@@ -74,25 +88,49 @@ impl Context {
             (CARDDAV, "addressbook-home-set") => out.with(href(Target::Home(Home::Books))),
             (CALDAV, "schedule-inbox-URL") => out.with(calendar(INBOX)),
             (CALDAV, "schedule-outbox-URL") => out.with(calendar(OUTBOX)),
-            (CALDAV, "schedule-default-calendar-URL") => out.with(calendar(DEFAULT)),
+            (CALDAV, "schedule-default-calendar-URL") => {
+                out.with(href(self.default_calendar("VEVENT").ok()?.target()))
+            }
             (CALDAV, "calendar-user-type") => out.with_text("INDIVIDUAL"),
-            (CALDAV, "calendar-user-address-set") => out
-                .with_all(self.addresses().iter().map(|address| Element::href(&format!("mailto:{address}")))),
+            (CALDAV, "calendar-user-address-set") => {
+                let addresses = self.addresses_of(self.account.id);
+                out.with_all(addresses.iter().map(|address| Element::href(&format!("mailto:{address}"))))
+            }
+            // The usage includes mail that a guest may not see.
+            (DAV, "quota-used-bytes" | "quota-available-bytes") if self.is_guest() => return None,
             (DAV, "quota-used-bytes") => out.with_text(self.view.row().bytes.to_string()),
             (DAV, "quota-available-bytes") => {
                 out.with_text(self.account.quota_bytes?.saturating_sub(self.view.row().bytes).to_string())
             }
-            (DAV, "current-user-privilege-set") => {
-                let is_writable = match resource {
-                    Resource::Fixed(target) => matches!(target, Target::Home(_)),
-                    Resource::Collection(one) | Resource::Object(one, ..) => one.is_writable(),
-                };
-                let writes = WRITE_PRIVILEGES.into_iter().filter(|_| is_writable && !self.user.is_read_only);
-                let names = ["read", "read-current-user-privilege-set"].into_iter().chain(writes);
-                out.with_all(names.map(|name| Element::dav("privilege").with(Element::dav(name))))
-            }
+            (DAV, "current-user-privilege-set") => out.with_all(
+                self.privileges(resource).into_iter().map(|one| Element::dav("privilege").with(one)),
+            ),
             _ => return None,
         })
+    }
+
+    fn privileges(&self, resource: Resource<'_>) -> Vec<Element> {
+        let (rights, role) = match resource {
+            Resource::Fixed(Target::Home(_)) => (Rights::ALL, Role::Own),
+            Resource::Fixed(_) => (Rights::READ, Role::Directory),
+            Resource::Collection(one) | Resource::Object(one, ..) => (one.rights, one.role),
+        };
+        let mut all = vec![Element::dav("read"), Element::dav("read-current-user-privilege-set")];
+        let scheduling: &[&str] = match role {
+            Role::Inbox => &["read-free-busy", "schedule-deliver"],
+            Role::Outbox if self.user.is_read_only => &["schedule-send-freebusy"],
+            Role::Outbox => &["schedule-send", "schedule-send-freebusy"],
+            _ => &[],
+        };
+        all.extend(scheduling.iter().map(|name| Element::new(CALDAV, name)));
+        if !self.user.is_read_only {
+            let held: Vec<_> = WRITE_PRIVILEGES.iter().filter(|(_, needed)| rights.has(*needed)).collect();
+            all.extend((held.len() == WRITE_PRIVILEGES.len()).then(|| Element::dav("write")));
+            // A user may rename a read-only calendar, but Thunderbird takes this privilege for all of them.
+            all.extend((!held.is_empty()).then(|| Element::dav("write-properties")));
+            all.extend(held.into_iter().map(|(name, _)| Element::dav(name)));
+        }
+        all
     }
 
     fn fixed_property(&self, target: &Target, wanted: &Element) -> Option<Element> {
@@ -102,14 +140,38 @@ impl Context {
                 out.with(Element::dav("collection")).with_all(is_principal.then(|| Element::dav("principal")))
             }
             (DAV, "displayname") if is_principal => out.with_text(self.display_name()),
-            (DAV, "supported-report-set") => out.with_all(reports(&[(DAV, "principal-property-search")])),
+            (DAV, "supported-report-set") => out.with_all(reports(&PRINCIPAL_REPORTS)),
+            (CALENDAR_SERVER, "email-address-set") if is_principal => {
+                out.with_all(self.addresses_of(self.account.id).iter().map(|address| email_address(address)))
+            }
+            (CALENDAR_SERVER, "record-type") if is_principal => out.with_text("users"),
             _ => return None,
         })
     }
 
+    /// The properties that clients have set on a home.
+    fn home_properties(&self, home: Home) -> Result<Vec<Element>, Error> {
+        let row = self.view.collection(&home_key(home)).or_fail()?.filter(|row| !row.properties.is_empty());
+        let mut all =
+            row.map(|row| Element::parse(&row.properties)).transpose()?.unwrap_or_default().children;
+        // The URL of the user's own card may have a former name of the account.
+        for href in
+            all.iter_mut().filter(|one| one.is(CALENDAR_SERVER, "me-card")).flat_map(|one| &mut one.children)
+        {
+            if let Ok((_, card)) = Target::parse(href.text.trim()) {
+                href.text = self.href(&card);
+            }
+        }
+        Ok(all)
+    }
+
     pub(crate) fn display_name(&self) -> String {
         match &*self.account.real_name {
-            "" => self.addresses().into_iter().next().unwrap_or_else(|| self.account.username.to_string()),
+            "" => self
+                .addresses_of(self.account.id)
+                .into_iter()
+                .next()
+                .unwrap_or_else(|| self.account.username.to_string()),
             name => name.to_owned(),
         }
     }
@@ -120,7 +182,10 @@ impl Context {
             (DAV, "resourcetype", _) => String::new(),
             (DAV, "getetag", _) => etag(document),
             (DAV, "getcontenttype", home) => home.media_type().to_owned(),
-            (DAV, "getcontentlength", _) => document.size.to_string(),
+            (DAV, "getcontentlength", _) if !self.is_guest() => document.size.to_string(),
+            (CALDAV, "schedule-tag", _) => {
+                return Ok(schedule_tag(document).map(|tag| wanted.emptied().with_text(tag)));
+            }
             (DAV, "getlastmodified", _) if document.modified_ms > 0 => {
                 http_date((document.modified_ms / 1000).cast_signed())
             }
@@ -132,8 +197,19 @@ impl Context {
         Ok(Some(wanted.emptied().with_text(text)))
     }
 
-    fn property(&self, resource: Resource<'_>, wanted: &Element) -> Result<Option<Element>, Error> {
+    pub(crate) fn property(
+        &self,
+        resource: Resource<'_>,
+        wanted: &Element,
+    ) -> Result<Option<Element>, Error> {
         let own = match resource {
+            Resource::Fixed(Target::Person(person)) => return Ok(person.property(self, wanted)),
+            Resource::Fixed(Target::Home(home)) if is_settable(wanted) => {
+                self.home_properties(*home)?.into_iter().find(|one| one.is(&wanted.namespace, &wanted.name))
+            }
+            Resource::Collection(one) if wanted.is(one.home.namespace(), "max-resource-size") => {
+                Some(wanted.emptied().with_text(self.dav.object_max_bytes().to_string()))
+            }
             Resource::Fixed(target) => self.fixed_property(target, wanted),
             Resource::Collection(collection) => collection_property(collection, wanted),
             Resource::Object(..) => self.object_property(resource, wanted)?,
@@ -159,12 +235,14 @@ impl Context {
                     collection.properties.children.iter().filter(|one| one.namespace != DAV).cloned(),
                 );
             }
+            if let Resource::Fixed(Target::Home(home)) = resource {
+                found.extend(self.home_properties(*home)?.into_iter().filter(|one| one.namespace != DAV));
+            }
             if matches!(wanted, Wanted::Names) {
                 found = found.iter().map(Element::emptied).collect();
             }
         }
-        let found = (!found.is_empty() || missing.is_empty()).then(|| propstat(200, found));
-        Ok(found.into_iter().chain((!missing.is_empty()).then(|| propstat(404, missing))).collect())
+        Ok(propstats(found, missing))
     }
 
     /// Adds a resource to a response, under `href` if the client has named it.
@@ -192,6 +270,10 @@ impl Context {
 }
 
 fn collection_property(collection: &Collection, wanted: &Element) -> Option<Element> {
+    // The chosen calendar may have been deleted.
+    if wanted.is(CALDAV, "schedule-default-calendar-URL") {
+        return None;
+    }
     if let Some(stored) = collection.properties.child(&wanted.namespace, &wanted.name) {
         return Some(stored.clone());
     }
@@ -203,7 +285,7 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
     };
     Some(match (wanted.namespace.as_str(), wanted.name.as_str()) {
         (DAV, "resourcetype") => out.with(Element::dav("collection")).with(match collection.role {
-            Role::Scheduling => Element::new(CALDAV, &format!("schedule-{}", collection.name)),
+            Role::Inbox | Role::Outbox => Element::new(CALDAV, &format!("schedule-{}", collection.name)),
             _ => Element::new(own, home.pick("addressbook", "calendar")),
         }),
         (CALENDAR_SERVER, "getctag") => out.with_text(collection.token(collection.state().1)),
@@ -218,7 +300,6 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
             out.with_all(reports(&names.collect::<Vec<_>>()))
         }
         (namespace, _) if namespace != own => return None,
-        (_, "max-resource-size") => out.with_text(DOCUMENT_MAX_BYTES.to_string()),
         (_, "supported-collation-set") => out.with_all(
             ["i;ascii-casemap", "i;octet", "i;unicode-casemap"]
                 .map(|name| Element::new(own, "supported-collation").with_text(name)),
@@ -226,9 +307,12 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
         (CALDAV, "supported-calendar-component-set") => {
             out.with_all(COMPONENTS.map(|name| Element::new(CALDAV, "comp").with_attribute("name", name)))
         }
+        (CALDAV, "supported-rscale-set") => {
+            out.with(Element::new(own, "supported-rscale").with_text("GREGORIAN"))
+        }
         (CALDAV, "supported-calendar-data") => out.with(media("calendar-data", "text/calendar", "2.0")),
         (CARDDAV, "supported-address-data") => {
-            out.with_all(["3.0", "4.0"].map(|version| media("address-data-type", "text/vcard", version)))
+            out.with_all(card::VERSIONS.map(|version| media("address-data-type", "text/vcard", version)))
         }
         _ => return None,
     })

@@ -5,6 +5,8 @@
 
 use crate::context::{Context, OrFail, busy};
 use crate::http::{Answer, Call};
+use crate::scheduling::inbox::Delivery;
+use crate::scheduling::shared::Elsewhere;
 use crate::{Dav, User};
 use axum::body::Body;
 use axum::extract::Request;
@@ -12,10 +14,11 @@ use axum::response::Response;
 use estafette_dav::Error;
 use estafette_dav::multistatus::RESPONSE_MAX_BYTES;
 use estafette_http_proxy::HttpProxy;
-use estafette_mailbox::AccountRef;
+use estafette_mailbox::{AccountRef, DOCUMENT_MAX_BYTES};
 use estafette_mailstore::Location;
 use estafette_node::admission::Permit;
 use estafette_record::{Decode, Encode};
+use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,76 +34,145 @@ const PROXIED_MAX_BYTES: usize = 2 * RESPONSE_MAX_BYTES;
 /// Work in one account.
 pub(crate) enum Job {
     Call(Call),
-    /// An iTIP reply from an authenticated address.
-    Reply {
-        author: String,
-        text: String,
-    },
+    Task(Task),
+}
+
+/// A job that the server makes. No client can ask for one.
+#[rustfmt::skip]
+#[derive(Encode, Decode)]
+#[cbor(flat)]
+pub(crate) enum Task {
+    /// Applies a scheduling message.
+    #[n(0)] Deliver(#[n(0)] Delivery),
+    /// Finds the busy times between a start and an end, in seconds since 1970, without the event of a UID.
+    #[n(1)] Busy(#[n(0)] i64, #[n(1)] i64, #[n(2)] Option<String>),
+    /// Reads the user's properties of shared collections.
+    #[n(2)] Overlays,
+    /// Looks for a meeting that the user stores, or else deletes, in another account.
+    #[n(3)] Twin(#[n(0)] String, #[n(1)] bool),
+    /// Runs a step of an import.
+    #[n(8)] Import(#[n(0)] crate::import::store::Step),
+}
+
+/// Who works in which account.
+#[rustfmt::skip]
+#[derive(Clone, Encode, Decode)]
+pub(crate) struct Access {
+    #[n(0)] pub(crate) user: User,
+    /// The account, which is not the user's if the job concerns a shared collection.
+    #[n(1)] pub(crate) owner: AccountId,
+    /// A `DAV:prop` with the user's own properties for that collection.
+    #[n(2)] pub(crate) overlay: Option<String>,
+    #[n(3)] pub(crate) elsewhere: Elsewhere,
+}
+
+impl From<User> for Access {
+    fn from(user: User) -> Access {
+        Access { user, owner: user.account, overlay: None, elsewhere: Elsewhere::default() }
+    }
 }
 
 /// The origin of a proxied job.
 #[rustfmt::skip]
 #[derive(Clone, Encode, Decode)]
 pub(crate) struct Caller {
-    #[n(0)] user: User,
-    /// The author of a [`Job::Reply`], whose text is the body. No client can set it.
-    #[n(1)] reply_author: Option<String>,
+    #[n(0)] access: Access,
+    /// Whether the body is the record of a [`Task`].
+    #[n(1)] is_task: bool,
 }
 
 impl Dav {
     /// Runs a job here or on another node. `slot` is held until the work ends, even if the client has left.
-    pub(crate) async fn run(self: &Arc<Self>, user: User, job: Job, slot: Option<Permit>) -> Answer {
-        let result = match self.locate(user).await {
-            Ok(Location::Remote(at)) => self.forward(user, at, job).await,
-            Ok(location) => self.work(user, location, job, slot).await,
+    pub(crate) async fn run(self: &Arc<Self>, access: Access, job: Job, slot: Option<Permit>) -> Answer {
+        let result = match self.locate(access.owner).await {
+            Ok(Location::Remote(at)) => self.forward(access, at, job).await,
+            Ok(location) => self.work(access, location, job, slot).await,
             Err(error) => Err(error),
         };
         result.unwrap_or_else(Answer::from)
     }
 
-    async fn locate(&self, user: User) -> Result<Location, Error> {
-        let is_served =
-            self.mail.directory().read().account(user.account).is_some_and(|own| own.services.mailbox);
-        let at = self.mail.account_ref(user.account).filter(|_| is_served);
+    async fn locate(&self, account: AccountId) -> Result<Location, Error> {
+        let is_served = self.mail.directory().read().account(account).is_some_and(|own| own.services.mailbox);
+        let at = self.mail.account_ref(account).filter(|_| is_served);
         let at = at.ok_or_else(|| Error::http(403, "the account has no mailbox"))?;
         self.mail.open_account(at).await.or_fail()
     }
 
-    async fn work(
+    /// Runs `work` on a worker, in an account that this node has.
+    pub(crate) async fn in_account<T: Send + 'static>(
         self: &Arc<Self>,
-        user: User,
+        access: Access,
+        work: impl FnOnce(&mut Context) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let location = self.locate(access.owner).await?;
+        self.on_worker(access, location, work).await
+    }
+
+    pub(crate) async fn on_worker<T: Send + 'static>(
+        self: &Arc<Self>,
+        access: Access,
         location: Location,
-        job: Job,
-        slot: Option<Permit>,
-    ) -> Result<Answer, Error> {
+        work: impl FnOnce(&mut Context) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
         let at = match location {
             Location::Local(at) => at,
             Location::Remote(_) => return Err(Error::http(503, "the account is moving; try again")),
             Location::Deleted => return Err(Error::http(403, "the account is being deleted")),
         };
-        let claimant = self.mail.peers().claimant(user.account);
-        let reply_worker = match job {
-            Job::Reply { .. } => Some(
-                timeout(WORKER_TIMEOUT, self.reply_workers.acquire(claimant)).await.map_err(|_| busy())?,
-            ),
-            Job::Call(_) => None,
-        };
+        let claimant = self.mail.peers().claimant(access.user.account);
         let worker = timeout(WORKER_TIMEOUT, self.workers.admit(claimant)).await.map_err(|_| busy())?;
         let dav = Arc::clone(self);
-        let run = move || {
-            let _held = (reply_worker, slot);
-            Context::open(dav, user, at)?.run(&job)
-        };
+        let run = move || work(&mut Context::open(dav, access, at)?);
         worker.run(run).await.map_err(|_| Error::http(500, "internal error"))?
     }
 
-    async fn forward(&self, user: User, at: AccountRef, job: Job) -> Result<Answer, Error> {
-        let (reply_author, request) = match job {
-            Job::Call(call) => (None, call.into_request()),
-            Job::Reply { author, text } => (Some(author), Request::post(crate::ROOT).body(Body::from(text))),
+    async fn work(
+        self: &Arc<Self>,
+        access: Access,
+        location: Location,
+        job: Job,
+        slot: Option<Permit>,
+    ) -> Result<Answer, Error> {
+        let (owner, claimant) = (access.owner, self.mail.peers().claimant(access.user.account));
+        if owner != access.user.account {
+            // This node may not know yet of a grant, or of its revocation.
+            self.mail.peers().directory_barrier().await.map_err(|_| busy())?;
+        }
+        let reply_worker = match job {
+            Job::Task(Task::Deliver(_)) => Some(
+                timeout(WORKER_TIMEOUT, self.reply_workers.acquire(claimant)).await.map_err(|_| busy())?,
+            ),
+            _ => None,
+        };
+        let feed = match &job {
+            Job::Call(call) => Box::pin(self.fetch_for(&access, location, call)).await?,
+            Job::Task(_) => None,
+        };
+        let run = move |context: &mut Context| {
+            let _held = (reply_worker, slot);
+            let answer = context.run(&job)?;
+            if let Some(feed) = feed.filter(|_| answer.status == 201) {
+                context.store_first_fetch(feed);
+            }
+            Ok((answer, context.queued.take()))
+        };
+        let (answer, queued) = self.on_worker(access, location, run).await?;
+        if let Some(name) = queued {
+            self.await_attempt(owner, &name).await;
+        }
+        Ok(answer)
+    }
+
+    async fn forward(&self, access: Access, at: AccountRef, job: Job) -> Result<Answer, Error> {
+        let (is_task, request) = match job {
+            Job::Call(call) => (false, call.into_request()),
+            Job::Task(task) => {
+                (true, Request::post(crate::ROOT).body(Body::from(estafette_record::encode(&task))))
+            }
         };
         let request = request.map_err(|_| Error::http(400, "the request is invalid"))?;
-        let request = PROXY.request(&self.mail, at, Caller { user, reply_author }, request);
+        let request = PROXY.request(&self.mail, at, Caller { access, is_task }, request);
         let response = request.buffered(PROXIED_MAX_BYTES).await;
         response.map(Answer::from).map_err(|error| Error::http(error.status(), error.to_string()))
     }
@@ -108,20 +180,23 @@ impl Dav {
     /// Runs a job for another node, which holds the account's slot.
     pub(crate) fn serve_proxied(
         self: Arc<Self>,
-        caller: Caller,
+        Caller { access, is_task }: Caller,
         request: Request,
     ) -> BoxFuture<'static, Response> {
         Box::pin(async move {
-            let claimant = self.mail.peers().claimant(caller.user.account);
+            let claimant = self.mail.peers().claimant(access.user.account);
             let answer = async {
-                let call = Call::receive(request).await?;
-                let job = match caller.reply_author {
-                    Some(author) => {
-                        Job::Reply { author, text: String::from_utf8_lossy(call.body()?).into_owned() }
-                    }
-                    None => Job::Call(call),
+                let call =
+                    Call::receive(request, DOCUMENT_MAX_BYTES, (&self.proxied_bodies, claimant)).await?;
+                let job = match is_task {
+                    true => Job::Task(
+                        estafette_record::decode(call.content())
+                            .map_err(|_| Error::http(400, "the task is unknown"))?,
+                    ),
+                    false => Job::Call(call),
                 };
-                self.work(caller.user, self.locate(caller.user).await?, job, None).await
+                let location = self.locate(access.owner).await?;
+                self.work(access, location, job, None).await
             };
             self.respond(claimant, answer.await.unwrap_or_else(Answer::from), None)
         })

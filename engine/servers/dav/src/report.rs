@@ -1,18 +1,15 @@
 //! REPORT: multiget, queries, free-busy and synchronization. The Depth header is ignored, because
 //! clients disagree about it.
 
-use crate::collection::{Collection, bounds};
+use crate::collection::{Collection, extent};
 use crate::context::{Context, OrFail, not_found};
 use crate::http::{Answer, Call};
 use crate::properties::Resource;
 use crate::target::{Home, Target};
 use estafette_dav::multistatus::{Multistatus, status};
 use estafette_dav::request::{self, Report, Wanted};
-use estafette_dav::{Calendar, Condition, Error, TimeRange, Zone, card, free_busy};
+use estafette_dav::{Calendar, Condition, Error, PrincipalSearch, TimeRange, Zone, card, free_busy};
 use estafette_mailbox::Document;
-
-/// The most periods that a free-busy query collects.
-const PERIODS_MAX: usize = 200_000;
 
 /// One report on one collection.
 struct Run<'a> {
@@ -24,10 +21,15 @@ struct Run<'a> {
 }
 
 pub(crate) fn run(context: &Context, call: &Call, target: &Target) -> Result<Answer, Error> {
-    let (report, wanted) = request::report(call.body()?)?;
+    let (report, mut wanted) = request::report(call.body()?)?;
+    call.card_version().into_iter().for_each(|version| wanted.prefer_version(version));
     let unsupported = || Condition::REPORT.failed("the resource does not support this report");
     let (collection, member) = match (target, &report) {
-        (_, Report::PrincipalSearch(texts)) => return search_principals(context, texts, &wanted),
+        (_, Report::PrincipalSearch(search, limit)) if !context.is_guest() => {
+            return context.search_principals(target, (search, *limit), &wanted);
+        }
+        (_, Report::Searchable) => return Ok(Answer::xml(200, PrincipalSearch::searchable().to_document())),
+        (_, Report::Expand(properties)) => return context.expand_properties(target, properties),
         (Target::Collection(home, name), _) => (context.collection(*home, name)?, None),
         (Target::Object(home, name, member), _) => (context.collection(*home, name)?, Some(member)),
         _ => return Err(unsupported()),
@@ -54,9 +56,9 @@ pub(crate) fn run(context: &Context, call: &Call, target: &Target) -> Result<Ans
         (Report::Sync(since, limit), _) if member.is_none() => token = Some(run.sync(since, *limit)?),
         (Report::CalendarQuery(filter, _), Home::Calendars) => {
             let mut members = members()?;
-            members.retain(|(_, document)| filter.may_match(bounds(document)));
+            members.retain(|(_, document)| filter.may_match(extent(document)));
             run.query(members, None, |text| {
-                Calendar::parse(text).is_ok_and(|one| filter.matches(&one, zone.as_ref()))
+                Calendar::parse_message(text).is_ok_and(|one| filter.matches(&one, zone.as_ref()))
             })?;
         }
         (Report::CardQuery(filter, limit), Home::Books) => {
@@ -66,17 +68,6 @@ pub(crate) fn run(context: &Context, call: &Call, target: &Target) -> Result<Ans
         _ => return Err(unsupported()),
     }
     Ok(Answer::xml(207, run.out.finish(token)))
-}
-
-/// A user finds no principal but its own.
-fn search_principals(context: &Context, texts: &[String], wanted: &Wanted) -> Result<Answer, Error> {
-    let known = format!("{} {} {}", context.display_name(), context.name, context.addresses().join(" "))
-        .to_lowercase();
-    let mut out = Multistatus::default();
-    if texts.iter().all(|text| known.contains(&text.to_lowercase())) {
-        context.describe(&mut out, None, Resource::Fixed(&Target::Principal), wanted)?;
-    }
-    Ok(Answer::xml(207, out.finish(None)))
 }
 
 impl Run<'_> {
@@ -122,16 +113,7 @@ impl Run<'_> {
 
     fn free_busy(&self, members: Vec<(String, Document)>, range: TimeRange) -> Result<Answer, Error> {
         let mut periods = Vec::new();
-        for (name, document) in members.iter().filter(|(_, document)| range.overlaps(bounds(document))) {
-            self.context.check_time()?;
-            periods.extend(
-                Calendar::parse(&self.collection.text(self.context, name, document)?)?
-                    .busy(range, self.zone)?,
-            );
-            if periods.len() > PERIODS_MAX {
-                return Err(Condition::LIMITS.failed("too many events; ask for a shorter time range"));
-            }
-        }
+        self.context.add_busy((self.collection, &members), (range, self.zone), &mut periods)?;
         Ok(Answer::of(200, Home::Calendars.media_type(), free_busy(range, periods, crate::now())))
     }
 
@@ -152,8 +134,11 @@ impl Run<'_> {
             changes.extend(deleted.into_iter().map(|(change, name)| (name, (change, None))));
         }
         // A document that exists is newer than every deletion of its name.
-        let changed = collection.documents(context)?.into_iter().filter(|(_, one)| Some(one.change) > since);
-        changes.extend(changed.map(|(name, document)| (name, (document.change, Some(document)))));
+        let changed = match since {
+            Some(since) => context.view.changed_documents(&collection.key, since).or_fail()?,
+            None => collection.documents(context)?,
+        };
+        changes.extend(changed.into_iter().map(|(name, document)| (name, (document.change, Some(document)))));
         let mut changes: Vec<_> = changes.into_iter().collect();
         changes.sort_by_key(|(_, (change, _))| *change);
         let omitted = limit.and_then(|limit| changes.get(limit)).map(|(_, (change, _))| *change);

@@ -1,9 +1,12 @@
-//! The layout of URLs. Each one below a home names an account, which must be the user's own.
+//! The layout of URLs. Each one below a home names an account, which must be the user's own. A
+//! principal may also be that of a person in the user's directory.
 
-use crate::ROOT;
 use crate::context::{Context, not_found};
+use crate::principals::Listed;
+use crate::{Dav, ROOT};
 use estafette_dav::xml::{CALDAV, CARDDAV};
 use estafette_dav::{Condition, Error, path};
+use estafette_types::AccountId;
 
 /// The two kinds of collections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,20 +33,28 @@ impl Home {
     }
 }
 
+/// The URL of a home of the account with this username or address.
+pub(crate) fn home_url(home: Home, name: &str) -> String {
+    format!("{ROOT}{}/{}/", home.segment(), path::encode(name))
+}
+
 /// What a URL names, whether or not it exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
     /// The root, or a collection between it and the account's own.
     Root(String),
+    /// The user's principal.
     Principal,
+    /// The principal of another account.
+    Person(Listed),
     Home(Home),
     Collection(Home, String),
     Object(Home, String, String),
 }
 
-impl Context {
-    /// Returns the target of a URL, and the name of the account in it.
-    pub(crate) fn resolve(&self, url: &str) -> Result<(Option<String>, Target), Error> {
+impl Target {
+    /// Returns the name of the account in a URL, and its target.
+    pub(crate) fn parse(url: &str) -> Result<(Option<String>, Target), Error> {
         let segments = path::segments(url)?;
         let (area, name, rest) = match segments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
             ["dav"] => return Ok((None, Target::Root(String::new()))),
@@ -63,25 +74,38 @@ impl Context {
             }
             _ => return Err(not_found()),
         };
-        // An unknown name gets the same answer as that of another account.
-        if self
-            .dav
-            .mail
-            .directory()
-            .read()
-            .login(name)
-            .is_none_or(|login| login.account.id != self.user.account)
-        {
-            return Err(Condition::PRIVILEGES.failed("the URL is not that of this account"));
-        }
         Ok((Some(name.to_owned()), target))
+    }
+}
+
+impl Dav {
+    /// As [`Target::parse`], for a URL that must be the user's.
+    pub(crate) fn resolve(&self, user: AccountId, url: &str) -> Result<(Option<String>, Target), Error> {
+        let (name, target) = Target::parse(url)?;
+        // An unknown name gets the same answer as that of another account.
+        let is_foreign = |name: &str| {
+            self.mail.directory().read().login(name).is_none_or(|login| login.account.id != user)
+        };
+        if let Some(name) = name.as_deref().filter(|name| is_foreign(name)) {
+            let person = self.listed_at(user, name).filter(|_| target == Target::Principal);
+            let denied = || Condition::PRIVILEGES.failed("the URL is not that of this account");
+            return person.map(|person| (None, Target::Person(person))).ok_or_else(denied);
+        }
+        Ok((name, target))
+    }
+}
+
+impl Context {
+    pub(crate) fn resolve(&self, url: &str) -> Result<(Option<String>, Target), Error> {
+        self.dav.resolve(self.user.account, url)
     }
 
     pub(crate) fn href(&self, target: &Target) -> String {
-        let home = |home: &Home| format!("{ROOT}{}/{}/", home.segment(), path::encode(&self.name));
+        let home = |home: &Home| home_url(*home, &self.name);
         match target {
             Target::Root(rest) => format!("{ROOT}{rest}"),
             Target::Principal => format!("{ROOT}principals/{}/", path::encode(&self.name)),
+            Target::Person(person) => format!("{ROOT}principals/{}/", path::encode(&person.address)),
             Target::Home(kind) => home(kind),
             Target::Collection(kind, name) => format!("{}{}/", home(kind), path::encode(name)),
             Target::Object(kind, collection, name) => {

@@ -9,13 +9,18 @@ use estafette_mailbox::{AccountView, ObjectKind};
 use estafette_mailstore::AccountSession;
 use estafette_mime::{BodyDecoder, Kind, Scanner, Structure};
 use estafette_storage::{Blob, BlobHash, CHUNK_BYTES};
-use estafette_types::EmailId;
+use estafette_types::{AccountId, EmailId};
 use std::ops::Range;
 use std::sync::Arc;
 
 /// The largest attached message that is parsed although it has a transfer encoding, in bytes. Such a
 /// message must be decoded in memory.
 const ENCODED_MESSAGE_MAX_BYTES: u64 = 16 << 20;
+
+/// The value of an upload that `user` has made in `account`. Nobody else finds it (RFC 8620 §6.1).
+pub(crate) fn uploader(user: AccountId, account: AccountId) -> Vec<u8> {
+    if user == account { Vec::new() } else { user.0.to_be_bytes().to_vec() }
+}
 
 #[derive(Clone)]
 enum Origin {
@@ -176,6 +181,7 @@ impl Context {
             BlobRoot::Upload(number) => view
                 .object(ObjectKind::Upload, number)
                 .or_fail()?
+                .filter(|upload| upload.value == uploader(self.user.account, self.at.account))
                 .map(|upload| upload.blob.map(|held| held.hash)),
         };
         let mut content = match hash {

@@ -2,12 +2,14 @@
 //! there for the runtime to commit its edits.
 
 use crate::error::{OrFail, refused, unavailable};
+use crate::shared::{self, Forwarded};
 use crate::{Jmap, User};
 use estafette_jmap::{Budget, Capability, CreatedIds, Error, Object, Set, SetResponse};
 use estafette_mailbox::{AccountRef, AccountView, DataType, Edit, Outcome};
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Claimant, while_idle, yield_turn};
 use estafette_raft::NewBlob;
+use estafette_types::MailRights;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -49,7 +51,10 @@ pub(crate) type Deferred = BoxFuture<'static, Result<(), Error>>;
 pub(crate) struct Context {
     pub(crate) jmap: Arc<Jmap>,
     pub(crate) user: User,
+    /// The account of the calls. It is another than the user's if the user is a guest.
     pub(crate) at: AccountRef,
+    /// The rights of a guest; `None` in the user's own account.
+    pub(crate) rights: Option<Arc<MailRights>>,
     pub(crate) using: Vec<Capability>,
     pub(crate) created: CreatedIds,
     pub(crate) budget: Budget,
@@ -58,25 +63,39 @@ pub(crate) struct Context {
     pub(crate) implicit: Option<Object>,
     /// The rest of the current call. Its error replaces the response of that call.
     pub(crate) deferred: Option<Deferred>,
+    /// The work of the current call in other accounts. Its responses replace that of the call.
+    pub(crate) forwarded: Option<Forwarded>,
     claimant: Claimant,
     deadline: Instant,
     runtime: Handle,
 }
 
 impl Jmap {
+    /// The memory for the responses to one request.
+    pub(crate) fn budget(&self, claimant: Claimant) -> Budget {
+        let memory = self.responses.empty_permit(claimant);
+        Budget::of(move |bytes| memory.try_grow(bytes).is_ok())
+    }
+
+    /// The rights of `user` in an account; `None` in its own.
+    pub(crate) fn guest_rights(&self, user: User, at: AccountRef) -> Option<Arc<MailRights>> {
+        (at.account != user.account).then(|| Arc::new(self.rights(at.account, user.account)))
+    }
+
     /// Begins a request that uses the shares of `claimant`.
     pub(crate) fn context(self: &Arc<Self>, claimant: Claimant, user: User, at: AccountRef) -> Context {
-        let memory = self.responses.empty_permit(claimant);
         Context {
             jmap: Arc::clone(self),
             user,
             at,
+            rights: self.guest_rights(user, at),
             using: Vec::new(),
             created: CreatedIds::default(),
-            budget: Budget::of(move |bytes| memory.try_grow(bytes).is_ok()),
+            budget: self.budget(claimant),
             writes: Writes::none(),
             implicit: None,
             deferred: None,
+            forwarded: None,
             claimant,
             deadline: Instant::now() + REQUEST_TIMEOUT,
             runtime: Handle::current(),
@@ -120,10 +139,15 @@ impl Context {
         }
     }
 
-    /// A snapshot with all changes from before the request, and with the request's own.
+    /// A snapshot with all changes from before the request, and with the request's own. A guest's has
+    /// only what is shared.
     pub(crate) fn view(&self) -> Result<AccountView, Error> {
         self.check_time()?;
-        self.mail().account_view(self.at).or_fail()
+        let view = self.mail().account_view(self.at).or_fail()?;
+        Ok(match &self.rights {
+            Some(rights) => view.restricted(rights),
+            None => view,
+        })
     }
 
     /// Brings the local directory up to date.
@@ -150,8 +174,36 @@ impl Context {
         response.finish(&self.writes.old.to_string(), &self.writes.new.to_string())
     }
 
-    /// Commits edits, if the type is in `state` or none is given.
+    /// Commits edits, if the type is in `state` or none is given. A guest needs the rights for all of them.
     pub(crate) fn edit(
+        &mut self,
+        state: Option<u64>,
+        edits: Vec<Edit>,
+        blobs: Vec<NewBlob>,
+    ) -> Result<Vec<Outcome>, Error> {
+        let edits = shared::permit(self, edits)?.into_iter().collect::<Result<_, _>>()?;
+        self.commit(state, edits, blobs)
+    }
+
+    /// Commits the edits of emails that the user may make, and returns the result of each.
+    pub(crate) fn edit_each(
+        &mut self,
+        edits: Vec<Edit>,
+        blobs: Vec<NewBlob>,
+    ) -> Result<Vec<Result<Outcome, Error>>, Error> {
+        let (mut permitted, mut denials) = (Vec::new(), Vec::new());
+        for checked in shared::permit(self, edits)? {
+            denials.push(checked.map(|edit| permitted.push(edit)));
+        }
+        let mut outcomes = self.commit(None, permitted, blobs)?.into_iter();
+        let mut next = |()| match outcomes.next() {
+            Some(Outcome::Refused(refusal)) => Err(refused(refusal, "mailboxIds")),
+            outcome => outcome.ok_or(estafette_mailstore::Error::Unexpected).or_fail(),
+        };
+        Ok(denials.into_iter().map(|denial| denial.and_then(&mut next)).collect())
+    }
+
+    fn commit(
         &mut self,
         state: Option<u64>,
         edits: Vec<Edit>,

@@ -5,7 +5,8 @@
 //! of the change log, and a digest of what the directory contributes. Stored addresses follow the
 //! later renames of the customer's domains.
 //!
-//! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089).
+//! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089). A guest
+//! cannot add one, because it would outlast the guest's rights.
 
 use crate::account_call::{AccountCall, answer, ask};
 use crate::context::{Context, decode_record, encode_record};
@@ -71,7 +72,7 @@ impl Stored {
         let (mut identity, directory) = (self.identity, context.mail().directory().read());
         let listed = identity.reply_to.iter_mut().chain(&mut identity.bcc).flatten();
         for email in listed.map(|one| &mut one.email).chain([&mut identity.email]) {
-            if let Some(renamed) = directory.renamed(context.user.account, email, self.stored_ms) {
+            if let Some(renamed) = directory.renamed(context.at.account, email, self.stored_ms) {
                 *email = renamed.to_string();
             }
         }
@@ -147,7 +148,7 @@ pub(crate) fn state(mail: &MailStore, view: &AccountView) -> String {
 
 /// All identities, and their state.
 fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, String), Error> {
-    let mut all = derived(context.mail(), context.user.account);
+    let mut all = derived(context.mail(), context.at.account);
     let state = state_of(view.states().of(IDENTITIES), &all);
     let mut records = Vec::new();
     for (id, record) in view.objects(ObjectKind::Identity).or_fail()? {
@@ -164,7 +165,14 @@ fn all(context: &Context, view: &AccountView) -> Result<(Vec<(u64, Identity)>, S
         stored.remove(id).into_iter().for_each(|edited| *identity = edited);
     }
     all.extend(stored.into_iter().filter(|(id, _)| id & DERIVED == 0));
+    all.retain(|(_, identity)| is_shown(context, &identity.email));
     Ok((all, state))
+}
+
+/// A guest may use the addresses that the account owns, but not those that were granted to the account.
+fn is_shown(context: &Context, email: &str) -> bool {
+    let is_owned = |address: Address| context.mail().directory().read().owns(context.at.account, &address);
+    context.rights.is_none() || Address::parse(email).is_ok_and(is_owned)
 }
 
 /// Lists the addresses in `bcc` and `replyTo` of an account's identities. They may be malformed.
@@ -209,7 +217,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {
     let call = Changes::parse(arguments)?;
     context.directory_barrier()?;
-    let derived = derived(context.mail(), context.user.account);
+    let derived = derived(context.mail(), context.at.account);
     let logged = call.since.split('-').next().unwrap_or_default();
     if logged.parse().ok().is_none_or(|logged| state_of(logged, &derived) != call.since) {
         return Err(Error::unknown_state());
@@ -223,6 +231,9 @@ pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object
 fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> Result<(), Error> {
     let (before, after) = (old.destinations(), identity.destinations());
     if !after.is_subset(&before) {
+        if context.rights.is_some() {
+            return Err(Error::new("forbidden", "only the owner of the account may add to bcc and replyTo"));
+        }
         let added = after.difference(&before).filter_map(|(_, text)| Address::parse(text).ok());
         let edit = CredentialEdit::AnnounceIdentity(added.take(ANNOUNCED_MAX).collect());
         change_directory(context, edit.of(context.user.account))?;
@@ -235,7 +246,8 @@ fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> R
 fn create(context: &mut Context, properties: Object) -> Result<Object, Error> {
     let identity = Identity::parse(properties.clone())?;
     let address = Address::parse(&identity.email).map_err(|error| Error::property("email", error))?;
-    if !context.mail().directory().read().may_send_as(context.user.account, &address) {
+    let may_send = context.mail().directory().read().may_send_as(context.at.account, &address);
+    if !may_send || !is_shown(context, &identity.email) {
         return Err(Error::new("forbiddenFrom", format!("the account may not send as {address}")));
     }
     let id = u64::from_be_bytes(random()?) & !DERIVED;
@@ -271,7 +283,7 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     let set = Set::parse(&mut arguments)?;
     arguments.finish()?;
     context.directory_barrier()?;
-    let (view, derived) = (context.view()?, derived(context.mail(), context.user.account));
+    let (view, derived) = (context.view()?, derived(context.mail(), context.at.account));
     set.require_state(&state_of(view.states().of(IDENTITIES), &derived))?;
     context.begin(&view, IDENTITIES, set.if_in_state.is_some());
     let mut response = SetResponse::default();

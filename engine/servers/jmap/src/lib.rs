@@ -5,20 +5,23 @@
 //! order on a blocking thread, after one read barrier.
 //!
 //! Invariants:
-//! - A login reaches only its own account. Every ID, also that of a blob, is looked up in it.
+//! - A login reaches its own account, and what is shared with it (`shared`). Every ID, also that of a
+//!   blob, is looked up in the account of its call.
 //! - Nothing but the account's rows and the directory outlives a request, so any node can serve the
 //!   next one.
 //! - Submitted mail passes the same checks and limits as that of SMTP submission.
 //!
 //! ```no_run
+//! use estafette_auth::SignIns;
 //! use estafette_smtp_server::Inbound;
 //! use estafette_jmap_server::Jmap;
 //! use estafette_egress::Net;
 //! use estafette_reactor::Current;
 //! use estafette_node::job::Jobs;
+//! use std::sync::Arc;
 //!
-//! fn start(inbound: &Current<Inbound>, net: &Net, jobs: &mut Jobs) -> std::sync::Arc<Jmap> {
-//!     Jmap::start(inbound, net, jobs)
+//! fn start(inbound: &Current<Inbound>, net: &Net, sign_ins: &Arc<SignIns>, jobs: &mut Jobs) -> Arc<Jmap> {
+//!     Jmap::start(inbound, net, sign_ins, jobs)
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -35,8 +38,11 @@ mod mdn;
 mod methods;
 mod quota;
 mod settings;
+mod shared;
 mod snooze;
+mod states;
 mod submission;
+mod subscription;
 mod unsubscribe;
 mod vacation;
 
@@ -44,6 +50,7 @@ pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 pub use identity::identity_destinations;
 pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 
+use estafette_auth::{Fingerprint, SignIns};
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Pool, Shares, Workers};
@@ -52,7 +59,7 @@ use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 /// The most requests whose methods run at once on a node. Each occupies a blocking thread.
@@ -71,6 +78,7 @@ pub struct Jmap {
     bodies: Pool,
     responses: Pool,
     slots: http::Slots,
+    pusher: subscription::Pusher,
 }
 
 /// The author of a request.
@@ -83,6 +91,15 @@ pub struct User {
     #[n(1)] pub client: IpAddr,
     /// Whether the credential allows no changes.
     #[n(2)] pub is_read_only: bool,
+    /// The credential, to which push subscriptions belong; `None` for the server's own work.
+    #[n(3)] pub credential: Option<Fingerprint>,
+}
+
+impl User {
+    /// The server itself, as it works in an account.
+    fn server(account: AccountId) -> User {
+        User { account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false, credential: None }
+    }
 }
 
 /// An authenticated request, as the node that has the client's connection sees it.
@@ -97,9 +114,14 @@ pub struct Login {
 }
 
 impl Jmap {
-    /// Starts serving the requests that other nodes proxy here, sending delayed mail and waking snoozed
-    /// mail, until the jobs stop.
-    pub fn start(inbound: &Current<Inbound>, net: &Net, jobs: &mut Jobs) -> Arc<Jmap> {
+    /// Starts serving the requests that other nodes proxy here, sending delayed mail, waking snoozed
+    /// mail and pushing changes, until the jobs stop.
+    pub fn start(
+        inbound: &Current<Inbound>,
+        net: &Net,
+        sign_ins: &Arc<SignIns>,
+        jobs: &mut Jobs,
+    ) -> Arc<Jmap> {
         let jmap = Arc::new(Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
@@ -108,11 +130,13 @@ impl Jmap {
             bodies: Pool::new("jmap-bodies", BODIES),
             responses: Pool::new("jmap-responses", RESPONSES),
             slots: http::Slots::new(),
+            pusher: subscription::Pusher::new(sign_ins),
         });
         http::PROXY.serve(&jmap.mail, &jmap, Jmap::serve_proxied);
         identity::serve_destinations(&jmap);
         submission::serve_scheduled(&jmap);
         submission::start_schedule(&jmap, jobs);
+        subscription::start(&jmap, jobs);
         jmap
     }
 

@@ -8,7 +8,7 @@ use estafette_jmap::{
     collation_key, object, patched,
 };
 use estafette_mailbox::{AccountView, DataType, Edit, Mailbox, Outcome, SpecialUse};
-use estafette_types::MailboxId;
+use estafette_types::{MailboxId, Rights};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +24,20 @@ fn name(mailbox: &Mailbox) -> &str {
     if mailbox.path.is_inbox() { "Inbox" } else { &mailbox.name }
 }
 
-fn render(mailbox: &Mailbox, may_write: bool) -> Object {
-    let (totals, may_change) = (&mailbox.row.totals, may_write && !mailbox.path.is_inbox());
+/// The mailboxes that the user sees. Their subscriptions are the owner's, so a guest's are all on.
+fn listed(context: &Context, view: &AccountView) -> Result<Vec<Mailbox>, Error> {
+    let mut all = view.mailboxes().or_fail()?;
+    all.iter_mut().for_each(|one| one.subscribed |= context.rights.is_some());
+    Ok(all)
+}
+
+fn render(context: &Context, mailbox: &Mailbox) -> Object {
+    let (rights, may_submit) = match &context.rights {
+        Some(rights) => (rights.on(mailbox.id), crate::shared::may_send(rights)),
+        None => (Rights::ALL, true),
+    };
+    let may = |needed: Rights| !context.user.is_read_only && rights.has(needed);
+    let (totals, may_change) = (&mailbox.row.totals, may(Rights::DELETE_MAILBOX) && !mailbox.path.is_inbox());
     object(json!({
         "id": Id::Mailbox.of(mailbox.id.0),
         "name": name(mailbox),
@@ -37,9 +49,11 @@ fn render(mailbox: &Mailbox, may_write: bool) -> Object {
         "totalThreads": totals.threads,
         "unreadThreads": totals.unread_threads,
         "myRights": {
-            "mayReadItems": true, "mayAddItems": may_write, "mayRemoveItems": may_write,
-            "maySetSeen": may_write, "maySetKeywords": may_write, "mayCreateChild": may_write,
-            "mayRename": may_change, "mayDelete": may_change, "maySubmit": may_write,
+            "mayReadItems": rights.has(Rights::READ), "mayAddItems": may(Rights::INSERT),
+            "mayRemoveItems": may(Rights::REMOVE), "maySetSeen": may(Rights::SEEN),
+            "maySetKeywords": may(Rights::WRITE), "mayCreateChild": may(Rights::CREATE),
+            "mayRename": may_change, "mayDelete": may_change,
+            "maySubmit": may_submit && !context.user.is_read_only,
         },
         "isSubscribed": mailbox.subscribed,
     }))
@@ -53,7 +67,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let call = Get::parse(&mut arguments, &context.created)?;
     arguments.finish()?;
     let view = context.view()?;
-    let all = view.mailboxes().or_fail()?.iter().map(|one| render(one, !context.user.is_read_only)).collect();
+    let all = listed(context, &view)?.iter().map(|one| render(context, one)).collect();
     call.among(all, &[&COUNTS[..], &OTHERS[..]].concat(), &state(&view), &context.budget)
 }
 
@@ -148,13 +162,13 @@ impl Query {
 pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let window = Window::parse(&mut arguments, Id::Mailbox)?;
     let (query, view) = (Query::parse(context, arguments)?, context.view()?);
-    window.among(&query.results(&view.mailboxes().or_fail()?), &state(&view))
+    window.among(&query.results(&listed(context, &view)?), &state(&view))
 }
 
 pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = QueryChanges::parse(&mut arguments, Id::Mailbox)?;
     let (query, view) = (Query::parse(context, arguments)?, context.view()?);
-    let (all, set) = (view.mailboxes().or_fail()?, all_changes_since(&view, DataType::Mailbox, &call.since)?);
+    let (all, set) = (listed(context, &view)?, all_changes_since(&view, DataType::Mailbox, &call.since)?);
     let mut moved = if set.counts_only { BTreeSet::new() } else { touched(&set) };
     for one in all.iter().filter(|_| query.sort_as_tree || query.filter_as_tree) {
         if one.parent.is_some_and(|parent| moved.contains(&u64::from(parent.0))) {
@@ -211,8 +225,9 @@ impl Wanted {
 
 /// The properties of a mailbox that differ from what the client expects.
 fn unexpected(context: &Context, id: MailboxId, expected: &Object) -> Result<Object, Error> {
-    let all = context.view()?.mailboxes().or_fail()?;
-    let mut properties = all.iter().find(|one| one.id == id).map(|one| render(one, true)).unwrap_or_default();
+    let all = listed(context, &context.view()?)?;
+    let mut properties =
+        all.iter().find(|one| one.id == id).map(|one| render(context, one)).unwrap_or_default();
     properties.retain(|name, value| expected.get(name) != Some(value));
     Ok(properties)
 }
@@ -251,15 +266,20 @@ fn create(context: &mut Context, properties: &Object) -> Result<Object, Error> {
     let Outcome::Mailbox(id) = place(context, edit, wanted.parent.flatten(), &name)? else {
         return Err(estafette_mailstore::Error::Unexpected).or_fail();
     };
+    if let Some(parent) = wanted.parent.flatten() {
+        let account = context.at.account;
+        context.wait(|mail| async move { mail.inherit_grants(account, parent, vec![id]).await })?;
+        context.rights = context.jmap.guest_rights(context.user, context.at);
+    }
     let mut created = unexpected(context, id, properties)?;
     created.insert("id".to_owned(), Id::Mailbox.of(id.0).into());
     Ok(created)
 }
 
 fn update(context: &mut Context, id: &str, patch: Object) -> Result<Object, Error> {
-    let all = context.view()?.mailboxes().or_fail()?;
+    let all = listed(context, &context.view()?)?;
     let mailbox = find(&all, context, id).ok_or_else(Error::not_found)?;
-    let changed = patched(&render(mailbox, true), patch)?;
+    let changed = patched(&render(context, mailbox), patch)?;
     let Wanted { parent, name, special_use, subscribed, sort_order } =
         Wanted::parse(context, &all, changed.clone())?;
     if mailbox.path.is_inbox() && (parent.is_some() || name.is_some() || special_use.is_some()) {
@@ -303,10 +323,14 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     set.destroy.sort_by_cached_key(|id| {
         std::cmp::Reverse(find(&all, context, id).map(|one| one.path.as_str().len()))
     });
+    let (at, destroys) = (context.at, !set.destroy.is_empty());
     for id in set.destroy {
         let edit = find(&all, context, &id).map(|one| Edit::DestroyMailbox { id: one.id, with_emails });
         let outcome = edit.ok_or_else(Error::not_found).and_then(|edit| context.edit_one(None, edit));
         response.destroy(context.created.resolve(&id), outcome.map(drop))?;
+    }
+    if destroys {
+        context.wait(|mail| async move { mail.prune_grants(at).await })?;
     }
     Ok(context.finish_set(response))
 }

@@ -225,7 +225,7 @@ fn submit(context: &mut Context, receipt: Receipt) -> Result<(EmailId, Object), 
     let (inbound, user) = (context.jmap.inbound.get(), context.user);
     let outcome = context.wait(|_| async move {
         let submitter = Submitter { account: user.account, client: user.client, envelope: &envelope };
-        inbound.submit_composed("jmap", submitter, content).await
+        inbound.submit_composed("jmap", submitter, content, None).await
     })?;
     let Err(rejected) = outcome else { return Ok((email, properties)) };
     if !rejected.may_be_delivered() {
@@ -266,7 +266,7 @@ pub(crate) fn send(context: &mut Context, mut arguments: Fields) -> Result<Objec
         }
     }
     if !update.is_empty() {
-        let account = Id::Account.of(context.user.account.0);
+        let account = Id::Account.of(context.at.account.0);
         context.implicit = Some(object(json!({"accountId": account, "update": update})));
     }
     let [sent, not_sent] = [sent, not_sent].map(|all| Some(all).filter(|all| !all.is_empty()));

@@ -2,11 +2,10 @@
 
 use crate::context::{Context, Deferred, Writes};
 use crate::error::OrFail;
+use crate::shared::{self, Answer, Forwarded};
 use crate::{email, identity, mailbox, quota, submission, vacation};
 use estafette_jmap::Capability::{self, Core, Mail, Quota, Submission, Vacation};
-use estafette_jmap::{
-    Changes, Error, Fields, Get, Id, Invocation, Object, Request, Set, SetResponse, resolve_references,
-};
+use estafette_jmap::{Changes, Error, Fields, Id, Invocation, Object, Request, resolve_references};
 use estafette_mailbox::{AccountView, ChangeSet, DataType};
 use estafette_node::admission::yield_turn;
 use estafette_storage::rows_read;
@@ -20,9 +19,9 @@ type Handler = fn(&mut Context, Fields) -> Result<Object, Error>;
 
 const METHODS: &[(&str, Capability, Handler)] = &[
     ("Core/echo", Core, |_, arguments| Ok(arguments.rest())),
-    ("Blob/copy", Core, copy),
-    ("PushSubscription/get", Core, get_subscriptions),
-    ("PushSubscription/set", Core, set_subscriptions),
+    ("Blob/copy", Core, shared::copy_blobs),
+    ("PushSubscription/get", Core, crate::subscription::get),
+    ("PushSubscription/set", Core, crate::subscription::set),
     ("Mailbox/get", Mail, mailbox::get),
     ("Mailbox/changes", Mail, mailbox::changes),
     ("Mailbox/query", Mail, mailbox::query),
@@ -35,7 +34,7 @@ const METHODS: &[(&str, Capability, Handler)] = &[
     ("Email/query", Mail, email::query),
     ("Email/queryChanges", Mail, email::query_changes),
     ("Email/set", Mail, email::set),
-    ("Email/copy", Mail, copy),
+    ("Email/copy", Mail, shared::copy_emails),
     ("Email/import", Mail, email::import),
     ("Email/parse", Mail, email::parse),
     ("SearchSnippet/get", Mail, email::get_snippets),
@@ -69,26 +68,32 @@ pub(crate) struct Calls {
     rest: std::vec::IntoIter<Invocation>,
     responses: Vec<Invocation>,
     returns_ids: bool,
+    /// The method and the ID of a call that was forwarded, with its outcome.
+    returned: Option<(&'static str, String, Result<Answer, Error>)>,
 }
 
-/// A call that waits for a remote host.
-pub(crate) struct Suspended {
-    name: &'static str,
-    id: String,
-    result: Result<Object, Error>,
-    deferred: Deferred,
+/// A call that goes on without a worker.
+pub(crate) enum Suspended {
+    /// It waits for a remote host.
+    Deferred { name: &'static str, id: String, result: Result<Object, Error>, deferred: Deferred },
+    /// It works in other accounts.
+    Forwarded { name: &'static str, id: String, forwarded: Forwarded },
 }
 
 impl Calls {
     pub(crate) fn begin(context: &mut Context, request: Request) -> Calls {
         let returns_ids = request.created_ids.is_some();
         (context.using, context.created) = (request.using, request.created_ids.unwrap_or_default());
-        Calls { rest: request.calls.into_iter(), responses: Vec::new(), returns_ids }
+        Calls { rest: request.calls.into_iter(), responses: Vec::new(), returns_ids, returned: None }
     }
 
     /// Runs the calls to the end, or up to one that the caller must [complete](Calls::complete).
     pub(crate) fn run(&mut self, context: &mut Context) -> Option<Suspended> {
         let responses = &mut self.responses;
+        if let Some((name, id, answer)) = self.returned.take() {
+            let adopted = answer.and_then(|answer| adopt(context, &id, answer));
+            responses.extend(adopted.unwrap_or_else(|error| vec![response(name, &id, Err(error))]));
+        }
         for Invocation { name, mut arguments, id } in self.rest.by_ref() {
             yield_turn();
             let is_known = |(known, needs, _): &&(&str, Capability, Handler)| {
@@ -102,7 +107,10 @@ impl Calls {
             let result = resolve_references(&mut arguments, responses, &context.budget);
             let result = result.and_then(|()| call(context, name, handler, arguments));
             if let Some(deferred) = context.deferred.take() {
-                return Some(Suspended { name, id, result, deferred });
+                return Some(Suspended::Deferred { name, id, result, deferred });
+            }
+            if let Some(forwarded) = context.forwarded.take() {
+                return Some(Suspended::Forwarded { name, id, forwarded });
             }
             responses.push(response(name, &id, result));
             // This call runs whatever `using` says, because clients rely on it to file the sent message.
@@ -113,10 +121,15 @@ impl Calls {
         None
     }
 
-    /// Waits for the rest of a call, and adds its response.
-    pub(crate) async fn complete(&mut self, Suspended { name, id, result, deferred }: Suspended) {
-        let result = deferred.await.and(result);
-        self.responses.push(response(name, &id, result));
+    /// Waits for the rest of a call. The caller must then [run](Calls::run) the calls again.
+    pub(crate) async fn complete(&mut self, call: Suspended) {
+        match call {
+            Suspended::Deferred { name, id, result, deferred } => {
+                let result = deferred.await.and(result);
+                self.responses.push(response(name, &id, result));
+            }
+            Suspended::Forwarded { name, id, forwarded } => self.returned = Some((name, id, forwarded.await)),
+        }
     }
 
     /// Returns the response object without `sessionState`.
@@ -143,23 +156,39 @@ fn response(method: &'static str, id: &str, result: Result<Object, Error>) -> In
     Invocation { name: name.to_owned(), arguments, id: id.to_owned() }
 }
 
+/// Makes the responses from other accounts those of the call `id`.
+fn adopt(context: &mut Context, id: &str, answer: Answer) -> Result<Vec<Invocation>, Error> {
+    context.created = answer.created_ids;
+    let adopted = answer.method_responses.into_iter().map(|(name, body, _)| {
+        let arguments = estafette_jmap::object(context.budget.charge(body.into())?);
+        Ok(Invocation { name, arguments, id: id.to_owned() })
+    });
+    adopted.collect()
+}
+
+/// Whether a method of an account changes that account.
+pub(crate) fn is_change(method: &str) -> bool {
+    ["/set", "/import", "/copy", "/send"].iter().any(|verb| method.ends_with(verb))
+}
+
 fn call(
     context: &mut Context,
     name: &'static str,
     handler: Handler,
     arguments: Object,
 ) -> Result<Object, Error> {
-    let (began, account) = (Instant::now(), Id::Account.of(context.user.account.0));
+    let (began, account) = (Instant::now(), Id::Account.of(context.at.account.0));
     let mut arguments = Fields::arguments(arguments);
     let has_account = !name.starts_with("Core/") && !name.starts_with("PushSubscription/");
-    if has_account && arguments.require::<String>("accountId")? != account {
-        return Err(Error::new("accountNotFound", "the session object lists the only account"));
+    let named = has_account.then(|| arguments.require::<String>("accountId")).transpose()?;
+    if let Some(other) = named.filter(|named| *named != account) {
+        return shared::forward(context, name, &other, arguments.rest());
     }
-    let is_change =
-        has_account && ["/set", "/import", "/copy", "/send"].iter().any(|verb| name.ends_with(verb));
+    let is_change = has_account && is_change(name);
     if context.user.is_read_only && is_change {
         return Err(Error::new("accountReadOnly", "the token allows no changes"));
     }
+    let (arguments, suffix) = shared::enter(context, name, is_change, arguments)?;
     context.writes = Writes::none();
     let rows_before = rows_read();
     let result = handler(context, arguments);
@@ -168,6 +197,9 @@ fn call(
     metrics::histogram!("estafette_jmap_call_duration_seconds", "method" => name).record(began.elapsed());
     match result {
         Ok(mut body) => {
+            if let Some(suffix) = suffix {
+                shared::mark_states(&mut body, &suffix);
+            }
             body.extend(has_account.then(|| ("accountId".to_owned(), account.into())));
             Ok(body)
         }
@@ -203,39 +235,4 @@ fn changes(context: &mut Context, arguments: Fields, of: DataType, id: Id) -> Re
     let call = Changes::parse(arguments)?;
     let set = changes_since(&context.view()?, of, &call.since, call.max)?;
     Ok(call.response(&set.state.to_string(), set.more, id, [set.created, set.updated, set.destroyed]))
-}
-
-/// `/copy` is between two accounts (RFC 8620 §5.4 and §6.3), and a session has one.
-fn copy(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    if arguments.require::<String>("fromAccountId")? == Id::Account.of(context.user.account.0) {
-        return Err(Error::argument(
-            "fromAccountId",
-            "must differ from accountId; change mailboxIds instead",
-        ));
-    }
-    Err(Error::new("fromAccountNotFound", "the session object lists the only account"))
-}
-
-fn get_subscriptions(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    let Get { ids, properties } = Get::parse(&mut arguments, &context.created)?;
-    arguments.finish()?;
-    if properties.iter().flatten().any(|name| name == "url" || name == "keys") {
-        return Err(Error::new("forbidden", "url and keys are never returned"));
-    }
-    let ids = ids.unwrap_or_default();
-    Ok(estafette_jmap::object(serde_json::json!({"list": [], "notFound": ids})))
-}
-
-/// The server makes no requests to addresses that users name (RFC 8620 §8.6).
-fn set_subscriptions(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    let (set, mut response) = (Set::parse(&mut arguments)?, SetResponse::default());
-    let forbidden = Error::new("forbidden", "push subscriptions are not offered; use eventSourceUrl");
-    set.create
-        .keys()
-        .try_for_each(|key| response.create(key, Err(forbidden.clone()), &mut context.created))?;
-    set.update.keys().try_for_each(|id| response.update(id, Err(Error::not_found())))?;
-    set.destroy.iter().try_for_each(|id| response.destroy(id, Err(Error::not_found())))?;
-    let mut body = response.finish("", "");
-    body.retain(|name, _| !name.ends_with("State"));
-    Ok(body)
 }

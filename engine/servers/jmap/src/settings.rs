@@ -35,6 +35,11 @@ pub(crate) fn state(mail: &MailStore, account: AccountId) -> String {
     state_of(current(mail, account))
 }
 
+/// Whether the user has switched the notification of new mail on.
+pub(crate) fn wants_notifications(mail: &MailStore, account: AccountId) -> bool {
+    current(mail, account).get("notifications") == Some(&Value::Bool(true))
+}
+
 pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = Get::parse(&mut arguments, &context.created)?;
     arguments.finish()?;

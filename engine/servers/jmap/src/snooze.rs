@@ -59,7 +59,8 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
             "mailboxId": Id::Mailbox.of(record.mailbox), "isAwake": record.is_awake,
         }))
     };
-    let list = all(&view)?.into_iter().map(render).collect();
+    // A snooze names an email and a mailbox, which a guest may not see.
+    let list = all(&view)?.into_iter().filter(|_| !view.is_partial()).map(render).collect();
     call.among(list, &PROPERTIES, &view.states().of(SNOOZES).to_string(), &context.budget)
 }
 
@@ -112,13 +113,16 @@ pub(crate) fn wake_due(context: &mut Context) -> Result<(), Error> {
     let mut edits = Vec::new();
     for (id, record) in due.take(BATCH_EMAILS) {
         let (email, mailbox) = (EmailId(id), MailboxId(record.mailbox));
-        if !view.email(email).or_fail()?.is_some_and(|email| email.mailboxes().contains(&mailbox)) {
+        let within = view.email(email).or_fail()?.map(|email| email.mailboxes()).unwrap_or_default();
+        if !within.contains(&mailbox) {
             edits.push(Edit::DestroyObject { kind: KIND, id });
             continue;
         }
         let seen = Flags { system: SystemFlags::SEEN, ..Flags::default() };
-        edits.push(Edit::UpdateEmail {
+        // The return is no judgement of the owner's, so it must not train the spam filter.
+        edits.push(Edit::UpdateCopies {
             id: email,
+            within,
             flags: Patch { clear: false, add: Flags::default(), remove: seen },
             mailboxes: Patch { clear: false, add: vec![inbox], remove: vec![mailbox] },
         });

@@ -64,7 +64,7 @@ impl Pipeline<'_> {
         self.update_filter(completed);
     }
 
-    /// Shows mail whose author is known to a higher layer, which applies the replies to invitations.
+    /// Shows mail whose author is known to a higher layer, which applies its scheduling messages.
     fn update_observer(&self, Completed { blob, scan, groups, recipients, delivered, .. }: &Completed<'_>) {
         let (blob, scan) = (blob.as_ref(), scan.as_deref().filter(|_| self.client.identity.is_none()));
         let author = scan.filter(|scan| scan.is_author_authenticated).map(|scan| scan.author.as_str());

@@ -170,7 +170,8 @@ impl Inbound {
         if reply.is_positive() { Ok(reply.to_string()) } else { Err(Rejected::Message(reply)) }
     }
 
-    /// Submits a message that the server has written for a user. `name` is the protocol in the log.
+    /// Submits a message that the server has written for a user. `name` is the protocol in the log. With a
+    /// `queue_id`, a retry is as safe as that of [`Inbound::submit`].
     ///
     /// # Errors
     /// [`Rejected`].
@@ -179,8 +180,12 @@ impl Inbound {
         name: &'static str,
         submitter: Submitter<'_>,
         content: NewBlob,
+        queue_id: Option<[u8; 16]>,
     ) -> Result<(), Rejected> {
-        let (service, peer, envelope) = Box::pin(self.open_transaction(name, submitter)).await?;
+        let (mut service, peer, envelope) = Box::pin(self.open_transaction(name, submitter)).await?;
+        if let Some(queue_id) = queue_id {
+            service.set_queue_id(QueueId(queue_id));
+        }
         let reply =
             Box::pin(self.transfer(service, peer, envelope, content)).await.map_err(Rejected::Message)?;
         if reply.is_positive() { Ok(()) } else { Err(Rejected::Message(reply)) }

@@ -79,6 +79,13 @@ impl Pipeline<'_> {
         Ok(())
     }
 
+    /// The team in whose Sent folder a message belongs that a member submits by SMTP. Other ways of
+    /// sending decide that themselves.
+    pub(crate) fn team(&self) -> Option<AccountId> {
+        let member = self.client.identity.as_ref().filter(|_| self.channel == Channel::Smtp)?;
+        self.inbound.mail.team_of(member.account, &self.envelope.reverse_path)
+    }
+
     /// The envelope sender, which MAIL has checked, or else the account's primary address.
     fn default_author(&self, account: AccountId) -> Option<Address> {
         if let ReversePath::Address(sender) = &self.envelope.reverse_path {

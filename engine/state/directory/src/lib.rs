@@ -55,7 +55,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use account::acl::{ACL_ENTRIES_MAX, AclChange, Grantee};
+pub use account::acl::{ACL_ENTRIES_MAX, AclChange, Grantee, Shared};
 pub use account::imap_import::{
     FolderMapping, FolderProgress, FolderRules, ImapImport, ImapImportChange, ImapImportState, ImapProgress,
     ImapSecurity, ImapSource, SealedPassword,

@@ -15,6 +15,7 @@
 
 mod destinations;
 pub(crate) mod explain;
+mod members;
 mod old_server;
 mod targets;
 
@@ -371,6 +372,8 @@ struct Walk<'a> {
     /// Treats accounts as final recipients, ignoring their groups and forwards.
     stop_at_accounts: bool,
     without_everyone: bool,
+    /// Follows groups, but not forwards.
+    without_forwards: bool,
     /// Treats the addresses of all customers but this one as external.
     within: Option<CustomerId>,
     /// The first vertex, and the account whose Bcc list is being expanded.
@@ -403,6 +406,7 @@ impl<'a> Walk<'a> {
             goal: None,
             stop_at_accounts: false,
             without_everyone: false,
+            without_forwards: false,
             within: None,
             start: None,
             copier: None,
@@ -603,7 +607,9 @@ impl<'a> Walk<'a> {
         let has_bcc = self.overlay.directory.user_rules(id).is_some_and(|rules| !rules.bcc.is_empty());
         let may_copy = has_bcc && account.services.forward && !self.stop_at_accounts;
         if !self.stop_at_accounts {
-            for (destination, pass) in account.passes_to() {
+            let without_forwards = self.without_forwards;
+            let is_followed = |pass: &Pass| !(without_forwards && matches!(pass, Pass::Forwarding));
+            for (destination, pass) in account.passes_to().filter(|(_, pass)| is_followed(pass)) {
                 if !self.overlay.may_pass(account, destination) {
                     self.dead_end(self.overlay.directory.destination_name(destination));
                     continue;

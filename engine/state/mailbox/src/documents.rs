@@ -3,6 +3,7 @@
 //!
 //! Invariants:
 //! - Each change in a collection has its own number, and numbers only grow.
+//! - Every document is indexed by the number of its latest change.
 //! - Every deletion after [`Collection::floor`] has a tombstone.
 //! - No two documents of a collection have the same [`Document::key`].
 
@@ -16,7 +17,9 @@ use estafette_storage::Read;
 use std::ops::Range;
 
 /// The maximum size of the content of a document.
-pub const DOCUMENT_MAX_BYTES: usize = 1 << 20;
+pub const DOCUMENT_MAX_BYTES: usize = 21 << 20;
+/// The total size of the content in the edits of one command that the Raft log is sure to take.
+pub const DOCUMENT_EDITS_MAX_BYTES: usize = 23 << 20;
 /// The maximum total size of an account's documents. A shard move compares them all at its cutover.
 pub const DOCUMENTS_MAX_BYTES: u64 = 256 << 20;
 /// The maximum number of documents in an account.
@@ -25,12 +28,19 @@ pub const DOCUMENTS_MAX: u64 = 100_000;
 pub const COLLECTIONS_MAX: usize = 100;
 /// The maximum size of the properties of a collection.
 pub const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
-/// The maximum length of the name of a collection or a document, and of a summary.
+/// The maximum length of the name of a collection or a document, and of a summary or a state.
 pub const DOCUMENT_NAME_MAX_BYTES: usize = 255;
 /// The number of deletions that a collection remembers.
 pub const TOMBSTONES_MAX: u64 = 2000;
 /// The size of a row of content, so that one always fits in a batch of a shard move.
 pub(crate) const CHUNK_BYTES: usize = 256 * 1024;
+
+/// Whether a collection holds messages in transit, as its name says. Its protocol must bound it, because the
+/// limits on the documents of an account leave it out. Neither the history nor a restore brings back its
+/// documents.
+pub fn is_transient(collection: &str) -> bool {
+    collection.starts_with("x/")
+}
 
 /// The properties and counters of a collection.
 #[rustfmt::skip]
@@ -68,6 +78,8 @@ pub struct Document {
     #[n(4)] pub change: u64,
     /// The time of that change in ms since 1970. Ignored in an edit.
     #[n(5)] pub modified_ms: u64,
+    /// Whatever else the protocol stores about the document.
+    #[cbor(n(6), with = "as_bytes")] pub state: Vec<u8>,
 }
 
 /// One change of [`crate::Action::Documents`]. Each states what its author has read, and is rejected
@@ -130,6 +142,8 @@ pub(crate) enum Space {
     Tombstone = 3,
     /// The number of a document's change, and of a chunk → bytes.
     Content = 4,
+    /// The number of a document's change → name.
+    Change = 5,
 }
 
 /// Makes the keys of one collection. Its name is followed by 0xFF, which UTF-8 never contains.
@@ -162,13 +176,30 @@ impl Keys<'_> {
     }
 }
 
-/// Validates a row of [`Kind::Document`], and returns the number of bytes of content in it.
-pub(crate) fn content_bytes(tail: &[u8], value: &[u8]) -> Option<u64> {
-    let space = *tail.get(tail.iter().position(|byte| *byte == 0xFF)? + 1)?;
-    match space {
-        _ if space == Space::Content as u8 => Some(value.len() as u64),
-        _ if space == Space::Head as u8 => decode::<Document>(value).map(|_| 0),
-        _ => decode::<String>(value).map(|_| 0),
+/// What the rows of an account's documents add up to.
+#[derive(Default)]
+pub(crate) struct Totals {
+    /// The size of the content.
+    pub(crate) bytes: u64,
+    /// The sums of the numbers of changes in the documents and in their index, which must be equal.
+    pub(crate) changes: (u64, u64),
+}
+
+impl Totals {
+    /// Adds a row of [`Kind::Document`]. Returns `None` if it is corrupt.
+    pub(crate) fn add(&mut self, tail: &[u8], value: &[u8]) -> Option<()> {
+        let space = *tail.get(tail.iter().position(|byte| *byte == 0xFF)? + 1)?;
+        if space == Space::Content as u8 {
+            self.bytes = self.bytes.saturating_add(value.len() as u64);
+        } else if space == Space::Head as u8 {
+            self.changes.0 = self.changes.0.wrapping_add(decode::<Document>(value)?.change);
+        } else {
+            decode::<String>(value)?;
+            if space == Space::Change as u8 {
+                self.changes.1 = self.changes.1.wrapping_add(u64::from_be_bytes(*tail.last_chunk()?));
+            }
+        }
+        Some(())
     }
 }
 
@@ -222,8 +253,8 @@ pub(crate) fn content<R: Read + ?Sized>(
     Ok(content)
 }
 
-/// Parses a tombstone into the number of the deletion and the name.
-pub(crate) fn tombstone(row: &estafette_storage::Row) -> Result<(u64, String), Error> {
+/// Parses a tombstone, or a row of [`Space::Change`], into the number of the change and the name.
+pub(crate) fn numbered(row: &estafette_storage::Row) -> Result<(u64, String), Error> {
     let number = row.key.last_chunk::<8>().map(|number| u64::from_be_bytes(*number));
     number.zip(decode(&row.value)).ok_or_else(|| damaged(Kind::Document, &row.key))
 }
@@ -265,6 +296,20 @@ impl AccountView {
     pub fn deleted_documents(&self, collection: &str, since: u64) -> Result<Vec<(u64, String)>, Error> {
         let first = since.saturating_add(1).to_be_bytes();
         let range = Keys(self.at(), collection).starting_at(Space::Tombstone, &first);
-        read::scan(self.rows(), range)?.map(|row| tombstone(&row?)).collect()
+        read::scan(self.rows(), range)?.map(|row| numbered(&row?)).collect()
+    }
+
+    /// Lists the documents that were stored after change `since`, in that order. No others are read.
+    pub fn changed_documents(&self, collection: &str, since: u64) -> Result<Vec<(String, Document)>, Error> {
+        let range =
+            Keys(self.at(), collection).starting_at(Space::Change, &since.saturating_add(1).to_be_bytes());
+        let mut all = Vec::new();
+        for row in read::scan(self.rows(), range)? {
+            let row = row?;
+            let (change, name) = numbered(&row)?;
+            let document = self.document(collection, &name)?.filter(|document| document.change == change);
+            all.push((name, document.ok_or_else(|| damaged(Kind::Document, &row.key))?));
+        }
+        Ok(all)
     }
 }

@@ -110,21 +110,40 @@ pub enum Edit {
         /// Its ID.
         #[n(1)] id: u64,
     },
+    /// Like [`Edit::UpdateEmail`], for the copies of an email in some mailboxes. It neither reads nor
+    /// changes the other copies, and may leave the email without any. The spam filter learns nothing.
+    #[n(8)] UpdateCopies {
+        /// The email.
+        #[n(0)] id: EmailId,
+        /// The mailboxes. At least one must have a visible copy.
+        #[n(1)] within: Vec<MailboxId>,
+        /// The change of the flags in each of those mailboxes. A new copy gets the union.
+        #[n(2)] flags: Patch<Flags>,
+        /// The change of their mailboxes.
+        #[n(3)] mailboxes: Patch<Vec<MailboxId>>,
+    },
 }
 
 estafette_record::cluster_formats!(unchecked Edit {
     FORMAT_FIRST: [
         CreateEmail, UpdateEmail, DestroyEmail, CreateMailbox, UpdateMailbox, DestroyMailbox, PutObject,
-        DestroyObject,
+        DestroyObject, UpdateCopies,
     ],
 });
 
 impl Edit {
     /// The relative cost of applying the edit; 1 for an email.
     pub fn weight(&self) -> usize {
+        if matches!(self, Edit::CreateEmail { .. }) || self.email().is_some() { 1 } else { SCAN_WEIGHT }
+    }
+
+    /// The existing email that the edit updates or destroys.
+    pub fn email(&self) -> Option<EmailId> {
         match self {
-            Edit::CreateEmail { .. } | Edit::UpdateEmail { .. } | Edit::DestroyEmail { .. } => 1,
-            _ => SCAN_WEIGHT,
+            Edit::UpdateEmail { id, .. } | Edit::UpdateCopies { id, .. } | Edit::DestroyEmail { id } => {
+                Some(*id)
+            }
+            _ => None,
         }
     }
 }

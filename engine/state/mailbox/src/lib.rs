@@ -82,8 +82,9 @@ pub use command::{
     Target, TransferredRow,
 };
 pub use documents::{
-    COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
-    DOCUMENTS_MAX_BYTES, Document, DocumentEdit, PROPERTIES_MAX_BYTES, TOMBSTONES_MAX,
+    COLLECTIONS_MAX, Collection, DOCUMENT_EDITS_MAX_BYTES, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES,
+    DOCUMENTS_MAX, DOCUMENTS_MAX_BYTES, Document, DocumentEdit, PROPERTIES_MAX_BYTES, TOMBSTONES_MAX,
+    is_transient,
 };
 pub use duplicates::SeenId;
 pub use edit::{EDITS_MAX, Edit, Edited, Outcome, Patch};

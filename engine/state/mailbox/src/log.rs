@@ -248,7 +248,7 @@ impl DataType {
         DataType::Delivery,
         DataType::Object(ObjectKind::Identity),
         DataType::Object(ObjectKind::Submission),
-        DataType::Object(ObjectKind::Vacation),
+        DataType::Object(ObjectKind::PushSubscription),
         DataType::Object(ObjectKind::Snooze),
         DataType::Object(ObjectKind::Upload),
     ];
@@ -272,6 +272,18 @@ impl States {
     /// The number of the latest change of a type; 0 if there was none.
     pub fn of(&self, of: DataType) -> u64 {
         of.pick(&self.types)
+    }
+
+    /// The states for a user who reads only some mailboxes. For that user, any move of an email may be
+    /// a delivery, and may change a thread.
+    pub(crate) fn following_emails(mut self) -> States {
+        let emails = self.of(DataType::Email);
+        for (of, state) in DataType::ALL.into_iter().zip(&mut self.types) {
+            if matches!(of, DataType::Thread | DataType::Delivery) {
+                *state = emails.max(*state);
+            }
+        }
+        self
     }
 }
 

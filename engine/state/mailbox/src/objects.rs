@@ -34,8 +34,8 @@ pub enum ObjectKind {
     #[n(0)] Identity = 1,
     /// An email submission (RFC 8621 §7).
     #[n(1)] Submission = 2,
-    /// The vacation response (RFC 8621 §8).
-    #[n(2)] Vacation = 3,
+    /// A push subscription (RFC 8620 §7.2).
+    #[n(2)] PushSubscription = 3,
     /// The time at which a snoozed email returns.
     #[n(3)] Snooze = 4,
     /// An uploaded blob (RFC 8620 §6.1).
@@ -47,7 +47,7 @@ impl ObjectKind {
     pub const ALL: [ObjectKind; 5] = [
         ObjectKind::Identity,
         ObjectKind::Submission,
-        ObjectKind::Vacation,
+        ObjectKind::PushSubscription,
         ObjectKind::Snooze,
         ObjectKind::Upload,
     ];

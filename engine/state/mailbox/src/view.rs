@@ -1,8 +1,11 @@
 //! [`AccountView`]: one snapshot of an account as JMAP sees it, by ID instead of by name and UID.
 //!
-//! Hidden mailboxes and copies with `\Deleted` do not appear, except where a method says so.
+//! Hidden mailboxes and copies with `\Deleted` do not appear, except where a method says so. In a
+//! [restricted](AccountView::restricted) view, neither does anything that is not shared with its user.
 
-use crate::email::{Copies, EmailContent, EmailCopy, EmailRow, Received, ThreadRow};
+mod restricted;
+
+use crate::email::{Copies, EmailContent, EmailRow, Received, ThreadRow};
 use crate::error::Error;
 use crate::flags::{Flags, KeywordTable};
 use crate::key::{AccountRef, Kind};
@@ -12,9 +15,9 @@ use crate::objects::{Object, ObjectKind};
 use crate::page_index::ByDate;
 use crate::pages::{self, Pages};
 use crate::read;
-use crate::rows::{AccountRow, MailboxRow, MessageState, SpecialUse};
+use crate::rows::{AccountRow, MailboxRow, MessageState, SpecialUse, Totals};
 use estafette_storage::{BlobHash, Direction, Read, View};
-use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
+use estafette_types::{EmailId, MailRights, MailboxId, MailboxName, Rights, ThreadId, Uid};
 use parking_lot::Mutex;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::Range;
@@ -98,6 +101,8 @@ pub struct AccountView {
     at: AccountRef,
     row: AccountRow,
     reader: Arc<Mutex<EmailReader>>,
+    /// The rights of a user who does not read every mailbox.
+    rights: Option<Arc<MailRights>>,
 }
 
 #[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all methods")]
@@ -105,7 +110,30 @@ impl AccountView {
     /// Opens an account; `None` if it has no rows yet, is deleted, or is not complete in this shard.
     pub fn new(rows: View, at: AccountRef) -> Result<Option<AccountView>, Error> {
         let reader = Arc::new(Mutex::new(EmailReader::new(at)));
-        Ok(read::account(&rows, at)?.map(|row| AccountView { rows, at, row, reader }))
+        Ok(read::account(&rows, at)?.map(|row| AccountView { rows, at, row, reader, rights: None }))
+    }
+
+    /// Limits the mailboxes, emails, threads and changes to those that a user with `rights` sees. A
+    /// mailbox needs `l`, and its counts and copies also need `r`. The limit does not apply to
+    /// [`AccountView::row`], [`AccountView::rows`], [`AccountView::log`], [`AccountView::emails_after`],
+    /// annotations, objects and documents.
+    #[must_use]
+    pub fn restricted(self, rights: &Arc<MailRights>) -> AccountView {
+        AccountView { rights: (!rights.reads_all()).then(|| Arc::clone(rights)), ..self }
+    }
+
+    /// Whether the view hides some of the account's mail.
+    pub fn is_partial(&self) -> bool {
+        self.rights.is_some()
+    }
+
+    /// Whether the view shows the counts and the copies of a mailbox, if that exists.
+    pub fn reads(&self, mailbox: MailboxId) -> bool {
+        self.rights.as_ref().is_none_or(|rights| rights.reads(mailbox))
+    }
+
+    fn lists(&self, mailbox: MailboxId) -> bool {
+        self.rights.as_ref().is_none_or(|rights| rights.on(mailbox).has(Rights::LOOKUP))
     }
 
     /// The account and its shard.
@@ -125,7 +153,8 @@ impl AccountView {
 
     /// The current states.
     pub fn states(&self) -> States {
-        States::from(&self.row.log)
+        let states = States::from(&self.row.log);
+        if self.is_partial() { states.following_emails() } else { states }
     }
 
     /// Reads up to `max` changes after number `since`, hidden ones included. `None` if some of them
@@ -148,6 +177,9 @@ impl AccountView {
     /// Returns the changes of up to `max` objects, and of at least one. `None` if `since` is unknown
     /// or too old (`cannotCalculateChanges`).
     pub fn changes(&self, of: DataType, since: u64, max: usize) -> Result<Option<ChangeSet>, Error> {
+        if self.is_partial() && !matches!(of, DataType::Mailbox | DataType::Object(ObjectKind::Identity)) {
+            return self.restricted_changes(of, since, max);
+        }
         let head = &self.row.log;
         if !(of.pick(&head.floors)..=head.last).contains(&since) {
             return Ok(None);
@@ -159,7 +191,12 @@ impl AccountView {
         let unread = if since < current { CHANGES_READ_MAX } else { 0 };
         for entry in self.entries(since.max(head.floor))?.take(unread) {
             let Logged { number, change, .. } = entry?;
-            if let Some((id, event)) = change.event(of) {
+            let is_shown = match change {
+                Change::Mailbox { id, .. } => self.lists(id),
+                Change::Counts { id } => self.reads(id),
+                _ => true,
+            };
+            if let Some((id, event)) = change.event(of).filter(|_| is_shown) {
                 if events.len() >= max.max(1) && !events.contains_key(&id) {
                     break;
                 }
@@ -193,13 +230,27 @@ impl AccountView {
             let read::Listed { name: path, special_use, subscribed, .. } = listed;
             mailboxes.push(Mailbox { id: at.mailbox, path, name, parent, special_use, subscribed, row });
         }
+        if self.is_partial() {
+            mailboxes.retain(|one| self.lists(one.id));
+            ids.retain(|_, id| self.lists(*id));
+            for one in &mut mailboxes {
+                // The name stays, so that it does not spell out a parent that is not listed.
+                one.parent = split_path(&one.path, |name| ids.get(name).copied()).0;
+                if !self.reads(one.id) {
+                    one.row.totals = Totals::default();
+                }
+            }
+        }
         Ok(mailboxes)
+    }
+
+    fn visible(&self, id: EmailId) -> Result<Option<Visible>, Error> {
+        self.reader.lock().visible(&self.rows, id, |mailbox| self.reads(mailbox))
     }
 
     /// Reads an email.
     pub fn email(&self, id: EmailId) -> Result<Option<Email>, Error> {
-        let found = self.reader.lock().visible(&self.rows, id)?;
-        let Some(Visible { state, flags, copies }) = found else { return Ok(None) };
+        let Some(Visible { state, flags, copies }) = self.visible(id)? else { return Ok(None) };
         let EmailContent { blob, size, received_ms, .. } = read::content(&self.rows, self.at, id)?;
         Ok(Some(Email { id, thread: state.thread, blob, size, received_ms, flags, copies }))
     }
@@ -228,7 +279,7 @@ impl AccountView {
     /// Lists the emails of a thread by date, oldest first (RFC 8621 §3). An unknown thread has none.
     pub fn thread(&self, id: ThreadId) -> Result<Vec<EmailId>, Error> {
         let mut emails = Vec::new();
-        for email in self.reader.lock().thread(&self.rows, id)? {
+        for email in self.reader.lock().thread(&self.rows, id, |mailbox| self.reads(mailbox))? {
             emails.push((read::content(&self.rows, self.at, email)?.received_ms, email));
         }
         emails.sort_unstable();
@@ -246,7 +297,9 @@ impl AccountView {
     ) -> Result<impl Iterator<Item = Result<Received, Error>> + use<'_>, Error> {
         let mut merge = ByDate::new(&self.rows, range_ms.clone(), direction);
         for at in mailboxes.iter().map(|id| self.at.mailbox(*id)).filter(|_| !range_ms.is_empty()) {
-            if read::mailbox(&self.rows, at)?.is_some_and(|row| row.totals.emails > 0) {
+            if self.reads(at.mailbox)
+                && read::mailbox(&self.rows, at)?.is_some_and(|row| row.totals.emails > 0)
+            {
                 merge.add(at)?;
             }
         }
@@ -314,15 +367,17 @@ impl EmailReader {
         }
     }
 
+    /// The visible copies of an email in the mailboxes for which `reads` is true.
     pub(crate) fn visible<R: Read + ?Sized>(
         &mut self,
         rows: &R,
         id: EmailId,
+        reads: impl Fn(MailboxId) -> bool,
     ) -> Result<Option<Visible>, Error> {
         self.count_lookup();
         let Some(row) = self.emails.get(rows, id.0)? else { return Ok(None) };
         let (mut found, mut flags, mut copies) = (None, Flags::default(), Vec::new());
-        for copy in row.all.iter().filter(|copy| copy.is_visible()) {
+        for copy in row.all.iter().filter(|copy| copy.is_visible() && reads(copy.mailbox)) {
             let at = self.at.mailbox(copy.mailbox);
             let mailbox = match self.mailboxes.entry(copy.mailbox) {
                 Entry::Occupied(entry) => entry.into_mut(),
@@ -344,15 +399,20 @@ impl EmailReader {
         Ok(found.map(|state| Visible { state, flags, copies }))
     }
 
-    /// The visible emails of a thread.
-    fn thread(&mut self, rows: &View, id: ThreadId) -> Result<Vec<EmailId>, Error> {
+    /// The visible emails of a thread in the mailboxes for which `reads` is true.
+    fn thread(
+        &mut self,
+        rows: &View,
+        id: ThreadId,
+        reads: impl Fn(MailboxId) -> bool,
+    ) -> Result<Vec<EmailId>, Error> {
         let mut visible = Vec::new();
         for email in
             self.threads.get(rows, id.0)?.map_or_else(|| vec![EmailId(id.0)], |row| row.emails.clone())
         {
             self.count_lookup();
             let row = self.emails.get(rows, email.0)?.filter(|row| row.thread(email) == id);
-            if row.is_some_and(|row| row.all.iter().any(EmailCopy::is_visible)) {
+            if row.is_some_and(|row| row.all.iter().any(|copy| copy.is_visible() && reads(copy.mailbox))) {
                 visible.push(email);
             }
         }

@@ -25,15 +25,20 @@ pub enum Topic {
     Account(AccountId),
     /// The notifications of [`Topic::Account`] for all accounts.
     AllAccounts,
+    /// Every change of an account's documents, and its arrival in another shard.
+    Documents(AccountId),
+    /// The notifications of [`Topic::Documents`] for all accounts.
+    AllDocuments,
 }
 
 impl Topic {
     fn account(&self) -> Option<AccountId> {
         match self {
-            Topic::Mailbox(account, _) | Topic::Mailboxes(account) | Topic::Account(account) => {
-                Some(*account)
-            }
-            Topic::AllAccounts => None,
+            Topic::Mailbox(account, _)
+            | Topic::Mailboxes(account)
+            | Topic::Account(account)
+            | Topic::Documents(account) => Some(*account),
+            Topic::AllAccounts | Topic::AllDocuments => None,
         }
     }
 }
@@ -44,7 +49,7 @@ pub struct Notification {
     /// The subject that changed.
     pub topic: Topic,
     /// The mailbox's new HIGHESTMODSEQ, the number of the account's latest change, or
-    /// [`Notification::GONE`]. Unused for [`Topic::Mailboxes`].
+    /// [`Notification::GONE`]. Unused for [`Topic::Mailboxes`] and [`Topic::Documents`].
     pub modseq: ModSeq,
     /// The shard that applied the change.
     pub shard: ShardId,
@@ -60,6 +65,10 @@ impl Notification {
 
     pub(crate) fn of_account(at: AccountRef, last_change: u64) -> Notification {
         Notification { topic: Topic::Account(at.account), modseq: ModSeq(last_change), shard: at.shard }
+    }
+
+    pub(crate) fn of_documents(at: AccountRef) -> Notification {
+        Notification { topic: Topic::Documents(at.account), modseq: ModSeq(0), shard: at.shard }
     }
 
     pub(crate) fn of_names(at: AccountRef) -> Notification {
@@ -126,8 +135,10 @@ impl Watchers {
         notifications.dedup_by_key(|notification| notification.topic);
         for notification in notifications.drain(..) {
             self.deliver(notification.topic, notification);
-            if matches!(notification.topic, Topic::Account(_)) {
-                self.deliver(Topic::AllAccounts, notification);
+            match notification.topic {
+                Topic::Account(_) => self.deliver(Topic::AllAccounts, notification),
+                Topic::Documents(_) => self.deliver(Topic::AllDocuments, notification),
+                _ => {}
             }
         }
     }
@@ -162,7 +173,7 @@ impl Watchers {
         }
     }
 
-    /// The number of active watches, without those of [`Topic::AllAccounts`].
+    /// The number of active watches, without those of all accounts.
     pub fn count(&self) -> usize {
         let of_stripe = |stripe: &Stripe| -> usize {
             let topics = stripe.0.lock();

@@ -58,6 +58,19 @@ fn a_rejected_edit_changes_nothing_and_usage_is_exact() {
 }
 
 #[test]
+fn the_changes_since_a_number_are_those_of_present_documents() {
+    let mut node = Node::new();
+    run(&mut node, vec![create("c"), put("a", None, 1, 1), put("b", None, 2, 1), put("c", None, 3, 1)], None);
+    run(&mut node, vec![put("a", Some(1), 4, 1), delete("b", 2)], None);
+    let since = |change| -> Vec<String> {
+        let changed = view(&node).changed_documents("c", change).unwrap();
+        changed.iter().map(|(name, document)| format!("{name}{}", document.change)).collect()
+    };
+    assert_eq!([0, 4, 5].map(|change| since(change).join(" ")), ["c4 a5", "a5", ""]);
+    node.assert_consistent();
+}
+
+#[test]
 fn the_oldest_deletions_are_forgotten() {
     let mut node = Node::new();
     run(&mut node, vec![create("c")], None);

@@ -8,7 +8,7 @@ use estafette_mailbox::{
     OBJECT_BLOBS_MAX_BYTES, OBJECT_MAX_BYTES, OBJECTS_MAX_BYTES, Object, ObjectKind, Outcome, Patch, Refusal,
     Response, THREAD_EMAILS_MAX, Target, Totals, read,
 };
-use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
+use estafette_types::{EmailId, MailRights, MailboxId, Rights, ThreadId, Uid};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 const DRAFTS: MailboxId = MailboxId(2);
@@ -325,5 +325,48 @@ fn annotations_are_bounded_and_follow_their_mailbox() {
     assert_eq!(of(&node, Some(INBOX)), both[..1]);
     node.run(Action::Delete { name: name("old") });
     assert_eq!((of(&node, Some(MailboxId(6))).len(), of(&node, None).len()), (0, ANNOTATIONS_MAX));
+    node.assert_consistent();
+}
+
+#[test]
+fn a_restricted_view_shows_and_changes_only_the_shared_copies() {
+    let (mut node, mut rights) = (Node::new(), MailRights::default());
+    rights.add(Some(DRAFTS), Rights::LOOKUP | Rights::READ);
+    let rights = std::sync::Arc::new(rights);
+    let shared = |node: &Node| node.view().restricted(&rights);
+    let since = |node: &Node, of, state| {
+        let set = shared(node).changes(of, state, 10).unwrap().unwrap();
+        [set.created, set.updated, set.destroyed]
+    };
+    let place = |id, mailboxes: &[MailboxId]| Edit::UpdateEmail {
+        id: EmailId(id),
+        flags: Patch::default(),
+        mailboxes: Patch::replace(mailboxes.to_vec()),
+    };
+    node.run(Action::Ensure);
+    let (none, start) = (Vec::<u64>::new, node.view().states().last);
+    assert_eq!([node.thread_of(&[1]), node.thread_of(&[1])], [1, 1]);
+    for of in [DataType::Email, DataType::Thread, DataType::Mailbox, DataType::Delivery] {
+        assert_eq!(since(&node, of, start), [none(), none(), none()]);
+    }
+    // For the owner, this is an update that leaves the thread as it is.
+    let hidden = shared(&node).states().of(DataType::Thread);
+    node.edit(place(2, &[INBOX, DRAFTS]));
+    let view = shared(&node);
+    assert_eq!(since(&node, DataType::Email, hidden), [vec![2], none(), none()]);
+    assert_eq!(since(&node, DataType::Thread, hidden), [vec![1], none(), none()]);
+    assert!(view.email(EmailId(1)).unwrap().is_none() && view.mailboxes().unwrap().len() == 1);
+    assert_eq!(view.email(EmailId(2)).unwrap().unwrap().mailboxes(), [DRAFTS]);
+    assert_eq!(view.thread(ThreadId(1)).unwrap(), [EmailId(2)]);
+    let shown = view.states().last;
+    node.edit(place(1, &[DRAFTS]));
+    assert_eq!(since(&node, DataType::Thread, shown), [none(), vec![1], none()]);
+    let (flags, mailboxes) = (Patch::default(), Patch::replace(Vec::new()));
+    let remove = Edit::UpdateCopies { id: EmailId(2), within: vec![DRAFTS], flags, mailboxes };
+    assert_eq!(node.edit(remove.clone()), Outcome::Done);
+    assert_eq!(node.edit(remove), Outcome::Refused(Refusal::NotFound));
+    assert_eq!(node.view().email(EmailId(2)).unwrap().unwrap().mailboxes(), [INBOX]);
+    assert_eq!(since(&node, DataType::Email, shown), [vec![1], none(), vec![2]]);
+    assert_eq!(shared(&node).changes(DataType::Email, shown, 1).unwrap(), None);
     node.assert_consistent();
 }

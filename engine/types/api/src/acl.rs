@@ -1,35 +1,66 @@
-//! The access control lists of mailboxes (RFC 4314), through which accounts share folders.
+//! The grants by which accounts share mail, calendars and address books. Their rights are those of
+//! RFC 4314.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+/// The kind of object that a grant shares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum GrantKind {
+    /// The whole mailbox: all present and future folders. The right `p` lets the grantee send as the
+    /// account.
+    Mail,
+    /// One folder.
+    Folder,
+    /// One calendar.
+    Calendar,
+    /// One address book.
+    AddressBook,
+}
+
 /// A grant, as listed by `/accounts/{account}/mailboxes/acl`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct MailboxGrant {
-    /// The full name of the mailbox, with `/` between levels.
+    /// The kind of object that is shared.
+    pub kind: GrantKind,
+    /// The full name of the folder, with `/` between levels; the last segment of the URL of the calendar
+    /// or address book; or `*` for the whole mailbox.
     pub mailbox: String,
-    /// The primary address of an account, or `anyone` for all accounts of the domain.
+    /// The primary address of an account, or `anyone` for all accounts of the owner's domain.
     pub grantee: String,
     /// The rights, as letters out of `lrswipkxtea` (RFC 4314 §2.1).
     pub rights: String,
 }
 
-/// The body of `PUT /accounts/{account}/mailboxes/acl/{grantee}`.
+/// The body of `PUT /accounts/{account}/mailboxes/acl/{grantee}`. It names at most one folder, calendar
+/// or address book. Without a name, the whole mailbox is shared.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewMailboxGrant {
-    /// The full name of a mailbox. The default is every mailbox that the account has now.
+    /// The full name of a folder.
     #[serde(default)]
     pub mailbox: Option<String>,
+    /// The last segment of the URL of a calendar, such as `default`.
+    #[serde(default)]
+    pub calendar: Option<String>,
+    /// The last segment of the URL of an address book, such as `default`.
+    #[serde(default)]
+    pub address_book: Option<String>,
     /// Letters out of `lrswipkxtea`. They replace the grantee's rights, unless they follow `+` or `-`.
     pub rights: String,
 }
 
-/// The query of `DELETE /accounts/{account}/mailboxes/acl/{grantee}`.
+/// The query of `DELETE /accounts/{account}/mailboxes/acl/{grantee}`. It has at most one parameter.
+/// Without one, all grants to the grantee are removed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct MailboxGrantQuery {
-    /// The full name of a mailbox. The default is every mailbox.
+    /// The full name of a folder, or `*` for the grant on the whole mailbox.
     pub mailbox: Option<String>,
+    /// The last segment of the URL of a calendar.
+    pub calendar: Option<String>,
+    /// The last segment of the URL of an address book.
+    pub address_book: Option<String>,
 }

@@ -1,7 +1,7 @@
 //! Imports from other servers, exports, and moves between domains.
 
 use crate::account_import::ROWS_MAX;
-use crate::{ErrorBody, ExportFormat, FolderProgress, FolderRules, ImapImportState, ImapSecurity};
+use crate::{DavKind, ErrorBody, ExportFormat, FolderProgress, FolderRules, ImapImportState, ImapSecurity};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
@@ -235,6 +235,50 @@ pub struct ImapImportQuery {
 pub struct ImapImportUpdate {
     /// True pauses the job, and false resumes it.
     pub paused: bool,
+}
+
+/// The maximum size of the body of `POST /accounts/{account}/dav-import/file`.
+pub const DAV_FILE_MAX_BYTES: u64 = 64 << 20;
+/// The maximum length of [`DavFileQuery::into`].
+pub const DAV_NAME_MAX_BYTES: usize = 255;
+
+/// The options of `POST /accounts/{account}/dav-import/file`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DavFileQuery {
+    /// The content of the file.
+    #[param(inline)]
+    pub kind: DavKind,
+    /// The collection, by its display name or the last segment of its URL. It is created if necessary. The
+    /// default is the account's default calendar or address book.
+    pub into: Option<String>,
+    /// Whether the body is a tar archive. Its files `.properties/displayname`, `.properties/color`,
+    /// `.properties/.Radicale.props` and `.properties/export.xml` describe the collection.
+    #[serde(default)]
+    pub archive: bool,
+    /// Whether nothing is changed.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The body of `POST /accounts/{account}/dav-import/server`.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewDavImport {
+    /// The URL of the old server, or the domain that announces it (RFC 6764). With `{login}` in its path,
+    /// it is the URL of the account's principal. Only operators can use `http` or reach a private network.
+    pub url: String,
+    /// The account's login name there.
+    pub login: String,
+    /// A user who logs in instead, and may read the account. It needs `{login}` in the URL.
+    pub master: Option<String>,
+    /// The password of the account or of the master user. It is not stored.
+    pub password: String,
+    /// Whether the objects stay that the old server has lost since the previous import.
+    pub keep_deleted: bool,
+    /// Whether nothing is changed.
+    pub dry_run: bool,
 }
 
 /// The options of `GET /accounts/{account}/messages/export`.

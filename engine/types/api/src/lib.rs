@@ -73,7 +73,7 @@ pub use account::{
     MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
-pub use acl::{MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
+pub use acl::{GrantKind, MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };
@@ -115,9 +115,10 @@ pub use history::{
 };
 pub use import::{BatchHeader, BatchQuery, ImportQuery, ImportedBatch, ImportedFile, ImportedMessage};
 pub use import_export::{
-    AccountMove, DomainRename, ExportQuery, ImapImport, ImapImportQuery, ImapImportStart, ImapImportUpdate,
-    ImportCheck, ImportedPassword, MirrorBatchQuery, MirrorEntry, MirrorRequest, MirrorResult, MirrorStep,
-    NewImapImports, PasswordImport, PasswordImportOutcome, parse_logins,
+    AccountMove, DAV_FILE_MAX_BYTES, DAV_NAME_MAX_BYTES, DavFileQuery, DomainRename, ExportQuery, ImapImport,
+    ImapImportQuery, ImapImportStart, ImapImportUpdate, ImportCheck, ImportedPassword, MirrorBatchQuery,
+    MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewDavImport, NewImapImports, PasswordImport,
+    PasswordImportOutcome, parse_logins,
 };
 pub use list::{AccountDeleteQuery, ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};

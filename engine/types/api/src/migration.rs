@@ -41,6 +41,8 @@ pub struct OldServer {
     pub smtp_host: String,
     /// The port of `smtp_host`.
     pub smtp_port: u16,
+    /// The URL of its CalDAV and CardDAV service, if calendars and contacts are copied.
+    pub dav_url: Option<String>,
     /// The user who copies the mail of all accounts.
     pub master: Option<String>,
     /// The folders that are left out or renamed.
@@ -82,7 +84,11 @@ pub struct OldServerUpdate {
     pub smtp_host: Option<String>,
     /// The port of `smtp_host`; at first 25.
     pub smtp_port: Option<u16>,
-    /// The master user; `null` removes it. It must be repeated if the host, IMAP or POP3 changes.
+    /// The URL of the CalDAV and CardDAV service; `null` removes it. With `{login}` in its path, it is the
+    /// URL of each account's principal, which a master user needs.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub dav_url: Option<Option<String>>,
+    /// The master user; `null` removes it. It must be repeated if the host, IMAP, POP3 or `dav_url` changes.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub master: Option<Option<String>>,
     /// The password of `master`.
@@ -91,7 +97,7 @@ pub struct OldServerUpdate {
     pub folders: Option<FolderRules>,
     /// Whether it gets the mail for unknown recipients even when the domain is live.
     pub split_delivery: Option<bool>,
-    /// Removes the stored passwords of the accounts, which a change of the host, IMAP or POP3 requires.
+    /// Removes the stored passwords of the accounts, which a new host, IMAP, POP3 or `dav_url` requires.
     pub forget_passwords: bool,
 }
 
@@ -106,7 +112,7 @@ pub struct OldServerTest {
 /// The result of testing one service of an old server.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct OldServerCheck {
-    /// `imap`, `pop3`, `submission`, `smtp` or `login`.
+    /// `imap`, `pop3`, `submission`, `smtp`, `login` or `dav`.
     pub service: String,
     /// The host and port, or the login name.
     pub target: String,

@@ -139,3 +139,80 @@ impl ExportFormat {
     /// The file that names the messages which an export lacks. A complete export does not have it.
     pub const DAMAGE_LIST: &str = "DAMAGED.txt";
 }
+
+named_enum! {
+    /// The content of a collection of CalDAV or CardDAV.
+    pub enum DavKind {
+        /// Events, tasks and journal entries.
+        Calendars = (0, "calendars"),
+        /// Contacts.
+        Contacts = (1, "contacts"),
+    }
+}
+
+named_enum! {
+    /// The reason why an import of calendars or contacts has left something out.
+    pub enum DavOmission {
+        /// It is no valid iCalendar object or vCard, even after repair.
+        Invalid = (0, "invalid"),
+        /// It exceeds a size limit.
+        TooLarge = (1, "too-large"),
+        /// The account has another version, which no import has stored.
+        Conflict = (2, "conflict"),
+        /// An earlier object of the source has the same UID.
+        Duplicate = (3, "duplicate"),
+        /// The collection here does not take it.
+        Refused = (4, "refused"),
+        /// The source has not delivered it.
+        Unreadable = (5, "unreadable"),
+        /// The collection belongs to somebody else, or the old server generates it.
+        NotOwned = (6, "not-owned"),
+        /// The old server has no calendars, or no address books.
+        NoService = (7, "no-service"),
+    }
+}
+
+/// Something that an import of calendars or contacts has left out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DavRemark {
+    /// The collection, followed by the file and the title of an object.
+    pub what: String,
+    /// The kind of the reason.
+    pub code: DavOmission,
+    /// The reason, in English.
+    pub reason: String,
+}
+
+/// The numbers of objects that an import has handled in one calendar or address book.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DavImportedCollection {
+    /// Its content.
+    pub kind: DavKind,
+    /// The last segment of its URL here.
+    pub name: String,
+    /// Its display name.
+    pub title: String,
+    /// The new objects.
+    pub added: u64,
+    /// The objects that have changed in the source since an earlier import.
+    pub updated: u64,
+    /// The objects that the old server has lost since an earlier import.
+    pub deleted: u64,
+    /// The objects that were here already.
+    pub unchanged: u64,
+    /// The objects that were changed or deleted here, and stay so.
+    pub kept: u64,
+}
+
+/// The result of an import of calendars or contacts, or of its dry run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DavImport {
+    /// The collections that have taken the objects.
+    pub collections: Vec<DavImportedCollection>,
+    /// The number of objects and collections that were left out although they belong to the account.
+    pub skipped: u64,
+    /// The first 1,000 of them.
+    pub problems: Vec<DavRemark>,
+    /// Omissions that are no failure.
+    pub notes: Vec<DavRemark>,
+}

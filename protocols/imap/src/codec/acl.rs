@@ -64,8 +64,9 @@ impl Encoder {
         self.raw("* LISTRIGHTS ");
         self.mailbox(mailbox);
         self.word(identifier);
-        self.word(&letters(always));
-        for letter in letters(Rights::ALL.without(always)).chars() {
+        let fixed = letters(always);
+        self.word(&fixed);
+        for letter in letters(Rights::ALL).chars().filter(|letter| !fixed.contains(*letter)) {
             self.print(format_args!(" {letter}"));
         }
         self.raw("\r\n");

@@ -536,7 +536,7 @@ pub enum Failure {
     #[n(4)] UseAttribute,
     /// Not allowed to this user: NOPERM.
     #[n(5)] NoPermission,
-    /// The identifier in an ACL command names no user of the domain: CANNOT.
+    /// The identifier in an ACL command names no colleague of the owner: CANNOT.
     #[n(6)] UnknownIdentifier,
     /// The rights of a mailbox's owner cannot be reduced: CANNOT.
     #[n(7)] OwnerRights,
@@ -571,6 +571,8 @@ pub enum Failure {
     #[n(20)] Damaged,
     /// Only an unreachable node may have an intact copy of a message: UNAVAILABLE.
     #[n(21)] MessageUnavailable,
+    /// An ACL command would remove rights that a grant on the whole mailbox gives: CANNOT.
+    #[n(22)] WholeMailboxRights,
 }
 
 /// A mailbox in a list.

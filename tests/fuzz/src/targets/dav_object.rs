@@ -1,11 +1,15 @@
 //! Reads the input as a vCard, a time zone, and up to two calendar objects with a NUL between them: the
-//! stored one, and its replacement or a reply. Mail never goes to the user, and has only
+//! stored one, and its replacement or a message. Mail never goes to the user, and has only
 //! CRLF line endings.
 
-use estafette_dav::itip::{self, Actor, Reply};
+use estafette_dav::itip::{self, Actor, Incoming, Post, Recipient};
 use estafette_dav::{Calendar, TimeRange, Zone, card};
 
 const YEAR_2027: TimeRange = TimeRange { start: 1_798_761_600, end: 1_830_297_600 };
+
+fn is_own(address: &str) -> bool {
+    address == "ann@example.org"
+}
 
 pub(super) fn run(data: &[u8]) {
     let text = String::from_utf8_lossy(data);
@@ -15,20 +19,38 @@ pub(super) fn run(data: &[u8]) {
     }
     let Ok(mut stored) = Calendar::parse(first) else { return };
     let zone = Zone::parse(first).ok();
-    let _ = (stored.bounds(), stored.busy(YEAR_2027, zone.as_ref()));
+    let _ = (stored.bounds(), stored.busy(YEAR_2027, zone.as_ref(), &is_own), stored.for_others());
     if let Ok(expanded) = stored.expand(YEAR_2027, zone.as_ref()) {
         assert!(
             expanded.children.iter().all(|one| one.get("RRULE").is_none() || one.get("DTSTART").is_none())
         );
     }
-    let actor = Actor { is_own: &|address| address == "ann@example.org", now: YEAR_2027.start };
+    schedule(&mut stored, second);
+}
+
+fn schedule(stored: &mut Calendar, second: &str) {
+    let actor = Actor {
+        is_own: &is_own,
+        is_organizer: &is_own,
+        is_colleague: &|address| address.ends_with("@example.org"),
+        is_member: &|_, _| None,
+        address: "ann@example.org",
+        cancelled: None,
+        now: YEAR_2027.start,
+    };
     let mut new = Calendar::parse(second).ok();
-    for message in itip::schedule(Some(&stored), new.as_mut(), actor).unwrap_or_default() {
-        assert!(!message.to.iter().any(|to| (actor.is_own)(to)));
+    new.iter_mut().for_each(|new| itip::merge(stored, new, actor));
+    for message in itip::schedule(Some(stored), new.as_mut(), actor).unwrap_or_default() {
+        assert!(!message.purpose.has_status() || !message.to.iter().any(|to| is_own(to)));
         assert!(message.text.split("\r\n").all(|line| !line.contains(['\r', '\n'])));
     }
-    if let Some(reply) = Reply::parse(second) {
+    let _ = Post::parse(second, actor.now);
+    if let Some(message) = Incoming::parse(second) {
+        let to =
+            Recipient { is_own: &is_own, member: Some(("all@example.org", actor.address)), mailed: None };
+        let _ =
+            (message.deliver(None, to), message.deliver(Some(stored), to), message.refresh(stored, &is_own));
         let before = stored.root().clone();
-        assert!(reply.apply("bob@example.org", &mut stored, actor) || *stored.root() == before);
+        assert!(message.answer("bob@example.org", stored, actor).is_some() || *stored.root() == before);
     }
 }

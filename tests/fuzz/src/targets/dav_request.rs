@@ -23,6 +23,10 @@ pub(super) fn run(data: &[u8]) {
             Calendar::parse(EVENT).map(|one| filter.matches(&one, zone.as_ref()))
         }
         Report::CardQuery(filter, _) => card::parse(&contact).map(|one| filter.matches(&one)),
+        Report::PrincipalSearch(search, _) => Ok(search.matches("Ann", &["ann@example.org".to_owned()])),
+        Report::Expand(names) => {
+            Element::parse(Element::dav("prop").with_all(names).to_document().as_bytes()).map(|_| true)
+        }
         _ => Ok(false),
     };
     if let Wanted::Some(properties) = wanted {

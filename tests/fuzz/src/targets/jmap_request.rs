@@ -3,6 +3,7 @@
 //! most 998 bytes in its header, and can be read back. The input is also read as a `Range` header.
 
 use estafette_jmap::email::{Condition, Draft, Piece, Placement, SORT_PROPERTIES, Shape, Update};
+use estafette_jmap::push::NewSubscription;
 use estafette_jmap::submission::Envelope;
 use estafette_jmap::{
     BlobId, Budget, Changes, Comparator, CreatedIds, Fields, Filter, Get, Id, Object, QueryChanges, Request,
@@ -10,6 +11,9 @@ use estafette_jmap::{
 };
 
 fn create(properties: &Object, ids: &CreatedIds) {
+    if let Ok(NewSubscription { keys: Some(keys), .. }) = NewSubscription::parse(properties.clone(), true) {
+        assert_eq!(keys.encrypt(b"{}").map(|body| body.len()), Some(105));
+    }
     let mut fields = Fields::properties(properties.clone());
     if let Ok(Some(envelope)) = fields.take::<Envelope>("envelope") {
         let _ = envelope.to_smtp();

@@ -7,7 +7,9 @@ mod autodiscover_request;
 mod backup_object;
 mod blob_chunk;
 mod dane_chain;
+mod dav_import;
 mod dav_object;
+mod dav_repair;
 mod dav_request;
 mod directory_apply;
 mod directory_command_decode;
@@ -80,7 +82,9 @@ pub type Target = fn(&[u8]);
 pub const TARGETS: &[(&str, Target)] = &[
     ("account_csv", account_csv::run),
     ("autodiscover_request", autodiscover_request::run),
+    ("dav_import", dav_import::run),
     ("dav_object", dav_object::run),
+    ("dav_repair", dav_repair::run),
     ("dav_request", dav_request::run),
     ("directory_apply", directory_apply::run),
     ("directory_command_decode", directory_command_decode::run),

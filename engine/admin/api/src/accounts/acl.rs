@@ -6,20 +6,28 @@ use crate::http::extract::{JsonBody, PathParams, QueryParams};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
-use estafette_api_types as wire;
-use estafette_directory::{AclChange, Change, Grantee, OwnerChange};
+use estafette_api_types::{self as wire, GrantKind};
+use estafette_directory::{AclChange, Change, Grantee, OwnerChange, Shared};
 use estafette_mailbox::{MailboxName, Refusal};
-use estafette_types::{AccountId, MailboxId, Rights, RightsEdit};
+use estafette_types::{AccountId, Rights, RightsEdit};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 
-type Names = BTreeMap<MailboxId, MailboxName>;
+/// The name of the whole mailbox.
+const WHOLE: &str = "*";
+/// The words that happen to consist of the letters of rights. `read` would grant `rtea`.
+const WORDS: [&str; 10] =
+    ["all", "create", "delete", "edit", "list", "read", "reader", "readwrite", "write", "writer"];
+
+/// The objects that can be shared, with their names.
+type Objects = BTreeMap<Shared, String>;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(grant, revoke))
 }
 
-/// Lists the rights that other accounts have on the mailboxes of an account.
+/// Lists the rights that other accounts have on the mail, calendars and address books of an account.
+/// A colleague sees the grants on the objects on which it has the right `a`.
 #[utoipa::path(
     get, path = "/accounts/{account}/mailboxes/acl", operation_id = "list_mailbox_grants", tag = "mailboxes",
     responses((status = 200, description = "Success.", body = wire::Page<wire::MailboxGrant>)),
@@ -29,13 +37,14 @@ pub(crate) async fn list(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
-    let names = names(&api, account).await?;
-    Ok(Json(grants(&api, account, &names)))
+    let owner = Owner::find(&api, caller, &name)?;
+    let objects = owner.objects(&api).await?;
+    Ok(Json(grants(&api, owner.account, &objects)))
 }
 
-/// Shares mailboxes with another account of the same domain, or with all of them. A delegate, a token
-/// or an app password may only take rights away.
+/// Shares the whole mailbox, a folder, a calendar or an address book with another account of the same
+/// customer, or with all accounts of the domain. A delegate, a token or an app password may only take
+/// rights away.
 #[utoipa::path(
     put, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "grant_mailbox_rights",
     tag = "mailboxes",
@@ -51,15 +60,19 @@ pub(crate) async fn grant(
     PathParams((account, grantee)): PathParams<(String, String)>,
     JsonBody(input): JsonBody<wire::NewMailboxGrant>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let account = caller.account(&api.directory(), &account)?.id;
-    // The grant would outlive the token or app password, and lets its holder read mail.
-    caller.require_direct()?;
-    let edit = RightsEdit::parse(&input.rights)
-        .map_err(|error| ApiError::invalid("rights", "invalid-rights", error))?;
-    set(&api, caller, account, &grantee, input.mailbox.as_deref(), edit).await.map(Json)
+    let owner = Owner::find(&api, caller, &account)?;
+    let wire::NewMailboxGrant { mailbox, calendar, address_book, rights } = input;
+    let edit = parse_rights(&rights)?;
+    if edit.apply(Rights::NONE) != Rights::NONE {
+        // The grant would outlive the token or app password, and lets its holder read mail.
+        caller.require_direct()?;
+    }
+    let named = subject(wire::MailboxGrantQuery { mailbox, calendar, address_book })?;
+    set(&api, caller, owner, &grantee, Some(named.unwrap_or_else(whole_mailbox)), edit).await.map(Json)
 }
 
-/// Takes all rights from a grantee. The rights of `anyone` still apply to it.
+/// Removes one grant to a grantee, or all of them. The rights of `anyone` still apply to it, and those on
+/// the whole mailbox still apply to each folder.
 #[utoipa::path(
     delete, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "revoke_mailbox_rights",
     tag = "mailboxes",
@@ -75,50 +88,138 @@ pub(crate) async fn revoke(
     PathParams((account, grantee)): PathParams<(String, String)>,
     QueryParams(query): QueryParams<wire::MailboxGrantQuery>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let account = caller.account(&api.directory(), &account)?.id;
-    let edit = RightsEdit::Replace(Rights::NONE);
-    set(&api, caller, account, &grantee, query.mailbox.as_deref(), edit).await.map(Json)
+    let owner = Owner::find(&api, caller, &account)?;
+    let is_whole = query == wire::MailboxGrantQuery { mailbox: Some(WHOLE.to_owned()), ..Default::default() };
+    let named = if is_whole { Some(whole_mailbox()) } else { subject(query)? };
+    set(&api, caller, owner, &grantee, named, RightsEdit::Replace(Rights::NONE)).await.map(Json)
 }
 
+/// The account whose grants a request concerns.
+#[derive(Clone, Copy)]
+struct Owner {
+    account: AccountId,
+    /// The caller, if it has no power over the account besides the right `a` on some objects.
+    holder: Option<AccountId>,
+}
+
+impl Owner {
+    fn find(api: &Api, caller: Caller, name: &str) -> Result<Owner, ApiError> {
+        let directory = api.directory();
+        let refusal = match caller.account(&directory, name) {
+            Ok(account) => return Ok(Owner { account: account.id, holder: None }),
+            Err(refusal) => refusal,
+        };
+        let holder = caller.own().filter(|_| caller.require_direct().is_ok());
+        let found = directory.login(name).map(|login| login.account.id).zip(holder);
+        let administers = |&(account, holder): &(AccountId, AccountId)| {
+            let mut all = directory.grants_of(account);
+            all.any(|(on, ..)| directory.rights_on(account, on, holder).has(Rights::ADMINISTER))
+        };
+        let (account, holder) = found.filter(administers).ok_or(refusal)?;
+        Ok(Owner { account, holder: Some(holder) })
+    }
+
+    /// The objects whose grants the caller may see.
+    async fn objects(self, api: &Api) -> Result<Objects, ApiError> {
+        let Some(at) = api.mail.account_ref(self.account) else { return Ok(Objects::new()) };
+        let mut all = api.mail.shareable(at).await?;
+        if let Some(holder) = self.holder {
+            let directory = api.directory();
+            all.retain(|on, _| directory.rights_on(self.account, on, holder).has(Rights::ADMINISTER));
+        }
+        Ok(all)
+    }
+}
+
+fn parse_rights(text: &str) -> Result<RightsEdit, ApiError> {
+    let edit = match WORDS.contains(&text.trim_start_matches('+')) {
+        true => Err("rights are letters, not words; use lr to read, and lrswikxte to change".to_owned()),
+        false => RightsEdit::parse(text).map_err(|error| error.to_string()),
+    };
+    edit.map_err(|reason| ApiError::invalid("rights", "invalid-rights", reason))
+}
+
+fn kind_of(on: &Shared) -> GrantKind {
+    match on {
+        Shared::Mail => GrantKind::Mail,
+        Shared::Mailbox(_) => GrantKind::Folder,
+        Shared::Collection(_) if on.calendar_name().is_some() => GrantKind::Calendar,
+        Shared::Collection(_) => GrantKind::AddressBook,
+    }
+}
+
+/// The kind and the name of the object that a request names, if it names one.
+fn subject(query: wire::MailboxGrantQuery) -> Result<Option<(GrantKind, String)>, ApiError> {
+    Ok(match (query.mailbox, query.calendar, query.address_book) {
+        (None, None, None) => None,
+        (Some(name), None, None) => Some((GrantKind::Folder, MailboxName::parse(&name)?.into())),
+        (None, Some(name), None) => Some((GrantKind::Calendar, name)),
+        (None, None, Some(name)) => Some((GrantKind::AddressBook, name)),
+        _ => return Err(ApiError::field("mailbox", "give only one of mailbox, calendar and address_book")),
+    })
+}
+
+fn whole_mailbox() -> (GrantKind, String) {
+    (GrantKind::Mail, WHOLE.to_owned())
+}
+
+fn find(objects: &Objects, kind: GrantKind, name: &str) -> Result<Shared, ApiError> {
+    let found = objects.iter().find(|(on, known)| kind_of(on) == kind && *known == name);
+    found.map(|(on, _)| on.clone()).ok_or_else(|| {
+        let (field, what) = match kind {
+            GrantKind::Calendar => ("calendar", "calendar"),
+            GrantKind::AddressBook => ("address_book", "address book"),
+            GrantKind::Mail | GrantKind::Folder => {
+                return estafette_mailstore::Error::from(Refusal::NoMailbox).into();
+            }
+        };
+        let reason = format!("the account has no {what} '{name}' that can be shared");
+        ApiError::invalid(field, "unknown-collection", reason)
+    })
+}
+
+/// Changes the rights on one object, or with `None` on all that the grantee has rights on.
 async fn set(
     api: &Api,
     caller: Caller,
-    account: AccountId,
+    owner: Owner,
     identifier: &str,
-    mailbox: Option<&str>,
+    subject: Option<(GrantKind, String)>,
     edit: RightsEdit,
 ) -> Result<wire::Page<wire::MailboxGrant>, ApiError> {
+    let account = owner.account;
     let grantee = api.directory().grantee_named(account, identifier);
     let grantee = grantee.filter(|grantee| *grantee != Grantee::Account(account)).ok_or_else(|| {
-        let reason = format!("'{identifier}' is neither another account of the same domain nor 'anyone'");
+        let reason = format!("'{identifier}' is neither another account of the same customer nor 'anyone'");
         ApiError::invalid("grantee", "unknown-grantee", reason)
     })?;
-    let wanted = mailbox.map(MailboxName::parse).transpose()?;
-    let names = names(api, account).await?;
-    let chosen = names.iter().filter(|(_, name)| wanted.as_ref().is_none_or(|wanted| wanted == *name));
-    let mailboxes: Vec<MailboxId> = chosen.map(|(id, _)| *id).collect();
-    let Some(at) = api.mail.account_ref(account).filter(|_| !mailboxes.is_empty()) else {
-        return Err(estafette_mailstore::Error::from(Refusal::NoMailbox).into());
+    let objects = owner.objects(api).await?;
+    if let Some(at) = api.mail.account_ref(account) {
+        api.mail.prune_grants(at).await;
+    }
+    let (on, name) = match subject {
+        Some((kind, name)) => (vec![find(&objects, kind, &name)?], name),
+        None => {
+            let directory = api.directory();
+            let held = directory.grants_of(account).filter(|(_, to, _)| *to == grantee).map(|(on, ..)| on);
+            let on = held.filter(|on| owner.holder.is_none() || objects.contains_key(*on));
+            (on.cloned().collect(), WHOLE.to_owned())
+        }
     };
-    api.mail.prune_grants(at).await;
-    let name = wanted.map_or_else(|| "*".to_owned(), String::from);
-    let change = OwnerChange::Acl(AclChange::Edit { mailboxes, name, grantee, edit });
-    api.peers.change(caller.actor, caller.origin, Change::Owner { account, change }).await?;
-    Ok(grants(api, account, &names))
+    if !on.is_empty() {
+        let change = OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit });
+        api.peers.change(caller.actor, caller.origin, Change::Owner { account, change }).await?;
+    }
+    Ok(grants(api, account, &objects))
 }
 
-async fn names(api: &Api, account: AccountId) -> Result<Names, ApiError> {
-    let Some(at) = api.mail.account_ref(account) else { return Ok(Names::new()) };
-    Ok(api.mail.mailbox_names(at).await?.into_iter().collect())
-}
-
-fn grants(api: &Api, account: AccountId, names: &Names) -> wire::Page<wire::MailboxGrant> {
+fn grants(api: &Api, account: AccountId, objects: &Objects) -> wire::Page<wire::MailboxGrant> {
     let directory = api.directory();
-    let shown = directory.mailbox_grants(account).filter_map(|(mailbox, grantee, rights)| {
-        let (mailbox, grantee) = (names.get(&mailbox)?.to_string(), directory.grantee_name(grantee)?);
-        Some(wire::MailboxGrant { mailbox, grantee, rights: rights.to_string() })
+    let shown = directory.grants_of(account).filter_map(|(on, grantee, rights)| {
+        let (mailbox, grantee) = (objects.get(on)?.clone(), directory.grantee_name(grantee)?);
+        Some(wire::MailboxGrant { kind: kind_of(on), mailbox, grantee, rights: rights.to_string() })
     });
     let mut items: Vec<_> = shown.collect();
-    items.sort_by(|one, other| (&one.mailbox, &one.grantee).cmp(&(&other.mailbox, &other.grantee)));
+    items.sort_by_cached_key(|one| (one.kind, one.mailbox.clone(), one.grantee.clone()));
     wire::Page::complete(items)
 }

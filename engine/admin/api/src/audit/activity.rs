@@ -70,6 +70,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),
         ["accounts", _, "rules", "apply"] => "mail",
         ["accounts", _, "files", ..] => "files",
+        ["accounts", _, "dav-import", ..] => "calendars",
         ["accounts", _, "filter", "training"] => "training",
         ["accounts", _, "sign-ins" | "history" | "links" | "app-passwords", ..] if is_read => "security",
         ["accounts", _, _, ..] if is_read => "settings",

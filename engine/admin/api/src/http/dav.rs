@@ -28,7 +28,9 @@ pub(crate) fn routes(api: &Api, dav: &Arc<Dav>) -> Router<Api> {
         .route(&format!("{ROOT}{{*rest}}"), handler)
         .route_layer(middleware::from_fn_with_state(api.clone(), crate::read_barrier))
         .route("/.well-known/caldav", redirect.clone())
-        .route("/.well-known/carddav", redirect)
+        .route("/.well-known/caldav/", redirect.clone())
+        .route("/.well-known/carddav", redirect.clone())
+        .route("/.well-known/carddav/", redirect)
 }
 
 async fn serve(dav: Arc<Dav>, caller: Caller, request: Request) -> Result<Response, ApiError> {

@@ -92,8 +92,9 @@ async fn serve(
     require_moved(&api.directory(), account)?;
     // Behind a proxy that terminates TLS. A false header misleads only the client that sends it.
     let is_forwarded = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
+    let credential = verified.fingerprint(account);
     let login = Login {
-        user: User { account, client: caller.client(), is_read_only: verified.is_read_only() },
+        user: User { account, client: caller.client(), is_read_only: verified.is_read_only(), credential },
         is_secure: api.listener == ListenerKind::Internet || is_forwarded,
         is_valid: Arc::new(move || verified.confirm().is_ok()),
     };

@@ -3,7 +3,7 @@
 use crate::{Api, ApiError, ListenerKind};
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, Uri};
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 
 /// Serves the web application on the `http` and `https` listeners.
 pub(crate) async fn serve(
@@ -13,6 +13,10 @@ pub(crate) async fn serve(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     match api.listener {
+        // A DAV client that was given only the host name begins at the root.
+        ListenerKind::Network | ListenerKind::Internet if method == "PROPFIND" && uri.path() == "/" => {
+            Some(Redirect::temporary(estafette_dav_server::ROOT).into_response())
+        }
         ListenerKind::Network | ListenerKind::Internet => estafette_web::page(&method, &uri, &headers),
         ListenerKind::LocalSocket | ListenerKind::OtherNode => None,
     }

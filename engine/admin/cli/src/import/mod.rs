@@ -1,5 +1,5 @@
 //! `estafette import`: imports mbox files and Maildir directories into an account. The modules
-//! `dovecot`, `imap`, `passwd` and `tables` hold the commands that import from another server.
+//! `dav`, `dovecot`, `imap`, `passwd` and `tables` hold the commands that import from another server.
 //!
 //! - Messages are stored unchanged, except that a bare LF becomes CRLF outside binary MIME parts.
 //! - Whatever is left out or damaged is named in the summary, and fails the command. What the source
@@ -9,6 +9,7 @@
 //! - Batches are sent one at a time, so that UIDs follow the order of the source. The next batch is
 //!   read and hashed meanwhile.
 
+mod dav;
 mod dovecot;
 mod imap;
 mod passwd;
@@ -62,6 +63,14 @@ pub enum ImportCommand {
     /// Folders, flags, dates and subscriptions are kept, and UIDs where a mailbox is empty. Run it
     /// again to carry over new mail, changed flags, moves and deletions.
     Imap(imap::ImapArguments),
+    /// Import iCalendar files or folders of them, without sending any invitation
+    Calendar(dav::FileArguments),
+    /// Import vCard files or folders of them
+    Contacts(dav::FileArguments),
+    /// Copy the calendars and address books of an account from another CalDAV or CardDAV server
+    ///
+    /// No invitation is sent. Run it again to carry over changes and deletions; what was changed here stays.
+    Dav(dav::ServerArguments),
     /// Create accounts with their password hashes from a passwd-file of Dovecot
     Passwd(passwd::PasswdArguments),
     /// Create aliases, forwards, catch-alls and domain aliases from Postfix's virtual alias table
@@ -114,6 +123,9 @@ impl ImportCommand {
             ImportCommand::Maildir(arguments) => arguments.run(context, Format::Maildir),
             ImportCommand::Dovecot(arguments) => arguments.run(context),
             ImportCommand::Imap(arguments) => arguments.run(context),
+            ImportCommand::Calendar(arguments) => arguments.run(context, wire::DavKind::Calendars),
+            ImportCommand::Contacts(arguments) => arguments.run(context, wire::DavKind::Contacts),
+            ImportCommand::Dav(arguments) => arguments.run(context),
             ImportCommand::Passwd(arguments) => arguments.run(context),
             ImportCommand::Virtual(arguments) => arguments.import_virtual(context),
             ImportCommand::Sieve(arguments) => arguments.run(context),

@@ -46,6 +46,14 @@ pub struct PeerCall<Q, R> {
     types: PhantomData<fn(Q) -> R>,
 }
 
+impl<Q, R> Clone for PeerCall<Q, R> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<Q, R> Copy for PeerCall<Q, R> {}
+
 /// The part of a [`PeerCall`] that does not depend on its types.
 #[derive(Clone, Copy)]
 struct Route {

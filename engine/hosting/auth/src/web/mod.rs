@@ -3,10 +3,12 @@
 //! A session is valid while it has not expired and its stamp matches the directory. A password
 //! change, a disabled account or a lost link therefore ends it on every node without a write.
 
+mod fingerprint;
 #[cfg(test)]
 mod fixtures;
 mod machine;
 
+pub use fingerprint::{CredentialId, Fingerprint};
 pub use machine::{
     SESSIONS_PER_ACCOUNT_MAX, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
 };

@@ -3,7 +3,9 @@
 use super::Restorer;
 use crate::Error;
 use crate::format::Part;
-use estafette_mailbox::{AccountRef, AccountView, Action, Document, DocumentEdit, MailboxName, Refusal};
+use estafette_mailbox::{
+    AccountRef, AccountView, Action, Document, DocumentEdit, MailboxName, Refusal, is_transient,
+};
 use estafette_mailstore::Error as MailError;
 
 /// Splits the name of a collection into its home, such as that of the calendars, and its name in URLs.
@@ -60,7 +62,7 @@ impl Restorer<'_> {
         beside: Option<&MailboxName>,
     ) -> Result<(), Error> {
         let all = now.collections()?;
-        for (from, row) in old.collections()? {
+        for (from, row) in old.collections()?.into_iter().filter(|(name, _)| !is_transient(name)) {
             let (home, suffix) = (split(&from).0, format!("-{}", split(&from).1));
             let to = beside.map(|parent| format!("{home}/{}{suffix}", parent.as_str().replace('/', "-")));
             let to = to.unwrap_or_else(|| from.clone());

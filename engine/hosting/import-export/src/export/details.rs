@@ -60,7 +60,8 @@ impl Source<'_> {
 
     pub(super) fn objects(&self, archive: &mut Archive<'_>) -> Result<(), Error> {
         let mut all = Vec::new();
-        for kind in ObjectKind::ALL {
+        // A push subscription is part of a credential, and an export has none.
+        for kind in ObjectKind::ALL.into_iter().filter(|kind| *kind != ObjectKind::PushSubscription) {
             let name = format!("{kind:?}").to_lowercase();
             for (id, object) in self.view.objects(kind)? {
                 let file = object.blob.map(|_| format!("account/{name}s/{id}"));

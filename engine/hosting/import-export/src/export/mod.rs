@@ -60,6 +60,8 @@ fn document_home(key: &str) -> Option<(&'static str, &str, &'static str)> {
     match key.split_once('/')? {
         ("a", name) => Some(("contacts", name, ".vcf")),
         ("c", name) => Some(("calendars", name, ".ics")),
+        // The properties of a home, which has no documents.
+        ("h", name) => Some(("homes", name, "")),
         _ => None,
     }
 }

@@ -136,7 +136,8 @@ async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) ->
     (account, if is_rejected { Latest::Rejected { at, updated_ms } } else { Latest::Ended(at) })
 }
 
-/// Runs a pass that only adds mail, and returns the first problem of a folder.
+/// Runs a pass that only adds mail, and returns the first problem of a folder. The last collection also
+/// carries over the changes of calendars and contacts.
 async fn add_new_mail(
     importer: &Importer,
     account: AccountId,
@@ -147,6 +148,9 @@ async fn add_new_mail(
     let passed = timeout(COLLECTION_TIMEOUT, Box::pin(transfer.pass(Mode::AddOnly, progress))).await;
     passed.map_err(std::io::Error::from)??;
     importer.learn(transfer).await;
+    let is_last = importer.mail.directory().read().awaits_last_collection(account).is_some();
+    let lost = if is_last { importer.copy_collections(account, true).await?.problems } else { Vec::new() };
     let progress = progress.lock();
-    Ok(progress.folders.iter().find_map(|one| Some(format!("{}: {}", one.name, one.error.as_ref()?))))
+    let mut all = progress.folders.iter().chain(&lost);
+    Ok(all.find_map(|one| Some(format!("{}: {}", one.name, one.error.as_ref()?))))
 }

@@ -9,8 +9,11 @@
 //! - A switch has a time limit, and a new run ends an unfinished one before it waits for a place.
 
 mod collect;
+mod dav;
 
 pub(crate) use collect::{COLLECTIONS, collect_domain};
+pub use dav::CollectionCopy;
+pub(crate) use dav::Copier;
 
 use crate::importer::{POLL_INTERVAL, REPORT_INTERVAL, Work, end_of_turn, first_turn, summary};
 use crate::pass::{Mode, Transfer};
@@ -73,6 +76,7 @@ fn switch_limit(pass: Duration) -> Duration {
 fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Store(error) => error.is_transient(),
+        Error::Collections { is_temporary, .. } => *is_temporary,
         _ => matches!(error, Error::Connect(_) | Error::Connection(_)),
     }
 }
@@ -256,6 +260,11 @@ impl<'a> Move<'a> {
             Transfer { importer: self.importer, account: self.account, source: &source, password: &password };
         let limit = switch_limit(self.catch_up(transfer).await?);
         self.importer.learn(transfer).await;
+        let copied = self.importer.copy_collections(self.account, false).await.map_err(Setback::Error)?;
+        if !copied.problems.is_empty() {
+            self.progress.lock().folders.extend(copied.problems);
+            return Err(Setback::Differs(Vec::new()));
+        }
         *switches += 1;
         self.step(MoveStep::Switch).await.map_err(Setback::Step)?;
         let switch = async {
@@ -266,7 +275,9 @@ impl<'a> Move<'a> {
                 other => other,
             }
         };
-        timeout(limit, switch).await.map_err(|_| Setback::Error(Error::SwitchTimeout(limit.as_secs())))?
+        timeout(limit, switch).await.map_err(|_| Setback::Error(Error::SwitchTimeout(limit.as_secs())))??;
+        self.progress.lock().notes.extend(copied.notes);
+        Ok(())
     }
 
     /// Repeats the pass until little is left, and returns the duration of the last one. An account that

@@ -19,6 +19,10 @@ imip-subject =
         [invite] Invitation
         [update] Updated invitation
         [cancel] Cancelled
+        [delegate] Delegated invitation
+        [counter] New time proposed
+        [declinecounter] Proposed time declined
+        [DELEGATED] Delegated
         [ACCEPTED] Accepted
         [DECLINED] Declined
         [TENTATIVE] Tentative

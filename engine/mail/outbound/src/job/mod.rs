@@ -27,6 +27,8 @@ use std::sync::Arc;
 const SENDING_KIB_MAX: usize = 128 * 1024;
 /// The reply for a recipient whose forwarder is held or suspended. Strangers read it in DSNs.
 pub(crate) const FORWARDING_STOPPED: &str = "Forwarding is suspended for this address";
+/// The reply for a member's mail from the address of a team that is held or suspended.
+pub(crate) const TEAM_STOPPED: &str = "The outgoing mail of this address is on hold";
 
 /// The state that all jobs share.
 pub(crate) struct Context {

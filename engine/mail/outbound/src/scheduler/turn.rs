@@ -2,7 +2,7 @@
 
 use super::backoff::{Target, Verdict};
 use super::{LaneRef, Place, Running, Scheduler, Ticket, slowed};
-use crate::job::{FORWARDING_STOPPED, Order};
+use crate::job::{FORWARDING_STOPPED, Order, TEAM_STOPPED};
 use crate::leases::{AHEAD, Hold, Step};
 use crate::shaping::SiteKey;
 use crate::{Error, Route};
@@ -322,8 +322,9 @@ impl Scheduler {
         let stop = Stop::of(&self.context.acceptor.directory().read(), &order.entry, *index)?;
         Some(match stop {
             Stop::Author => vec![Command::Hold { id: order.key.id, reason: ACCOUNT_HOLD.to_owned() }],
-            Stop::Forwarder => {
-                let reply = LastReply::own(450, (4, 7, 1), FORWARDING_STOPPED);
+            Stop::Forwarder | Stop::Team => {
+                let text = if stop == Stop::Team { TEAM_STOPPED } else { FORWARDING_STOPPED };
+                let reply = LastReply::own(450, (4, 7, 1), text);
                 let results = order.recipients().map(|(index, _)| (index, State::Pending, reply.clone()));
                 self.context.commands(order, results.collect(), None)
             }

@@ -224,7 +224,9 @@ impl Query {
     fn total(&self, view: &AccountView, scope: &Scope) -> Result<Option<usize>, Error> {
         let is_whole = scope.is_exact && scope.range_ms == (i64::MIN..i64::MAX);
         let ([id], true) = (scope.mailboxes.as_slice(), is_whole) else { return Ok(None) };
-        let row = read::mailbox(view.rows(), view.at().mailbox(*id)).or_fail()?.filter(|row| !row.hidden);
+        let row = read::mailbox(view.rows(), view.at().mailbox(*id))
+            .or_fail()?
+            .filter(|row| !row.hidden && view.reads(*id));
         let total = row.map(|row| if self.collapses { row.totals.threads } else { row.totals.emails });
         Ok(total.and_then(|total| usize::try_from(total).ok()))
     }

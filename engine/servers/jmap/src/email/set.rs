@@ -5,7 +5,7 @@
 use super::flags_of;
 use super::get::{find, render};
 use crate::context::Context;
-use crate::error::{OrFail, refused};
+use crate::error::OrFail;
 use bytes::Bytes;
 use estafette_jmap::email::header::{is_message, received_ms};
 use estafette_jmap::email::{Draft, Piece, PieceEncoder, Placement, Shape, Update};
@@ -108,10 +108,6 @@ fn copy(
     Ok(blob)
 }
 
-fn checked(outcome: Outcome) -> Result<Outcome, Error> {
-    if let Outcome::Refused(refusal) = outcome { Err(refused(refusal, "mailboxIds")) } else { Ok(outcome) }
-}
-
 /// Creates emails. Small ones share a log entry.
 fn create_all(
     context: &mut Context,
@@ -139,9 +135,9 @@ fn create_all(
         if creations.peek().is_some() && keys.iter().map(|(_, size)| size).sum::<u64>() < BATCH_BYTES {
             continue;
         }
-        let outcomes = context.edit(None, std::mem::take(&mut edits), std::mem::take(&mut blobs))?;
+        let outcomes = context.edit_each(std::mem::take(&mut edits), std::mem::take(&mut blobs))?;
         for ((key, size), outcome) in keys.drain(..).zip(outcomes) {
-            let created = checked(outcome).and_then(|outcome| match outcome {
+            let created = outcome.and_then(|outcome| match outcome {
                 Outcome::Email { id, thread } => Ok(object(json!({
                     "id": Id::Email.of(id.0), "blobId": BlobId::of(BlobRoot::Email(id.0)).to_string(),
                     "threadId": Id::Thread.of(thread.0), "size": size,
@@ -209,7 +205,7 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
             None => response.destroy(id, Err(Error::not_found()))?,
         }
     }
-    let mut outcomes = context.edit(None, edits, Vec::new())?.into_iter().map(checked);
+    let mut outcomes = context.edit_each(edits, Vec::new())?.into_iter();
     for (id, outcome) in updated.iter().zip(&mut outcomes) {
         response.update(id, outcome.map(|_| Object::new()))?;
     }

@@ -1,5 +1,6 @@
 //! The HTTP resources of JMAP: the session, the API endpoint, upload, download and the event source.
-//! The webmail's image proxy is served beside them.
+//! The webmail's image proxy is served beside them. The resources `call` and `watch` carry the server's own
+//! requests to a shared account, and no client reaches them.
 
 mod image;
 mod push;
@@ -22,6 +23,7 @@ use estafette_mailbox::AccountRef;
 use estafette_mailstore::Location;
 use estafette_node::admission::{Busy, Claimant, Permit, Pool, Shares};
 use estafette_storage::CHUNK_BYTES;
+use estafette_types::{AccountId, MailRights};
 use futures_util::future::BoxFuture;
 use futures_util::{Stream, StreamExt};
 use http_body_util::BodyExt;
@@ -50,6 +52,9 @@ const REQUESTS: Shares = Shares::new(4096, 512).per_account(CONCURRENT_REQUESTS_
 const UPLOADS: Shares = Shares::new(512, 64).per_account(CONCURRENT_UPLOADS_MAX);
 const DOWNLOADS: Shares = Shares::new(4096, 512).per_account(32);
 const EVENT_STREAMS: Shares = Shares::new(16384, 2048).per_account(32);
+/// A copy makes a call within a call.
+const SHARED_CALLS: Shares = Shares::new(8192, 1024).per_account(2 * CONCURRENT_REQUESTS_MAX);
+const SHARED_WATCHES: Shares = Shares::new(16384, 2048).per_account(256);
 /// The interval at which the login of an event stream is checked.
 const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// From this size on, a response counts as a request in progress until the client has read it.
@@ -62,27 +67,46 @@ enum Resource {
     Download,
     Image,
     Events,
+    /// Like `Api`, for one call in the account of the path.
+    Call,
+    /// Waits for a change in the account of the path.
+    Watch,
+}
+
+/// The sender of a request.
+enum Sender {
+    Client(Login),
+    /// This node, on behalf of the user.
+    Server,
+    /// Another node, whose request must not be proxied again.
+    Proxy,
+}
+
+fn no_resource() -> Problem {
+    Problem::http(404, format!("no such resource; {SESSION_PATH} lists the URLs"))
 }
 
 impl Resource {
-    /// Finds the resource of a request, and checks the account in its path.
-    fn of(request: &Request, user: User) -> Result<Resource, Problem> {
+    /// Finds the resource of a request, and its account.
+    fn of(request: &Request, user: User, sender: &Sender) -> Result<(Resource, AccountId), Problem> {
         let mut segments = request.uri().path().strip_prefix(PATH_PREFIX).unwrap_or_default().split('/');
-        let name = segments.next();
-        let is_own = segments.next() == Some(Id::Account.of(user.account.0).as_str());
-        let (resource, method) = match name {
-            Some("api") => (Resource::Api, Method::POST),
-            Some("upload") if is_own => (Resource::Upload, Method::POST),
-            Some("download") if is_own => (Resource::Download, Method::GET),
-            Some("image") => (Resource::Image, Method::GET),
-            Some("events") => (Resource::Events, Method::GET),
-            _ => return Err(Problem::http(404, format!("no such resource; {SESSION_PATH} lists the URLs"))),
+        let (name, is_client) = (segments.next(), matches!(sender, Sender::Client(_)));
+        let named = segments.next().and_then(|id| Id::Account.parse(id)).map(AccountId);
+        let (resource, method, account) = match (name, named) {
+            (Some("api"), _) => (Resource::Api, Method::POST, user.account),
+            (Some("upload"), Some(account)) => (Resource::Upload, Method::POST, account),
+            (Some("download"), Some(account)) => (Resource::Download, Method::GET, account),
+            (Some("image"), _) => (Resource::Image, Method::GET, user.account),
+            (Some("events"), _) => (Resource::Events, Method::GET, user.account),
+            (Some("call"), Some(account)) if !is_client => (Resource::Call, Method::POST, account),
+            (Some("watch"), Some(account)) if !is_client => (Resource::Watch, Method::POST, account),
+            _ => return Err(no_resource()),
         };
         let is_head = resource == Resource::Download && request.method() == Method::HEAD;
         if request.method() != method && !is_head {
             return Err(Problem::http(405, format!("use {method}")));
         }
-        Ok(resource)
+        Ok((resource, account))
     }
 }
 
@@ -92,6 +116,8 @@ pub(crate) struct Slots {
     uploads: Pool,
     downloads: Pool,
     events: Pool,
+    calls: Pool,
+    watches: Pool,
     images: image::ImageLimits,
 }
 
@@ -102,6 +128,8 @@ impl Slots {
             uploads: Pool::new("jmap-uploads", UPLOADS),
             downloads: Pool::new("jmap-downloads", DOWNLOADS),
             events: Pool::new("jmap-events", EVENT_STREAMS),
+            calls: Pool::new("jmap-shared-calls", SHARED_CALLS),
+            watches: Pool::new("jmap-shared-watches", SHARED_WATCHES),
             images: image::ImageLimits::new(),
         }
     }
@@ -112,6 +140,8 @@ impl Slots {
             Resource::Upload => (&self.uploads, Some("maxConcurrentUpload")),
             Resource::Download | Resource::Image => (&self.downloads, None),
             Resource::Events => (&self.events, None),
+            Resource::Call => (&self.calls, None),
+            Resource::Watch => (&self.watches, None),
         };
         // The name of a limit tells a client that nothing ran, which a 503 alone does not.
         pool.try_acquire(claimant, 1).map_err(|busy| match (busy, limit) {
@@ -202,7 +232,7 @@ impl Jmap {
             if request.uri().path() == SESSION_PATH {
                 return respond(self.session(&login, &request));
             }
-            respond(self.route(login.user, Some(login), request).await)
+            respond(self.route(login.user, Sender::Client(login), request).await)
         })
     }
 
@@ -212,7 +242,13 @@ impl Jmap {
         user: User,
         request: Request,
     ) -> BoxFuture<'static, Response> {
-        Box::pin(async move { respond(self.route(user, None, request).await) })
+        Box::pin(async move { respond(self.route(user, Sender::Proxy, request).await) })
+    }
+
+    /// Answers a request that this node makes on behalf of `user`.
+    pub(crate) fn serve_own(self: &Arc<Self>, user: User, request: Request) -> BoxFuture<'static, Response> {
+        let jmap = Arc::clone(self);
+        Box::pin(async move { respond(jmap.route(user, Sender::Server, request).await) })
     }
 
     /// The account's shard according to the directory, if the account has the mailbox service.
@@ -223,22 +259,38 @@ impl Jmap {
         at.ok_or_else(|| Problem::http(403, "the account has no mailbox"))
     }
 
-    /// Serves a resource, or proxies the request. `login` is `None` if another node has proxied it.
+    /// The shard of the account of a request, and the user's rights if it is a guest there. An account
+    /// that shares nothing with the user looks like one that does not exist.
+    async fn locate(
+        &self,
+        user: User,
+        account: AccountId,
+    ) -> Result<(AccountRef, Option<Arc<MailRights>>), Problem> {
+        if account == user.account {
+            return Ok((self.account(user)?, None));
+        }
+        self.mail.peers().directory_barrier().await.or_fail().map_err(problem)?;
+        let at = self.mail.account_ref(account).ok_or_else(no_resource)?;
+        let rights = self.guest_rights(user, at).filter(|rights| !rights.is_empty());
+        Ok((at, Some(rights.ok_or_else(no_resource)?)))
+    }
+
+    /// Serves a resource, or proxies the request.
     async fn route(
         self: &Arc<Self>,
         user: User,
-        login: Option<Login>,
+        sender: Sender,
         request: Request,
     ) -> Result<Response, Problem> {
-        let resource = Resource::of(&request, user)?;
+        let (resource, account) = Resource::of(&request, user, &sender)?;
+        let may_proxy = !matches!(sender, Sender::Proxy);
+        let login = if let Sender::Client(login) = sender { Some(login) } else { None };
         let claimant = self.mail.peers().claimant(user.account);
         let slot = self.slots.acquire(claimant, resource)?;
         let (head, mut body) = request.into_parts();
         let mut received = None;
-        if resource == Resource::Api {
+        if matches!(resource, Resource::Api | Resource::Call | Resource::Watch) {
             received = Some(self.receive(claimant, &head.headers, &mut body).await?);
-        } else if resource == Resource::Upload {
-            self.check_upload(user, &head.headers)?;
         }
         if login.as_ref().is_some_and(|login| !(login.is_valid)()) {
             return Err(Problem::http(401, "the login has been revoked"));
@@ -246,44 +298,59 @@ impl Jmap {
         if resource == Resource::Image {
             return Ok(holding(self.image(user, claimant, head.uri).await?, slot));
         }
-        let response =
-            match (self.mail.open_account(self.account(user)?).await.or_fail().map_err(problem)?, received) {
-                (Location::Local(at), Some((bytes, memory))) => {
-                    return self.api(self.context(claimant, user, at), bytes, slot, memory).await;
-                }
-                (Location::Local(at), None) if resource == Resource::Upload => {
-                    self.upload(user, at, &head, body).await?
-                }
-                (Location::Local(at), None) if resource == Resource::Download => {
-                    self.download(user, at, &head, slot.clone()).await?
-                }
-                (Location::Local(at), None) => self.events(user, at, &head)?,
-                (Location::Remote(at), received) if login.is_some() => {
-                    let (bytes, _memory) = received.unzip();
-                    let request = Request::from_parts(head, bytes.map_or(body, Body::from));
-                    let response = PROXY.request(&self.mail, at, user, request).streamed().await;
-                    response.map_err(|error| Problem::http(error.status(), error))?
-                }
-                (Location::Remote(_), _) => {
-                    return Err(Problem::http(503, "the account is moving; try again"));
-                }
-                (Location::Deleted, _) => return Err(Problem::http(403, "the account is being deleted")),
-            };
+        let (at, rights) = self.locate(user, account).await?;
+        if resource == Resource::Upload {
+            self.check_upload(user, at, &head.headers)?;
+        }
+        let response = match (self.mail.open_account(at).await.or_fail().map_err(problem)?, received) {
+            (Location::Local(at), Some((bytes, _memory))) if resource == Resource::Watch => {
+                json(StatusCode::OK, "application/json", self.watch(user, at, &bytes).await?)
+            }
+            (Location::Local(at), Some((bytes, memory))) => {
+                return self.api(self.context(claimant, user, at), bytes, slot, memory).await;
+            }
+            (Location::Local(at), None) if resource == Resource::Upload => {
+                self.upload(user, at, &head, body).await?
+            }
+            (Location::Local(at), None) if resource == Resource::Download => {
+                self.download(user, at, &head, slot.clone()).await?
+            }
+            (Location::Local(at), None) => self.events(user, at, &head).await?,
+            (Location::Remote(at), received) if may_proxy => {
+                let (bytes, _memory) = received.unzip();
+                let request = Request::from_parts(head, bytes.map_or(body, Body::from));
+                let response = PROXY.request(&self.mail, at, user, request).streamed().await;
+                response.map_err(|error| Problem::http(error.status(), error))?
+            }
+            (Location::Remote(_), _) => return Err(Problem::http(503, "the account is moving; try again")),
+            (Location::Deleted, _) => return Err(Problem::http(403, "the account is being deleted")),
+        };
         let response = match login.filter(|_| response.status().is_success()) {
-            Some(login) => response.map(|body| self.until_revoked(login, resource, body)),
+            Some(login) => response.map(|body| self.until_revoked(login, (account, rights), resource, body)),
             None => response,
         };
         Ok(holding(response, slot))
     }
 
-    /// Ends an event stream, or breaks a download off, once the login would no longer succeed.
-    fn until_revoked(self: &Arc<Self>, login: Login, resource: Resource, body: Body) -> Body {
+    /// Ends an event stream, or breaks a download off, once the login would no longer succeed. The
+    /// download of a guest also ends when it loses the right to read any mailbox of `account`.
+    fn until_revoked(
+        self: &Arc<Self>,
+        login: Login,
+        (account, granted): (AccountId, Option<Arc<MailRights>>),
+        resource: Resource,
+        body: Body,
+    ) -> Body {
         let jmap = Arc::clone(self);
-        let is_valid = move || (login.is_valid)() && jmap.account(login.user).is_ok();
+        let is_valid = move || {
+            let is_kept =
+                |before: &MailRights| jmap.rights(account, login.user.account).reads_as_much_as(before);
+            (login.is_valid)() && jmap.account(login.user).is_ok() && granted.as_deref().is_none_or(is_kept)
+        };
         match resource {
-            Resource::Api | Resource::Upload | Resource::Image => body,
+            Resource::Api | Resource::Upload | Resource::Image | Resource::Call | Resource::Watch => body,
             Resource::Download => Body::from_stream(body.into_data_stream().map(move |chunk| {
-                if is_valid() { chunk } else { Err(axum::Error::new("the login has been revoked")) }
+                if is_valid() { chunk } else { Err(axum::Error::new("the access has been revoked")) }
             })),
             Resource::Events => Body::from_stream(body.into_data_stream().take_until(async move {
                 while is_valid() {

@@ -1,7 +1,7 @@
 //! The session resource (RFC 8620 §2).
 
 use super::{PATH_PREFIX, json};
-use crate::{Jmap, Login, User};
+use crate::{Jmap, Login, User, shared};
 use axum::extract::Request;
 use axum::http::uri::Authority;
 use axum::http::{Method, StatusCode, header};
@@ -9,6 +9,7 @@ use axum::response::Response;
 use estafette_jmap::email::SORT_PROPERTIES;
 use estafette_jmap::{COLLATION, Capability, Id, Object, Problem, limits};
 use estafette_mailbox::{EMAIL_COPIES_MAX, LEVEL_MAX_BYTES, LEVELS_MAX};
+use estafette_types::{AccountId, MailRights, Rights};
 use serde_json::{Value, json};
 
 /// The percentage of the size limit of a message that is left for attachments before base64.
@@ -26,14 +27,43 @@ impl Jmap {
         name.unwrap_or_default()
     }
 
+    /// The accounts that share mail with the user, each with its primary address and the user's rights.
+    fn shared_accounts(&self, user: User) -> Vec<(AccountId, String, MailRights)> {
+        let directory = self.mail.directory().read();
+        let all = directory.sharing_mail_with(user.account).into_iter();
+        all.filter_map(|(owner, rights)| {
+            Some((owner.id, directory.primary_address(owner)?.to_string(), rights))
+        })
+        .collect()
+    }
+
+    /// The description of an account in which the user has `rights`.
+    fn shared_account(&self, user: User, name: &str, rights: &MailRights) -> Value {
+        let sending = shared::may_send(rights).then_some([Capability::Submission, Capability::Mdn]);
+        let offered = [Capability::Core, Capability::Mail, Capability::Webmail];
+        let mut capabilities = Object::new();
+        for capability in offered.into_iter().chain(sending.into_iter().flatten()) {
+            let mut properties = self.capability(capability, user).1;
+            if let Some(may_create) = properties.get_mut("mayCreateTopLevelMailbox") {
+                *may_create = (!user.is_read_only && rights.whole().has(Rights::CREATE)).into();
+            }
+            capabilities.insert(capability.uri().to_owned(), properties);
+        }
+        let is_read_only = user.is_read_only || shared::is_read_only(rights);
+        json!({
+            "name": name, "isPersonal": false, "isReadOnly": is_read_only,
+            "accountCapabilities": capabilities,
+        })
+    }
+
     /// A digest of what can change in the session object.
     pub(super) fn session_state(&self, user: User) -> String {
         let facts =
             (self.username(user), user.is_read_only, self.message_max_bytes(), env!("CARGO_PKG_VERSION"));
-        format!("{:x}", crate::digest(&format!("{facts:?}")))
+        format!("{:x}", crate::digest(&format!("{facts:?}{:?}", self.shared_accounts(user))))
     }
 
-    /// The properties of a capability for the server, and for the account.
+    /// The properties of a capability for the server, and for the account; null if no account has it.
     fn capability(&self, capability: Capability, user: User) -> (Value, Value) {
         let of_account = match capability {
             Capability::Core => {
@@ -48,6 +78,9 @@ impl Jmap {
                     "collationAlgorithms": [COLLATION],
                 });
                 return (of_server, json!({}));
+            }
+            Capability::WebPush => {
+                return (json!({"applicationServerKey": crate::subscription::server_key(self)}), Value::Null);
             }
             Capability::Mail => json!({
                 "maxMailboxesPerEmail": EMAIL_COPIES_MAX,
@@ -86,23 +119,33 @@ impl Jmap {
         for capability in Capability::ALL {
             let (uri, (server, own)) = (capability.uri(), self.capability(capability, user));
             of_server.insert(uri.to_owned(), server);
+            if own.is_null() {
+                continue;
+            }
             of_account.insert(uri.to_owned(), own);
             primary
                 .extend((capability != Capability::Core).then(|| (uri.to_owned(), account.as_str().into())));
         }
+        // If a grant changes meanwhile, the next response makes the client read the session again.
+        let state = self.session_state(user);
+        let own = json!({
+            "name": self.username(user), "isPersonal": true, "isReadOnly": user.is_read_only,
+            "accountCapabilities": of_account,
+        });
+        let mut accounts = Object::from_iter([(account, own)]);
+        for (id, name, rights) in self.shared_accounts(user) {
+            accounts.insert(Id::Account.of(id.0), self.shared_account(user, &name, &rights));
+        }
         let session = json!({
             "capabilities": of_server,
-            "accounts": {account.as_str(): {
-                "name": self.username(user), "isPersonal": true, "isReadOnly": user.is_read_only,
-                "accountCapabilities": of_account,
-            }},
+            "accounts": accounts,
             "primaryAccounts": primary,
             "username": self.username(user),
             "apiUrl": format!("{base}api"),
             "uploadUrl": format!("{base}upload/{{accountId}}"),
             "downloadUrl": format!("{base}download/{{accountId}}/{{blobId}}/{{name}}?type={{type}}"),
             "eventSourceUrl": format!("{base}events?types={{types}}&closeafter={{closeafter}}&ping={{ping}}"),
-            "state": self.session_state(user),
+            "state": state,
         });
         Ok(json(StatusCode::OK, "application/json", session.to_string()))
     }

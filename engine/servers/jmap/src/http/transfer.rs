@@ -1,7 +1,7 @@
 //! Upload and download of blobs (RFC 8620 §6.1 and §6.2). Only one chunk of a blob is in memory.
 
 use super::{declared_size, json, next_piece, paced, parameter};
-use crate::blob::Content;
+use crate::blob::{Content, uploader};
 use crate::context::Context;
 use crate::error::{OrFail, failure, problem, refused};
 use crate::{Jmap, User};
@@ -14,7 +14,7 @@ use estafette_mailbox::{AccountRef, Edit, HeldBlob, Object, ObjectKind, Outcome}
 use estafette_mailstore::{Error as StoreError, Spool};
 use estafette_node::admission::Permit;
 use estafette_storage::{CHUNK_BYTES, now_ms};
-use estafette_types::Size;
+use estafette_types::{Rights, Size};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,12 +73,12 @@ impl Jmap {
         stored.unwrap_or(Err(StoreError::Unexpected)).or_fail().map_err(problem)
     }
 
-    fn check_upload_size(&self, user: User, size: u64) -> Result<(), Problem> {
+    fn check_upload_size(&self, at: AccountRef, size: u64) -> Result<(), Problem> {
         if size > self.message_max_bytes() {
             let limit = Size::from_bytes(self.message_max_bytes());
             return Err(Problem::limit(413, "maxSizeUpload", format!("an upload has at most {limit}")));
         }
-        match self.mail.quota(user.account).filter(|quota| size > *quota).map(Size::from_bytes) {
+        match self.mail.quota(at.account).filter(|quota| size > *quota).map(Size::from_bytes) {
             Some(quota) => {
                 Err(Problem::http(413, format!("the upload exceeds the account's quota of {quota}")))
             }
@@ -87,11 +87,19 @@ impl Jmap {
     }
 
     /// Rejects an upload before its body is read or proxied.
-    pub(super) fn check_upload(&self, user: User, headers: &HeaderMap) -> Result<(), Problem> {
+    pub(super) fn check_upload(
+        &self,
+        user: User,
+        at: AccountRef,
+        headers: &HeaderMap,
+    ) -> Result<(), Problem> {
         if user.is_read_only {
             return Err(Problem::http(403, "the token allows no changes"));
         }
-        self.check_upload_size(user, declared_size(headers).unwrap_or(0))
+        if !self.rights(at.account, user.account).anywhere().has(Rights::INSERT) {
+            return Err(Problem::http(403, "the owner has not granted the right to add messages"));
+        }
+        self.check_upload_size(at, declared_size(headers).unwrap_or(0))
     }
 
     pub(super) async fn upload(
@@ -108,7 +116,7 @@ impl Jmap {
         let (mut pending, mut size, deadline) = (Vec::new(), 0, Instant::now() + UPLOAD_TIMEOUT);
         while let Some(piece) = next_piece(&mut body, deadline).await? {
             size += piece.len() as u64;
-            self.check_upload_size(user, size)?;
+            self.check_upload_size(at, size)?;
             pending.extend_from_slice(&piece);
             if pending.len() >= CHUNK_BYTES {
                 let chunk = std::mem::take(&mut pending);
@@ -120,7 +128,7 @@ impl Jmap {
             .await?;
         let blob = Some(blob).filter(|blob| !blob.is_empty());
         let object = Object {
-            value: Vec::new(),
+            value: uploader(user.account, at.account),
             blob: blob.as_ref().map(|blob| HeldBlob { hash: blob.hash(), size }),
             expires_ms: Some(now_ms() + UPLOAD_RETENTION_MS),
         };
@@ -133,10 +141,11 @@ impl Jmap {
         }
         let media_type = head.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let uploaded = serde_json::json!({
-            "accountId": Id::Account.of(user.account.0), "blobId": BlobId::of(BlobRoot::Upload(id)).to_string(),
+            "accountId": Id::Account.of(at.account.0), "blobId": BlobId::of(BlobRoot::Upload(id)).to_string(),
             "type": media_type.unwrap_or(OCTET_STREAM), "size": size,
         });
-        Ok(json(StatusCode::CREATED, "application/json", uploaded.to_string()))
+        // RFC 8620 §6.1 names no status, and aerc takes any but 200 for an error.
+        Ok(json(StatusCode::OK, "application/json", uploaded.to_string()))
     }
 
     pub(super) async fn download(

@@ -9,6 +9,8 @@
 //! the first one on any node, and sends nothing.
 //!
 //! A submission from before a restore is held, because it may have been sent or cancelled after the backup.
+//!
+//! A guest's submission is stored in the shared account, and is sent as the guest's own mail.
 
 mod redirect;
 mod schedule;
@@ -31,6 +33,7 @@ use estafette_jmap::{
 };
 use estafette_mailbox::{AccountView, DataType, Edit, HeldBlob, ObjectKind};
 use estafette_storage::now_ms;
+use estafette_types::AccountId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -93,6 +96,9 @@ struct Record {
     /// The From of a message that is redirected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     redirect: Option<redirect::Author>,
+    /// The ID of the guest that has made it; `None` for the owner of the account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    guest: Option<u64>,
     /// Whether the account has another epoch now.
     #[serde(skip)]
     is_restored: bool,
@@ -104,6 +110,22 @@ impl Record {
     fn of(view: &AccountView, stored: &estafette_mailbox::Object) -> Result<Record, Error> {
         let record: Record = decode_record(&stored.value)?;
         Ok(Record { blob: stored.blob, is_restored: record.epoch_ms != epoch(view), ..record })
+    }
+
+    /// The account whose limits and holds apply, and that the message log names.
+    fn sender(&self, context: &Context) -> AccountId {
+        self.guest.map_or(context.at.account, AccountId)
+    }
+
+    /// A guest that does not read all mail sees only its own submissions.
+    fn is_shown(&self, context: &Context) -> bool {
+        context.rights.as_ref().is_none_or(|rights| rights.reads_all())
+            || self.sender(context) == context.user.account
+    }
+
+    /// The guest that has made the submission, if it still waits for its time.
+    fn waiting_guest(&self) -> Option<AccountId> {
+        self.guest.filter(|_| self.stage == Stage::Pending && !self.is_held()).map(AccountId)
     }
 
     fn is_open(&self) -> bool {
@@ -191,7 +213,8 @@ fn step(
     for _ in 0..ATTEMPTS_MAX {
         let view = context.mail().account_view(context.at).or_fail()?;
         let stored = view.object(ObjectKind::Submission, id).or_fail()?.ok_or_else(Error::not_found)?;
-        let mut record = Record::of(&view, &stored)?;
+        let shown = Some(Record::of(&view, &stored)?).filter(|record| record.is_shown(context));
+        let mut record = shown.ok_or_else(Error::not_found)?;
         let Some(edit) = decide(&mut record)? else { return Ok(record) };
         let is_guarded = context.writes.is_guarded();
         match context.edit_one(Some(view.states().of(SUBMISSIONS)), edit) {
@@ -209,7 +232,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let is_wanted = |id: u64| call.ids.as_ref().is_none_or(|ids| ids.contains(&Id::Submission.of(id)));
     let mut found = Vec::new();
     let mut wanted = all(&view)?;
-    wanted.retain(|(id, _)| is_wanted(*id));
+    wanted.retain(|(id, record)| is_wanted(*id) && record.is_shown(context));
     wanted.sort_by_key(|(_, record)| std::cmp::Reverse(record.send_ms));
     let has_status = call.properties.as_ref().is_none_or(|all| all.iter().any(|one| one == "deliveryStatus"));
     for (index, (id, record)) in wanted.iter().enumerate() {
@@ -253,7 +276,7 @@ fn results(context: &Context, view: &AccountView, mut arguments: Fields) -> Resu
     let sort = Comparator::parse(&mut arguments, &["emailId", "threadId", "sentAt", "sendAt"])?;
     arguments.finish()?;
     let mut all = all(view)?;
-    all.retain(|(_, record)| filter.matches(&|test| test(record)));
+    all.retain(|(_, record)| record.is_shown(context) && filter.matches(&|test| test(record)));
     all.sort_by(|(_, a), (_, b)| {
         let by = |_, property: &str| match property {
             "emailId" => a.email.cmp(&b.email),
@@ -342,7 +365,7 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
         updates.into_iter().filter_map(|(id, patch)| Some((email(&id)?, Value::from(patch)))).collect();
     let destroy: Vec<String> = removals.iter().filter_map(|id| email(id)).collect();
     if !update.is_empty() || !destroy.is_empty() {
-        let account = Id::Account.of(context.user.account.0);
+        let account = Id::Account.of(context.at.account.0);
         context.implicit = Some(object(json!({"accountId": account, "update": update, "destroy": destroy})));
     }
     Ok(context.finish_set(response))

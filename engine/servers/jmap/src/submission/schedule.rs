@@ -3,6 +3,8 @@
 //! The leader of a shard keeps the earliest time of each account in memory. It reads all accounts of
 //! the shard when it becomes the leader, and afterwards those that change. Two nodes that both act on
 //! an account do no harm, because sending begins with a claim.
+//!
+//! The same reads find the accounts that have push subscriptions.
 
 use super::{SUBMISSIONS, all, send};
 use crate::error::OrFail;
@@ -10,15 +12,14 @@ use crate::snooze::{self, SNOOZES};
 use crate::{Jmap, User};
 use estafette_jmap::Error;
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Refusal, Topic, read};
-use estafette_mailstore::{Error as StoreError, MailStore};
+use estafette_mailstore::Error as StoreError;
 use estafette_node::admission::Claimant;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
 use futures_util::StreamExt;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -59,27 +60,37 @@ struct Times {
     due: BTreeMap<AccountRef, u64>,
     /// The error of the last attempt, for the accounts that wait for another one.
     failed: BTreeMap<AccountRef, String>,
+    /// The guests whose submissions wait, for the accounts that have any.
+    guests: BTreeMap<AccountRef, BTreeSet<AccountId>>,
+    /// The revision of the directory in which the rights of all these guests were checked.
+    checked: Option<u64>,
 }
 
 impl Times {
     /// Reads an account again. This call blocks.
-    fn refresh(&mut self, mail: &MailStore, at: AccountRef) -> Result<(), Error> {
-        let view = match mail.account_view(at) {
+    fn refresh(&mut self, jmap: &Jmap, at: AccountRef) -> Result<(), Error> {
+        let view = match jmap.mail.account_view(at) {
             Err(StoreError::Relocated | StoreError::Refused(Refusal::NoAccount)) => None,
-            view => Some(view.or_fail()?).filter(|view| state_of(view) > 0),
+            view => Some(view.or_fail()?),
         };
-        let Some(view) = view else {
+        let Some(view) = view.inspect(|view| jmap.pusher.notice(view)).filter(|view| state_of(view) > 0)
+        else {
             self.states.remove(&at);
             self.due.remove(&at);
+            self.guests.remove(&at);
             return Ok(());
         };
         let state = state_of(&view);
         if self.states.get(&at) != Some(&state) {
-            match all(&view)?
-                .iter()
-                .filter_map(|(_, record)| record.due_ms())
-                .chain(snooze::due_ms(&view)?)
-                .min()
+            let records = all(&view)?;
+            let guests: BTreeSet<_> =
+                records.iter().filter_map(|(_, record)| record.waiting_guest()).collect();
+            self.guests.remove(&at);
+            if !guests.is_empty() {
+                self.guests.insert(at, guests);
+                self.checked = None;
+            }
+            match records.iter().filter_map(|(_, record)| record.due_ms()).chain(snooze::due_ms(&view)?).min()
             {
                 Some(due_ms) => self.due.insert(at, due_ms),
                 None => self.due.remove(&at),
@@ -89,24 +100,37 @@ impl Times {
         Ok(())
     }
 
+    /// Makes the accounts due in which a guest with waiting mail has lost the right to send it.
+    fn check_guests(&mut self, jmap: &Jmap) {
+        let revision = Some(jmap.mail.directory().revision());
+        if std::mem::replace(&mut self.checked, revision) == revision {
+            return;
+        }
+        for (at, guests) in &self.guests {
+            if guests.iter().any(|guest| send::has_left(&jmap.mail, at.account, *guest)) {
+                self.due.insert(*at, 0);
+            }
+        }
+    }
+
     /// Reads the accounts of `shards`, and `accounts`. Failures are logged. This call blocks.
-    fn refresh_all(&mut self, mail: &MailStore, shards: &[ShardId], accounts: &BTreeSet<AccountRef>) {
+    fn refresh_all(&mut self, jmap: &Jmap, shards: &[ShardId], accounts: &BTreeSet<AccountRef>) {
         for shard in shards {
             let mut after = None;
-            while let Ok(Some(found)) = read::next_account(mail.store(), *shard, after).or_fail() {
+            while let Ok(Some(found)) = read::next_account(jmap.mail.store(), *shard, after).or_fail() {
                 after = Some(found.at.account);
-                let _ = self.refresh(mail, found.at);
+                let _ = self.refresh(jmap, found.at);
             }
         }
         for at in accounts {
-            let _ = self.refresh(mail, *at);
+            let _ = self.refresh(jmap, *at);
         }
     }
 }
 
 async fn send_for(jmap: &Arc<Jmap>, at: AccountRef) -> Result<(), Error> {
     // The client's address comes from each submission.
-    let user = User { account: at.account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false };
+    let user = User::server(at.account);
     if jmap.mail.account_ref(at.account).is_none() || jmap.mail.locator().awaits_data(at.account) {
         // The messages of a deleted account wait, in case it is restored.
         return Ok(());
@@ -137,6 +161,7 @@ async fn run(
         scanned.retain(|shard, _| led.contains(shard));
         times.states.retain(|at, _| led.contains(&at.shard));
         times.due.retain(|at, _| led.contains(&at.shard));
+        times.guests.retain(|at, _| led.contains(&at.shard));
     }
     let mut accounts = std::mem::take(&mut *changed.0.lock());
     accounts.retain(|at| led.contains(&at.shard));
@@ -144,13 +169,14 @@ async fn run(
     led.retain(|shard| scanned.get(shard).is_none_or(|time| time.elapsed() >= RESCAN_INTERVAL));
     scanned.extend(led.iter().map(|shard| (*shard, Instant::now())));
     if !led.is_empty() || !accounts.is_empty() {
-        let (mail, mut taken) = (Arc::clone(&jmap.mail), std::mem::take(times));
+        let (jmap, mut taken) = (Arc::clone(&jmap), std::mem::take(times));
         let refresh = move || {
-            taken.refresh_all(&mail, &led, &accounts);
+            taken.refresh_all(&jmap, &led, &accounts);
             taken
         };
         *times = tokio::task::spawn_blocking(refresh).await?;
     }
+    times.check_guests(&jmap);
     let now_ms = now_ms();
     let due: Vec<AccountRef> =
         times.due.iter().filter(|(_, due)| **due <= now_ms).map(|(at, _)| *at).collect();

@@ -8,15 +8,16 @@ use crate::error::{OrFail, unavailable};
 use crate::{identity, random};
 use estafette_delivery::generated::{Part, language, translate};
 use estafette_jmap::email::{chunks, header_block};
-use estafette_jmap::submission::{Envelope, addresses_in};
+use estafette_jmap::submission::{Envelope, addresses_in, ignore_server_set};
 use estafette_jmap::{Capability, Error, Fields, Id, Object};
 use estafette_mailbox::{
     AccountView, DeliveryId, Edit, Flags, HeldBlob, MailboxName, OBJECT_MAX_BYTES, ObjectKind,
 };
-use estafette_mailstore::ImportedMessage;
+use estafette_mailstore::{ImportedMessage, MailStore};
 use estafette_smtp_server::{Rejected, StoredMessage};
 use estafette_storage::{NewBlob, now_ms};
-use estafette_types::{Address, BodyType, EmailId};
+use estafette_types::{AccountId, Address, BodyType, EmailId};
+use std::sync::Arc;
 
 /// How long a claim lasts, in ms. It is also the interval between attempts.
 const LEASE_MS: u64 = 120 * 1000;
@@ -26,6 +27,8 @@ const RETRY_MAX_MS: u64 = 24 * 3600 * 1000;
 const RECORD_MARGIN_BYTES: usize = 4096;
 /// The memory that a recipient takes in a response besides its address, in bytes.
 const RECIPIENT_RESPONSE_BYTES: usize = 2048;
+/// The reply for the message of a guest that lacks the right `p`.
+const NO_MEMBER_REPLY: &str = "550 5.7.1 The sender may no longer send for this account";
 
 fn claim(queue_id: Option<[u8; 16]>) -> Result<Stage, Error> {
     let now_ms = now_ms();
@@ -55,14 +58,22 @@ fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>
         }
         _ => NewBlob::stored(&blob),
     };
-    let (account, is_author_verified) = (context.user.account, record.redirect == Some(Author::Verified));
+    let (account, is_author_verified) = (record.sender(context), record.redirect == Some(Author::Verified));
+    // The client files the message only in the account that has its draft.
+    let team =
+        context.mail().team_of(account, &envelope.reverse_path).filter(|team| *team != context.at.account);
+    let copy = team.map(|team| (team, blob.clone()));
     let message = StoredMessage { account, client: record.client, envelope, blob, is_author_verified };
     let (inbound, stage) = (context.jmap.inbound.get(), record.stage.clone());
-    context.wait(|_| async move {
-        match stage {
-            Stage::Sending { queue_id, .. } => inbound.submit(message, queue_id).await,
-            _ => inbound.check(&message).await.map(|()| String::new()),
+    context.wait(|mail| async move {
+        let Stage::Sending { queue_id, .. } = stage else {
+            return inbound.check(&message).await.map(|()| String::new());
+        };
+        let reply = inbound.submit(message, queue_id).await?;
+        if let Some((team, blob)) = copy {
+            mail.file_sent(team, queue_id, blob).await;
         }
+        Ok(reply)
     })
 }
 
@@ -83,6 +94,20 @@ pub(crate) fn set_error(rejected: &Rejected, context: &Context) -> Error {
     }
 }
 
+/// The SMTP reply that keeps the message of `sender` from leaving the account, if the sender is a guest.
+fn obstacle(context: &Context, sender: AccountId) -> Result<Option<&'static str>, Error> {
+    let account = context.at.account;
+    if sender == account {
+        return Ok(None);
+    }
+    context.directory_barrier()?;
+    if !crate::shared::may_send(&context.jmap.rights(account, sender)) {
+        return Ok(Some(NO_MEMBER_REPLY));
+    }
+    let is_held = context.mail().directory().read().is_sending_stopped(account);
+    Ok(is_held.then_some("451 4.7.1 The outgoing mail of this account is on hold"))
+}
+
 /// Checks the properties of a new submission.
 fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     let (view, mut fields) = (context.view()?, Fields::properties(properties));
@@ -95,6 +120,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
     let envelope: Option<Envelope> = fields.take("envelope")?;
     let request: Option<redirect::Request> =
         if context.using.contains(&Capability::Webmail) { fields.take("redirect")? } else { None };
+    ignore_server_set(&mut fields)?;
     fields.finish()?;
     let blob = context.blob(&email.blob)?;
     let redirect =
@@ -135,6 +161,7 @@ fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
         queue_id: None,
         epoch_ms: super::epoch(&view),
         redirect,
+        guest: context.rights.is_some().then_some(context.user.account.0),
         is_restored: false,
         blob: Some(HeldBlob { hash: email.blob, size: email.size }),
     })
@@ -159,7 +186,11 @@ fn keyed_id(context: &Context, properties: &mut Object) -> Result<Option<u64>, E
     const NAME: &str = "idempotencyKey";
     match context.using.contains(&Capability::Webmail).then(|| properties.remove(NAME)).flatten() {
         None | Some(serde_json::Value::Null) => Ok(None),
-        Some(serde_json::Value::String(key)) if !key.is_empty() => Ok(Some(crate::digest(&key))),
+        Some(serde_json::Value::String(key)) if !key.is_empty() => {
+            // The keys of the users of one account do not meet.
+            let guest = if context.rights.is_some() { context.user.account.0 } else { 0 };
+            Ok(Some(crate::digest(&key) ^ guest))
+        }
         Some(_) => Err(Error::property(NAME, "expected a text that is not empty")),
     }
 }
@@ -200,6 +231,9 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
         && let Some(first) = earlier(&context.view()?, id)?
     {
         return Ok((id, first));
+    }
+    if let Some(reply) = obstacle(context, context.user.account)? {
+        return Err(Error::new("forbiddenToSend", reply));
     }
     let (id, record) = (keyed.unwrap_or(u64::from_be_bytes(random()?)), prepare(context, properties)?);
     // A recipient may have room again, and a limit may have passed, when the time comes.
@@ -276,12 +310,16 @@ fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
     })?;
     let Stage::Sending { queue_id, .. } = record.stage else { return Ok(()) };
     let is_last = now_ms() > record.send_ms.saturating_add(RETRY_MAX_MS);
-    let reason = match submit(context, &record) {
-        Ok(Ok(reply)) => return finish(context, id, &Stage::Sent(reply)).map(drop),
-        Ok(Err(rejected)) if is_last || rejected.reply().code >= 500 => rejected.reply().to_string(),
-        Err(error) if is_last => format!("554 5.3.0 {}", error.description),
-        Ok(Err(_)) => return Ok(()),
-        Err(error) => return Err(error),
+    let reason = match obstacle(context, record.sender(context))? {
+        Some(reply) if is_last || reply.starts_with('5') => reply.to_owned(),
+        Some(_) => return Ok(()),
+        None => match submit(context, &record) {
+            Ok(Ok(reply)) => return finish(context, id, &Stage::Sent(reply)).map(drop),
+            Ok(Err(rejected)) if is_last || rejected.reply().code >= 500 => rejected.reply().to_string(),
+            Err(error) if is_last => format!("554 5.3.0 {}", error.description),
+            Ok(Err(_)) => return Ok(()),
+            Err(error) => return Err(error),
+        },
     };
     tracing::info!(account = %context.user.account, reason, "delayed message not sent");
     match notify(context, &record, queue_id, &reason) {
@@ -290,10 +328,42 @@ fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
     }
 }
 
+/// Whether `guest` has lost the right `p` in `account`. A suspended grant does not count as lost.
+pub(super) fn has_left(mail: &MailStore, account: AccountId, guest: AccountId) -> bool {
+    !mail.directory().read().posting_accounts(guest).contains(&account)
+}
+
+/// Fails the scheduled mail of the guests that have left. Taking their accounts back would not find that
+/// mail, and a new grant would let it leave.
+fn fail_abandoned(context: &mut Context, view: &AccountView) -> Result<(), Error> {
+    let (mail, account) = (Arc::clone(context.mail()), context.at.account);
+    let is_abandoned =
+        |record: &Record| record.waiting_guest().is_some_and(|guest| has_left(&mail, account, guest));
+    for (id, record) in all(view)?.into_iter().filter(|(_, record)| is_abandoned(record)) {
+        context.check_time()?;
+        // This node may not know of the grant yet.
+        context.directory_barrier()?;
+        if !is_abandoned(&record) {
+            continue;
+        }
+        let fail = |record: &mut Record| {
+            let was_waiting = record.waiting_guest().is_some();
+            record.stage = Stage::Failed(NO_MEMBER_REPLY.to_owned());
+            Ok(was_waiting.then(|| record.put(id)))
+        };
+        match notify(context, &record, u128::from(id).to_be_bytes(), NO_MEMBER_REPLY) {
+            Err(error) if error.ends_call() => return Err(error),
+            _ => step(context, id, &fail)?,
+        };
+    }
+    Ok(())
+}
+
 /// Sends the account's submissions whose time has come.
 pub(super) fn send_due(context: &mut Context) -> Result<(), Error> {
     let view = context.view()?;
     context.begin(&view, SUBMISSIONS, false);
+    fail_abandoned(context, &view)?;
     let mut due = all(&view)?;
     due.retain(|(_, record)| record.due_ms().is_some_and(|due_ms| due_ms <= now_ms()));
     due.sort_by_key(|(_, record)| record.send_ms);

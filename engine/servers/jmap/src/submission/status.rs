@@ -37,7 +37,7 @@ fn describe(event: &Event, accepted: &str) -> (&'static str, String) {
 pub(super) fn refresh(context: &Context, record: &Record, statuses: &mut Value) -> Result<(), Error> {
     let (Stage::Sent(accepted), Some(id)) = (&record.stage, record.queue_id) else { return Ok(()) };
     context.check_time()?;
-    let viewer = Viewer::Account(context.user.account, Vec::new(), Vec::new());
+    let viewer = Viewer::Account(record.sender(context), Vec::new(), Vec::new());
     let trace = context.wait(|mail| async move { mail.trace(QueueId(id), &viewer).await.value })?;
     let deliveries = trace.iter().flat_map(|trace| &trace.deliveries);
     // An attempt that was deferred before the message was accepted has left a record too.

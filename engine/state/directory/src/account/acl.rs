@@ -1,24 +1,96 @@
-//! The access control lists of mailboxes (RFC 4314; decision 060).
+//! The grants by which an account shares its mail, calendars and address books (decision 124). Their
+//! rights are those of RFC 4314.
 //!
 //! Invariants:
 //! - A grant names accounts and mailboxes by ID. IDs are never reused, so a grant survives a rename,
-//!   and nothing that later takes an old name inherits it.
-//! - A grant is in force only inside the owner's domain, and while both accounts may log in here. The
-//!   grants of a deleted account or mailbox therefore need no timely removal.
+//!   and nothing that later takes an old name inherits it. A collection has only a name, so its
+//!   server must forget the grants on that name when it deletes or creates the collection.
+//! - A grant is in force only between [colleagues](Directory::are_colleagues). The grants of a deleted
+//!   account or mailbox therefore need no timely removal.
+//! - An account that leaves its customer loses the grants that it has made and those that it holds.
 
 use crate::AccountHome;
 use crate::model::Account;
 use crate::store::references::{IdMap, References};
+use crate::store::table::Owner;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, DomainId, MailboxId, Rights, RightsEdit};
+use estafette_types::{AccountId, Address, CustomerId, DomainId, MailRights, MailboxId, Rights, RightsEdit};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The most grants on all mailboxes of one account.
+/// The most grants that one account makes.
 pub const ACL_ENTRIES_MAX: usize = 5_000;
 /// The identifier of [`Grantee::Anyone`].
 const ANYONE: &str = "anyone";
+/// The beginnings of the keys of calendars and address books.
+const CALENDAR_PREFIX: &str = "c/";
+const ADDRESS_BOOK_PREFIX: &str = "a/";
+/// The longest key of a collection, in bytes.
+const KEY_MAX_BYTES: usize = 255;
+/// The collections that exist without a row in the shard.
+const BUILT_IN: [&str; 3] = ["c/default", "a/default", "a/collected"];
+/// The collections that the server fills.
+const RESERVED: [&str; 3] = ["c/inbox", "c/outbox", "a/directory"];
+
+/// The object of a grant.
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(flat)]
+pub enum Shared {
+    /// The whole mailbox: every folder, present and future. With `p`, also sending as the account.
+    #[n(0)] Mail,
+    /// One folder.
+    #[n(1)] Mailbox(#[n(0)] MailboxId),
+    /// A calendar `c/NAME` or an address book `a/NAME`, by its key in the shard.
+    #[n(2)] Collection(#[n(0)] String),
+}
+
+impl Shared {
+    /// The calendar with this name, which is the last segment of its URL.
+    pub fn calendar(name: &str) -> Shared {
+        Shared::Collection(format!("{CALENDAR_PREFIX}{name}"))
+    }
+
+    /// The address book with this name, which is the last segment of its URL.
+    pub fn address_book(name: &str) -> Shared {
+        Shared::Collection(format!("{ADDRESS_BOOK_PREFIX}{name}"))
+    }
+
+    /// The collections that every account has, although its shard may have no row for them.
+    pub fn built_in_collections() -> impl Iterator<Item = Shared> {
+        BUILT_IN.into_iter().map(|key| Shared::Collection(key.to_owned()))
+    }
+
+    /// The name of a calendar; `None` for anything else.
+    pub fn calendar_name(&self) -> Option<&str> {
+        if let Shared::Collection(key) = self { key.strip_prefix(CALENDAR_PREFIX) } else { None }
+    }
+
+    /// The name of an address book; `None` for anything else.
+    pub fn address_book_name(&self) -> Option<&str> {
+        if let Shared::Collection(key) = self { key.strip_prefix(ADDRESS_BOOK_PREFIX) } else { None }
+    }
+
+    /// Its kind, for a report in English.
+    pub(crate) fn kind(&self) -> &'static str {
+        match self {
+            Shared::Mail => "the mailbox",
+            Shared::Mailbox(_) => "a folder",
+            _ if self.calendar_name().is_some() => "a calendar",
+            Shared::Collection(_) => "an address book",
+        }
+    }
+
+    /// Whether a grant can name it. The scheduling inbox and outbox, the domain's directory and
+    /// collections of other kinds are never shared.
+    pub fn is_grantable(&self) -> bool {
+        let Shared::Collection(key) = self else { return true };
+        self.calendar_name().or(self.address_book_name()).is_some_and(|name| !name.is_empty())
+            && key.len() <= KEY_MAX_BYTES
+            && !RESERVED.contains(&key.as_str())
+    }
+}
 
 /// The holder of a grant.
 #[rustfmt::skip]
@@ -27,20 +99,20 @@ const ANYONE: &str = "anyone";
 pub enum Grantee {
     /// Every account of the owner's domain.
     #[n(0)] Anyone,
-    /// One account of the owner's domain.
+    /// One account of the owner's customer.
     #[n(1)] Account(#[n(0)] AccountId),
 }
 
-/// A change to the grants on an account's mailboxes.
+/// A change to the grants that an account has made.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
 pub enum AclChange {
-    /// Changes the rights of one grantee. An account needs the right `a` on the mailboxes, or must
+    /// Changes the rights of one grantee. An account needs the right `a` on the objects, or must
     /// administer the domain.
     #[n(0)] Edit {
-        /// The mailboxes, which the proposer has looked up.
-        #[n(0)] mailboxes: Vec<MailboxId>,
+        /// The objects, which the proposer has looked up.
+        #[n(0)] on: Vec<Shared>,
         /// Their name for the audit log.
         #[n(1)] name: String,
         /// The holder.
@@ -55,21 +127,21 @@ pub enum AclChange {
         /// The new mailboxes.
         #[n(1)] children: Vec<MailboxId>,
     },
-    /// Removes the grants on deleted mailboxes. The server proposes this change.
-    #[n(2)] Forget(#[n(0)] Vec<MailboxId>),
+    /// Removes the grants on deleted mailboxes and collections. The server proposes this change.
+    #[n(2)] Forget(#[n(0)] Vec<Shared>),
 }
 
-/// The stored grants on the mailboxes of one account.
+/// The stored grants of one account.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AclRecord {
     #[n(0)] pub(crate) owner: AccountId,
     /// The owner's domain. The record outlives the account until that is purged.
     #[n(1)] pub(crate) domain: DomainId,
-    #[n(2)] pub(crate) grants: BTreeMap<(MailboxId, Grantee), Rights>,
+    #[n(2)] pub(crate) grants: BTreeMap<(Shared, Grantee), Rights>,
 }
 
-impl References for (MailboxId, Grantee) {
+impl References for (Shared, Grantee) {
     fn translate(&mut self, ids: &dyn IdMap) -> bool {
         match &mut self.1 {
             Grantee::Anyone => true,
@@ -79,55 +151,125 @@ impl References for (MailboxId, Grantee) {
 }
 
 impl Directory {
-    /// The rights of `user` on a mailbox of `owner`: its own and those of [`Grantee::Anyone`]. The
-    /// owner has all rights.
-    pub fn mailbox_rights(&self, owner: AccountId, mailbox: MailboxId, user: AccountId) -> Rights {
+    /// The rights of `user` on an object of `owner`: its own and those of [`Grantee::Anyone`]. On a
+    /// mailbox, they include the rights on [`Shared::Mail`]. The owner has all rights.
+    pub fn rights_on(&self, owner: AccountId, on: &Shared, user: AccountId) -> Rights {
         if user == owner {
             return Rights::ALL;
         }
-        let Some(record) = self.acls.get(&owner) else { return Rights::NONE };
-        if [owner, user].into_iter().any(|id| self.sharing_account(id, record.domain).is_none()) {
-            return Rights::NONE;
+        let Some((record, grantees)) = self.grants_for(owner, user) else { return Rights::NONE };
+        let whole = matches!(on, Shared::Mailbox(_)).then_some(&Shared::Mail);
+        let mut rights = Rights::NONE;
+        for on in whole.into_iter().chain([on]) {
+            for grantee in grantees {
+                rights = rights | record.grants.get(&(on.clone(), grantee)).copied().unwrap_or_default();
+            }
         }
-        let of = |grantee| record.grants.get(&(mailbox, grantee)).copied().unwrap_or_default();
-        of(Grantee::Anyone) | of(Grantee::Account(user))
+        rights
     }
 
-    /// The other accounts that have granted something to `user`, in the order of their IDs.
+    /// The rights of `user` on all mail of `owner`. They are empty if none of it is shared.
+    pub fn mail_rights(&self, owner: AccountId, user: AccountId) -> MailRights {
+        let mut all = MailRights::default();
+        if user == owner {
+            all.add(None, Rights::ALL);
+        } else if let Some((record, grantees)) = self.grants_for(owner, user) {
+            for ((on, _), rights) in record.grants.iter().filter(|((_, to), _)| grantees.contains(to)) {
+                match on {
+                    Shared::Mail => all.add(None, *rights),
+                    Shared::Mailbox(id) => all.add(Some(*id), *rights),
+                    Shared::Collection(_) => {}
+                }
+            }
+        }
+        all
+    }
+
+    /// The record of `owner` if it is in force for `user`, with the grantees that stand for the user.
+    fn grants_for(&self, owner: AccountId, user: AccountId) -> Option<(&AclRecord, [Grantee; 2])> {
+        let record = self.acls.get(&owner).filter(|_| self.are_colleagues(owner, user))?;
+        let (own, is_in_domain) = (Grantee::Account(user), self.account(user)?.domain == Some(record.domain));
+        Some((record, [own, if is_in_domain { Grantee::Anyone } else { own }]))
+    }
+
+    /// The other accounts whose grants to `user` are in force, in the order of their IDs.
     pub fn sharing_with(&self, user: AccountId) -> Vec<&Arc<Account>> {
-        let Some(domain) = self.account(user).and_then(|account| account.domain) else { return Vec::new() };
-        let granting =
-            |to| self.acl_owners.range((domain, to, AccountId(0))..=(domain, to, AccountId(u64::MAX)));
-        let all = granting(Grantee::Anyone).chain(granting(Grantee::Account(user)));
-        let owners: BTreeSet<AccountId> = all.map(|(.., owner)| *owner).filter(|id| *id != user).collect();
-        owners.into_iter().filter_map(|id| self.sharing_account(id, domain)).collect()
+        let owners = self.grantors_of(user).into_iter().filter(|owner| self.are_colleagues(*owner, user));
+        owners.filter_map(|owner| self.account(owner)).collect()
     }
 
-    /// An account of `domain`, if it has mailboxes and may log in. Those of an unmoved account are
+    /// Those of [`Directory::sharing_with`] that share mail, each with the rights of `user`.
+    pub fn sharing_mail_with(&self, user: AccountId) -> Vec<(&Arc<Account>, MailRights)> {
+        let all = self.sharing_with(user).into_iter().map(|owner| (owner, self.mail_rights(owner.id, user)));
+        all.filter(|(_, rights)| !rights.is_empty()).collect()
+    }
+
+    /// The other accounts that have made a grant to `user`, whether or not it is in force.
+    fn grantors_of(&self, user: AccountId) -> BTreeSet<AccountId> {
+        let domain = self.account(user).and_then(|account| account.domain).map(Owner::Domain);
+        let granting = |to: Owner| self.acl_owners.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
+        let all = domain.into_iter().chain([Owner::Account(user)]).flat_map(granting);
+        all.map(|(_, owner)| *owner).filter(|owner| *owner != user).collect()
+    }
+
+    /// The other accounts that have given `user` the right `p` on their whole mailbox, even if that
+    /// grant is suspended. They may hold mail that the user has scheduled.
+    pub fn posting_accounts(&self, user: AccountId) -> Vec<AccountId> {
+        let has_granted = |owner: &AccountId| {
+            let mut whole = self.grants_of(*owner).take_while(|(on, ..)| **on == Shared::Mail);
+            whole.any(|(_, to, rights)| {
+                [Grantee::Anyone, Grantee::Account(user)].contains(&to) && rights.has(Rights::POST)
+            })
+        };
+        self.grantors_of(user).into_iter().filter(has_granted).collect()
+    }
+
+    /// Whether `user` may send as the account that owns `address`, by the right `p` on its whole
+    /// mailbox. A hold on that account suspends the right.
+    pub(crate) fn posts_as(&self, user: AccountId, address: &Address) -> bool {
+        let may_post = |owner: AccountId| {
+            self.rights_on(owner, &Shared::Mail, user).has(Rights::POST) && !self.is_sending_stopped(owner)
+        };
+        self.owners(address).into_iter().any(|owner| owner != user && may_post(owner))
+    }
+
+    /// Whether two accounts belong to one customer, have mailboxes, may log in, and are at home on
+    /// this server.
+    pub fn are_colleagues(&self, one: AccountId, other: AccountId) -> bool {
+        self.working_customer(one).is_some_and(|customer| self.working_customer(other) == Some(customer))
+    }
+
+    /// The customer of an account that has mailboxes and may log in. Those of an unmoved account are
     /// only a copy.
-    fn sharing_account(&self, id: AccountId, domain: DomainId) -> Option<&Arc<Account>> {
-        self.account(id).filter(|account| {
-            account.domain == Some(domain)
-                && account.services.mailbox
+    fn working_customer(&self, id: AccountId) -> Option<CustomerId> {
+        let account = self.account(id).filter(|account| {
+            account.services.mailbox
                 && self.block(account).is_none()
                 && self.account_home(account) == AccountHome::Here
-        })
+        })?;
+        self.customer_of_domain(account.domain?)
     }
 
-    /// The grants on an account's mailboxes, sorted. Their mailboxes and grantees may be deleted.
-    pub fn mailbox_grants(&self, owner: AccountId) -> impl Iterator<Item = (MailboxId, Grantee, Rights)> {
+    /// Whether two accounts exist and belong to one customer, whatever their state.
+    pub(crate) fn have_one_customer(&self, one: AccountId, other: AccountId) -> bool {
+        self.customer_of_account(one)
+            .is_some_and(|customer| self.customer_of_account(other) == Some(customer))
+    }
+
+    /// The grants that an account has made, sorted. Their objects and grantees may be deleted.
+    pub fn grants_of(&self, owner: AccountId) -> impl Iterator<Item = (&Shared, Grantee, Rights)> {
         let grants = self.acls.get(&owner).into_iter().flat_map(|record| &record.grants);
-        grants.map(|((mailbox, grantee), rights)| (*mailbox, *grantee, *rights))
+        grants.map(|((on, grantee), rights)| (on, *grantee, *rights))
     }
 
-    /// Looks up `anyone`, or a login name in the domain of `owner`. Accounts of other domains are
+    /// Looks up `anyone`, or a login name at the customer of `owner`. Accounts of other customers are
     /// not found.
     pub fn grantee_named(&self, owner: AccountId, identifier: &str) -> Option<Grantee> {
         if identifier.eq_ignore_ascii_case(ANYONE) {
             return Some(Grantee::Anyone);
         }
-        let (domain, account) = (self.account(owner)?.domain?, self.login(identifier)?.account);
-        (account.domain == Some(domain)).then_some(Grantee::Account(account.id))
+        let id = self.login(identifier)?.account.id;
+        self.have_one_customer(owner, id).then_some(Grantee::Account(id))
     }
 
     /// `anyone`, or the primary address of an account; `None` if the account is deleted.
@@ -140,9 +282,8 @@ impl Directory {
 
     /// Whether the grants themselves allow `actor` to make a change.
     pub(crate) fn holds_acl_right(&self, actor: AccountId, owner: AccountId, change: &AclChange) -> bool {
-        let AclChange::Edit { mailboxes, .. } = change else { return false };
-        let is_held = |id: &MailboxId| self.mailbox_rights(owner, *id, actor).has(Rights::ADMINISTER);
-        !mailboxes.is_empty() && mailboxes.iter().all(is_held)
+        let AclChange::Edit { on, .. } = change else { return false };
+        !on.is_empty() && on.iter().all(|one| self.rights_on(owner, one, actor).has(Rights::ADMINISTER))
     }
 }
 

@@ -108,9 +108,10 @@ pub(crate) fn translate_grants(grants: &mut Grants, ids: &dyn IdMap) -> bool {
 
 impl Directory {
     /// Whether an account may use an address in MAIL FROM and in From: it owns the address (see
-    /// [`Directory::owners`]) or has a grant for it. No grant covers a suspended domain.
+    /// [`Directory::owners`]), has a grant for it, or has the right `p` on the whole mailbox of its owner.
+    /// No grant covers a suspended domain.
     pub fn may_send_as(&self, account: AccountId, address: &Address) -> bool {
-        self.is_granted(account, address) || self.owns(account, address)
+        self.is_granted(account, address) || self.owns(account, address) || self.posts_as(account, address)
     }
 
     /// The aliases that name an account as a destination and that it owns, oldest first. An alias

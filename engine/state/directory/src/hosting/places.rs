@@ -27,7 +27,7 @@ impl Place {
             | Place::Forward { from: id, .. }
             | Place::Bcc { of: id, .. }
             | Place::AutoReplyRule { of: id, .. }
-            | Place::FolderGrant { owner: id, .. }
+            | Place::Share { owner: id, .. }
             | Place::SendAs { holder: id, .. }
             | Place::Redirect { of: id, .. }
             | Place::PausedForward { from: id, .. }
@@ -49,7 +49,7 @@ impl References for Place {
             | Place::Forward { from: id, .. }
             | Place::Bcc { of: id, .. }
             | Place::AutoReplyRule { of: id, .. }
-            | Place::FolderGrant { owner: id, .. }
+            | Place::Share { owner: id, .. }
             | Place::Redirect { of: id, .. }
             | Place::PausedForward { from: id, .. }
             | Place::DelegatedForward { from: id } => id.translate(ids),
@@ -76,8 +76,8 @@ pub(crate) fn places_in(record: &Record, goes: &impl Fn(AccountId) -> bool) -> F
             administrators.chain(delegates).flatten().collect()
         }
         Record::Acl(owner, ref acl) => {
-            Vec::from_iter(acl.grants.iter().filter_map(|(&(mailbox, grantee), &rights)| match grantee {
-                Grantee::Account(id) => at(id, Place::FolderGrant { owner, mailbox, rights }),
+            Vec::from_iter(acl.grants.iter().filter_map(|((on, grantee), &rights)| match *grantee {
+                Grantee::Account(id) => at(id, Place::Share { owner, on: on.clone(), rights }),
                 Grantee::Anyone => None,
             }))
         }
@@ -142,7 +142,7 @@ impl Directory {
                 format!("the appointment of {name} in {holder}")
             }
             Place::Member { .. } => format!("the membership of {name} in {holder}"),
-            Place::FolderGrant { .. } => format!("a grant to {name} on a folder of {holder}"),
+            Place::Share { on, .. } => format!("a grant to {name} on {} of {holder}", on.kind()),
             Place::SendAs { pattern, .. } => format!("the grant to {holder} to send as {pattern}"),
             Place::Bcc { .. } => format!("the Bcc from {holder} to {name}"),
             Place::Forward { .. }
@@ -166,11 +166,10 @@ impl Directory {
                 access.delegates.entry(id).or_insert(delegation);
                 (access.delegates.len() <= STAFF_MAX).then_some(Record::DomainAccess(domain, access))
             }
-            Place::FolderGrant { owner, mailbox, rights } => {
-                let home = self.account(id)?.domain;
-                let domain = self.account(owner)?.domain.filter(|domain| Some(*domain) == home)?;
+            Place::Share { owner, on, rights } => {
+                let domain = self.account(owner)?.domain.filter(|_| self.have_one_customer(owner, id))?;
                 let mut grants = self.acls.get(&owner).map_or_else(BTreeMap::new, |acl| acl.grants.clone());
-                grants.entry((mailbox, Grantee::Account(id))).or_insert(rights);
+                grants.entry((on, Grantee::Account(id))).or_insert(rights);
                 (grants.len() <= ACL_ENTRIES_MAX).then(|| AclRecord { owner, domain, grants }.into())
             }
             Place::SendAs { holder, pattern, grant } => {

@@ -7,6 +7,7 @@
 //! A reference that returns withdraws the account's successors from its place, including those that
 //! are deleted by then. A list that was saved since has made its successor an ordinary destination.
 
+use crate::account::acl::Shared;
 use crate::account::send_as::{Grant, SenderPattern};
 use crate::account::user_rules::UserRules;
 use crate::decide::Write;
@@ -19,7 +20,7 @@ use crate::store::rows::Rows;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Address, CustomerId, DomainId, MailboxId, Rights};
+use estafette_types::{AccountId, Address, CustomerId, DomainId, Rights};
 use std::collections::BTreeSet;
 
 /// A place that an account has in the record of another owner.
@@ -39,7 +40,7 @@ pub(crate) enum Place {
     #[n(6)] Administrator { #[n(0)] domain: DomainId },
     #[n(7)] Delegate { #[n(0)] domain: DomainId, #[n(1)] delegation: Delegation },
     /// This place and the following ones last until the purge, so only a backup has to bring them back.
-    #[n(8)] FolderGrant { #[n(0)] owner: AccountId, #[n(1)] mailbox: MailboxId, #[n(2)] rights: Rights },
+    #[n(8)] Share { #[n(0)] owner: AccountId, #[n(1)] on: Shared, #[n(2)] rights: Rights },
     #[n(9)] SendAs { #[n(0)] holder: AccountId, #[n(1)] pattern: SenderPattern, #[n(2)] grant: Grant },
     #[n(10)] Redirect { #[n(0)] of: AccountId, #[n(1)] address: Address },
     #[n(11)] PausedForward { #[n(0)] from: AccountId, #[n(1)] keep_copy: bool },

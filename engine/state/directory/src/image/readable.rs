@@ -4,7 +4,7 @@
 //! JSON form is exported as text.
 
 use crate::DataKey;
-use crate::account::acl::{AclRecord, Grantee};
+use crate::account::acl::{AclRecord, Shared};
 use crate::account::user_rules::{AutoReplyRule, UserRules};
 use crate::login::credentials::AccountCredentials;
 use crate::login::sign_in::SignInRecord;
@@ -191,12 +191,14 @@ impl Directory {
     }
 
     fn acl_json(&self, acl: &AclRecord) -> Value {
-        let grants = acl.grants.iter().filter_map(|((mailbox, grantee), rights)| {
-            let grantee = match grantee {
-                Grantee::Anyone => "anyone".to_owned(),
-                Grantee::Account(id) => self.primary_address(self.account(*id)?)?.to_string(),
+        let grants = acl.grants.iter().filter_map(|((on, grantee), rights)| {
+            let (kind, name) = match (on, on.calendar_name()) {
+                (Shared::Mail, _) => ("folder", json!("*")),
+                (Shared::Mailbox(id), _) => ("folder", json!(id.0)),
+                (Shared::Collection(_), Some(name)) => ("calendar", json!(name)),
+                (Shared::Collection(_), None) => ("address_book", json!(on.address_book_name())),
             };
-            Some(json!({"folder": mailbox.0, "grantee": grantee, "rights": rights.to_string()}))
+            Some(json!({kind: name, "grantee": self.grantee_name(*grantee)?, "rights": rights.to_string()}))
         });
         json!({"grants": Value::from_iter(grants)})
     }

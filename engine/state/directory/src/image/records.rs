@@ -203,7 +203,7 @@ impl Planner<'_> {
             Place::CatchAll { domain, .. } => {
                 now.domain(ids.domain(domain)?).is_none_or(|one| one.catch_all.is_none())
             }
-            Place::SendAs { holder, .. } | Place::FolderGrant { owner: holder, .. } => {
+            Place::SendAs { holder, .. } | Place::Share { owner: holder, .. } => {
                 now.kept_account(ids.account(holder)?)?.domain
                     == ids.domain(self.old.kept_account(holder)?.domain?)
             }

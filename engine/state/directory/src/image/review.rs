@@ -296,9 +296,11 @@ pub(crate) fn login_names(_: &AccountId, slot: &mut Option<Vec<String>>, review:
 
 pub(crate) fn acl(&owner: &AccountId, slot: &mut Option<AclRecord>, review: &mut Review<'_>) {
     slot.take_if(|record| {
-        record.grants.retain(|&(mailbox, grantee), &mut rights| match grantee {
-            Grantee::Account(id) => review.keeps_place(id, &Place::FolderGrant { owner, mailbox, rights }),
-            Grantee::Anyone => review.keeps(("anyone", mailbox, rights), "a grant on a folder to anyone"),
+        record.grants.retain(|(on, grantee), &mut rights| match *grantee {
+            Grantee::Account(id) => review.keeps_place(id, &Place::Share { owner, on: on.clone(), rights }),
+            Grantee::Anyone => {
+                review.keeps(("anyone", on, rights), format_args!("a grant on {} to anyone", on.kind()))
+            }
         });
         record.grants.is_empty()
     });

@@ -27,7 +27,7 @@ fn unusual_ports(server: &OldServer) -> impl Iterator<Item = (&str, u16)> {
 }
 
 /// The fields of a server in the audit log.
-fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 7] {
+fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 8] {
     let service = |one: OldService| format!("{} {}", one.port, one.security);
     [
         ("host", server.map(|server| server.host.clone())),
@@ -35,6 +35,7 @@ fn audited(server: Option<&OldServer>) -> [(&'static str, Option<String>); 7] {
         ("pop3", server.and_then(|server| server.pop3).map(service)),
         ("submission", server.and_then(|server| server.submission).map(service)),
         ("smtp", server.map(|server| format!("{} {}", server.smtp_host, server.smtp_port))),
+        ("dav-url", server.and_then(|server| server.dav_url.clone())),
         ("master", server.and_then(|server| server.master.as_ref()).map(|master| master.name.clone())),
         ("split-delivery", server.map(|server| server.split_delivery.to_string())),
     ]
@@ -292,7 +293,8 @@ impl Draft<'_> {
 
     fn check_old_server(&self, server: &OldServer) -> Result<(), Refusal> {
         let services = [Some(server.imap), server.pop3, server.submission].into_iter().flatten();
-        let is_plain = services.clone().any(|service| service.security == ImapSecurity::None);
+        let is_plain = services.clone().any(|service| service.security == ImapSecurity::None)
+            || server.dav_url.as_ref().is_some_and(|url| !url.starts_with("https://"));
         if (server.by_operator || is_plain) && !self.by_operator {
             return Err(Refusal::NotAllowed);
         }
@@ -301,6 +303,7 @@ impl Draft<'_> {
         }
         check_text("host", &server.host, false)?;
         check_text("smtp_host", &server.smtp_host, false)?;
+        server.dav_url.iter().try_for_each(|url| check_text("dav_url", url, false))?;
         server.master.iter().try_for_each(|master| check_text("master", &master.name, false))?;
         server.folders.check().map_err(|_| Refusal::InvalidText { field: "folders".to_owned() })
     }

@@ -75,6 +75,8 @@ pub struct OldServer {
     #[n(9)] pub by_operator: bool,
     /// The log time of the request to go live, while the last collection runs.
     #[n(10)] pub finishing_ms: Option<u64>,
+    /// The URL of its CalDAV and CardDAV service, if calendars and contacts are copied.
+    #[n(11)] pub dav_url: Option<String>,
 }
 
 impl OldServer {
@@ -83,6 +85,7 @@ impl OldServer {
         self.host == former.host
             && self.imap == former.imap
             && (self.pop3.is_none() || self.pop3 == former.pop3)
+            && (self.dav_url.is_none() || self.dav_url == former.dav_url)
     }
 }
 

@@ -193,7 +193,7 @@ impl Directory {
         }
     }
 
-    /// Whether a change gives a role, a sender or a folder, or unlocks an account, which no delegate may do.
+    /// Whether a change gives a role, a sender or a share, or unlocks an account, which no delegate may do.
     fn grants_rights(&self, change: &Change) -> bool {
         match change {
             Change::CreateAccount { account, .. } => account.role != Role::Owner,

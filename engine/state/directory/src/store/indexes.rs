@@ -1,6 +1,6 @@
 //! The indexes of the tables. Invariant: every index is a function of the records.
 
-use crate::account::acl::AclRecord;
+use crate::account::acl::{AclRecord, Grantee};
 use crate::account::owner::Disposable;
 use crate::account::user_rules::UserRules;
 use crate::customer::Customer;
@@ -10,7 +10,7 @@ use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Role};
 use crate::resolve::Node;
 use crate::store::compact::{IdSet, NameIndex};
-use crate::store::table::{Indexing, Slot};
+use crate::store::table::{Indexing, Owner, Slot};
 use crate::store::tables::Directory;
 use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::BTreeSet;
@@ -257,7 +257,11 @@ pub(super) fn redirects(directory: &mut Directory, &id: &AccountId, all: &Redire
 }
 
 pub(super) fn acl(directory: &mut Directory, &id: &AccountId, acl: &AclRecord, step: Indexing) {
-    step.apply(&mut directory.acl_owners, acl.grants.keys().map(|(_, grantee)| (acl.domain, *grantee, id)));
+    let entries = acl.grants.keys().map(|(_, grantee)| match *grantee {
+        Grantee::Anyone => (Owner::Domain(acl.domain), id),
+        Grantee::Account(holder) => (Owner::Account(holder), id),
+    });
+    step.apply(&mut directory.acl_owners, entries);
 }
 
 pub(super) fn sign_in(directory: &mut Directory, &id: &AccountId, record: &SignInRecord, step: Indexing) {

@@ -6,7 +6,7 @@
 //! - Rows are loaded in the order of the numbers, which is also the order of this list. A table comes
 //!   after the tables that its index needs.
 
-use crate::account::acl::{AclRecord, Grantee};
+use crate::account::acl::AclRecord;
 use crate::account::imap_import::ImapImport;
 use crate::account::owner::{Disposable, OwnerSettings};
 use crate::account::scripts::ScriptLibrary;
@@ -97,8 +97,8 @@ tables! {
         pub(crate) announcement_times: BTreeSet<(u64, AccountId)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
-        /// Each account that shares mailboxes, under its domain and each of its grantees.
-        pub(crate) acl_owners: BTreeSet<(DomainId, Grantee, AccountId)>,
+        /// Each account that has made grants, under each of its grantees. Its domain stands for `anyone`.
+        pub(crate) acl_owners: BTreeSet<(Owner, AccountId)>,
         pub(crate) disposables_by_owner: BTreeSet<(AccountId, AliasId)>,
         /// The expiry times of disposable aliases that have not taken effect yet.
         pub(crate) expiries: BTreeSet<(u64, AliasId)>,
@@ -254,9 +254,9 @@ tables! {
             owner: account, lifetime: UntilPurge, restore: Copied,
             references: Some(translate_grants), index: None, secrets: None, review: Some(review::send_as),
         }
-        /// Folders are shared only within a domain, and a grant to `anyone` would reach a new one.
+        /// The move of an account to another domain ends some grants; see `Draft::move_grants`.
         109 Acl(AccountId => AclRecord) by owner in acls: BTreeMap<AccountId, AclRecord> {
-            owner: account, lifetime: UntilMove, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied,
             references: fields!(owner, domain, grants), index: Some(index::acl),
             secrets: None, review: Some(review::acl),
         }

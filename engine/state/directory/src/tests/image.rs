@@ -46,7 +46,8 @@ impl Bench {
 
     fn share(&mut self, account: AccountId, with: AccountId, rights: Rights) {
         let (grantee, edit) = (Grantee::Account(with), RightsEdit::Replace(rights));
-        let change = AclChange::Edit { mailboxes: vec![MailboxId(1)], name: "INBOX".into(), grantee, edit };
+        let on = vec![crate::Shared::Mailbox(MailboxId(1))];
+        let change = AclChange::Edit { on, name: "INBOX".into(), grantee, edit };
         self.done(Change::Owner { account, change: OwnerChange::Acl(change) });
     }
 }
@@ -136,7 +137,7 @@ fn revoked_grants_stay_revoked_in_both_directions() {
     bench.done(Change::DeleteAccount { account: ann });
     assert_eq!(bench.bring_back(&backup, Owner::Account(ann), false).left_out.len(), 4);
     let now = &bench.directory;
-    assert!([ann, bob].iter().all(|id| now.mailbox_grants(*id).next().is_none()));
+    assert!([ann, bob].iter().all(|id| now.grants_of(*id).next().is_none()));
     assert!(!now.is_delegate(ann) && now.app_passwords(ann).is_empty());
 }
 

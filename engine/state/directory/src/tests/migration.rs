@@ -20,6 +20,7 @@ pub(super) fn server(host: &str) -> OldServer {
         split_delivery: false,
         by_operator: false,
         finishing_ms: None,
+        dav_url: None,
     }
 }
 

@@ -5,15 +5,16 @@ use crate::command::{Refusal, Response};
 use crate::documents::{
     CHUNK_BYTES, COLLECTIONS_MAX, Collection, DOCUMENT_MAX_BYTES, DOCUMENT_NAME_MAX_BYTES, DOCUMENTS_MAX,
     DOCUMENTS_MAX_BYTES, Document, DocumentEdit, Keys, PROPERTIES_MAX_BYTES, Space, TOMBSTONES_MAX,
-    collections, content, decode, documents, encode, tombstone,
+    collections, content, decode, documents, encode, is_transient, numbered,
 };
 use crate::history::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES, PastDocument};
 use crate::key::Kind;
 use crate::read;
+use crate::watch::Notification;
 use estafette_storage::Family;
 
 /// The maximum number of edits in one command.
-const EDITS_MAX: usize = 8;
+const EDITS_MAX: usize = 256;
 
 fn check_name(name: &str) -> Result<(), Refusal> {
     if (1..=DOCUMENT_NAME_MAX_BYTES).contains(&name.len()) { Ok(()) } else { Err(Refusal::BadName) }
@@ -40,7 +41,8 @@ impl Applier<'_> {
         if self.account.bytes > bytes_before {
             self.check_quota(0, quota)?;
         }
-        let all = collections(&*self.tx, self.at)?;
+        let mut all = collections(&*self.tx, self.at)?;
+        all.retain(|(name, _)| !is_transient(name));
         let total =
             |of: fn(&Collection) -> u64| all.iter().map(|(_, one)| of(one)).fold(0, u64::saturating_add);
         if all.len() > COLLECTIONS_MAX
@@ -49,6 +51,7 @@ impl Applier<'_> {
         {
             return Err(Refusal::TooManyObjects.into());
         }
+        self.notify(Notification::of_documents(self.at));
         Ok(Response::Done)
     }
 
@@ -68,6 +71,9 @@ impl Applier<'_> {
                 (collection, name)
             }
         };
+        if is_transient(collection) {
+            return Ok(Vec::new());
+        }
         let keys = Keys(self.at, collection);
         let old = read::row(&*self.tx, Kind::Document, keys.of(Space::Head, name.as_bytes()), decode)?;
         let is_lost = |old: &Document| {
@@ -83,7 +89,9 @@ impl Applier<'_> {
     fn lost_with(&self, collection: &str) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
         let (keys, mut lost) = (Keys(self.at, collection), Vec::new());
         let row: Option<Collection> = read::row(&*self.tx, Kind::Collection, keys.own(), decode)?;
-        let Some(Collection { properties, .. }) = row else { return Ok(lost) };
+        let Some(Collection { properties, .. }) = row.filter(|_| !is_transient(collection)) else {
+            return Ok(lost);
+        };
         let past = |name, document| PastDocument { collection: collection.to_owned(), name, document };
         let mut room = PAST_DOCUMENTS_MAX_BYTES.saturating_sub(properties.len() as u64);
         for (_, (name, document)) in (1..PAST_DOCUMENTS_MAX).zip(documents(&*self.tx, keys)?) {
@@ -156,6 +164,7 @@ impl Applier<'_> {
         let Some(old) = old else { return Ok(()) };
         self.remove_row(head);
         self.remove_row(keys.of(Space::Key, &old.key));
+        self.remove_row(keys.of(Space::Change, &old.change.to_be_bytes()));
         for index in 0..old.size.div_ceil(CHUNK_BYTES as u64) {
             self.remove_row(keys.chunk(old.change, index));
         }
@@ -173,7 +182,8 @@ impl Applier<'_> {
         document: &Document,
         content: &[u8],
     ) -> Result<(), Abort> {
-        if content.len() > DOCUMENT_MAX_BYTES || document.summary.len() > DOCUMENT_NAME_MAX_BYTES {
+        let longest = document.summary.len().max(document.state.len());
+        if content.len() > DOCUMENT_MAX_BYTES || longest > DOCUMENT_NAME_MAX_BYTES {
             return Err(Refusal::ValueTooLarge.into());
         }
         let key = keys.of(Space::Key, &document.key);
@@ -184,6 +194,7 @@ impl Applier<'_> {
         let document = Document { size, change: row.change, modified_ms, ..document.clone() };
         self.put(keys.of(Space::Head, name.as_bytes()), encode(&document));
         self.put(key, encode(&name));
+        self.put(keys.of(Space::Change, &row.change.to_be_bytes()), encode(&name));
         for (index, chunk) in (0..).zip(content.chunks(CHUNK_BYTES)) {
             self.put(keys.chunk(row.change, index), chunk.to_vec());
         }
@@ -200,7 +211,7 @@ impl Applier<'_> {
             let range = keys.starting_at(Space::Tombstone, &row.floor.to_be_bytes());
             let oldest = read::scan(&*self.tx, range)?.next().transpose()?;
             if let Some(oldest) = oldest {
-                row.floor = tombstone(&oldest)?.0;
+                row.floor = numbered(&oldest)?.0;
                 self.remove_row(oldest.key.to_vec());
             }
         }

@@ -63,8 +63,7 @@ impl Applier<'_> {
             return Err(Refusal::StateMismatch.into());
         }
         let mut outcomes = Vec::with_capacity(edits.len());
-        let is_of_email = |edit: &Edit| matches!(edit, Edit::UpdateEmail { .. } | Edit::DestroyEmail { .. });
-        for run in edits.chunk_by(|one, next| is_of_email(one) && is_of_email(next)) {
+        for run in edits.chunk_by(|one, next| one.email().is_some() && next.email().is_some()) {
             if run.len() >= RUN_MIN && self.attempt(|this| this.edit_emails(run, quota))? == Outcome::Done {
                 outcomes.extend(run.iter().map(|_| Outcome::Done));
                 continue;
@@ -99,7 +98,7 @@ impl Applier<'_> {
     fn edit_one(&mut self, edit: &Edit, quota: Option<u64>) -> Result<Outcome, Abort> {
         match edit {
             Edit::CreateEmail { message, mailboxes } => return self.create_email(message, mailboxes, quota),
-            Edit::UpdateEmail { .. } | Edit::DestroyEmail { .. } => {
+            Edit::UpdateEmail { .. } | Edit::UpdateCopies { .. } | Edit::DestroyEmail { .. } => {
                 return self.edit_emails(std::slice::from_ref(edit), quota);
             }
             Edit::CreateMailbox { parent, name, special_use, subscribed, sort_order } => {
@@ -166,31 +165,44 @@ impl Applier<'_> {
         let (mut reader, mut seen) = (EmailReader::new(self.at), BTreeSet::new());
         let (mut plan, mut touched) = (BTreeMap::<MailboxId, Steps>::new(), 0);
         for edit in edits {
-            let (Edit::UpdateEmail { id, .. } | Edit::DestroyEmail { id }) = edit else { continue };
+            let Some(id) = edit.email() else { continue };
             // A second edit of an email depends on the first.
-            if !seen.insert(*id) || touched > 2 * COMMAND_MESSAGES_MAX {
+            if !seen.insert(id) || touched > 2 * COMMAND_MESSAGES_MAX {
                 return Err(Refusal::TooMuch.into());
             }
+            let within = if let Edit::UpdateCopies { within, .. } = edit { Some(within) } else { None };
+            let reads = |mailbox: MailboxId| within.is_none_or(|all| all.contains(&mailbox));
             let Visible { state, mut flags, copies } =
-                reader.visible(&*self.tx, *id)?.ok_or(Refusal::NotFound)?;
+                reader.visible(&*self.tx, id, reads)?.ok_or(Refusal::NotFound)?;
             let (present, mut wanted) = (|| copies.iter().map(|(mailbox, _)| *mailbox), BTreeSet::new());
-            if let Edit::UpdateEmail { flags: patch, mailboxes, .. } = edit {
+            if let Edit::UpdateEmail { flags: patch, mailboxes, .. }
+            | Edit::UpdateCopies { flags: patch, mailboxes, .. } = edit
+            {
                 flags = patched(flags, patch);
                 wanted.extend(present().filter(|one| !mailboxes.clear && !mailboxes.remove.contains(one)));
                 wanted.extend(mailboxes.add.iter().copied());
-                if wanted.is_empty() {
+                if wanted.is_empty() && within.is_none() {
                     return Err(Refusal::NoMailboxes.into());
                 }
             }
             touched += copies.len() + wanted.len();
-            for (mailbox, uid) in &copies {
-                let steps = plan.entry(*mailbox).or_default();
+            for here in copies.chunk_by(|one, next| one.0 == next.0) {
+                let Some((mailbox, _)) = here.first() else { continue };
+                let (steps, uids) = (plan.entry(*mailbox).or_default(), here.iter().map(|(_, uid)| *uid));
                 if wanted.contains(mailbox) {
+                    // The union would carry flags into a mailbox in which the user may not set them.
+                    let own = match edit {
+                        Edit::UpdateCopies { flags: patch, .. } if here.len() < copies.len() => reader
+                            .visible(&*self.tx, id, |other| other == *mailbox)?
+                            .map(|own| patched(own.flags, patch)),
+                        _ => None,
+                    };
+                    let flags = own.as_ref().unwrap_or(&flags);
                     let words = flags.keywords.iter().map(|word| word.as_str().to_owned()).collect();
                     let group = steps.stored.entry((flags.system.bits(), words));
-                    group.or_insert_with(|| (flags.clone(), Vec::new())).1.push(*uid);
+                    group.or_insert_with(|| (flags.clone(), Vec::new())).1.extend(uids);
                 } else {
-                    steps.expunged.push(*uid);
+                    steps.expunged.extend(uids);
                 }
             }
             // One copy beyond the limit is enough for the edit to be refused.

@@ -179,7 +179,7 @@ pub(super) fn adopt(
                     notifications.push(Notification::of_mailbox(mailbox, row.highest_modseq));
                 }
             }
-            notifications.push(Notification::of_names(at));
+            notifications.extend([Notification::of_names(at), Notification::of_documents(at)]);
             notifications.push(Notification::of_account(at, row.log.last));
             put(at, AccountRow { state: AccountState::Live, installed: 0, ..row }, tx)
         }

@@ -27,8 +27,9 @@ pub(super) struct AccountCheck {
     /// The mailboxes whose UIDVALIDITY another server may have assigned.
     mirrored: BTreeSet<MailboxId>,
     bytes: u64,
-    /// The size of the documents according to the collections, and as counted.
-    document_bytes: (u64, u64),
+    /// The size of the documents according to the collections.
+    collection_bytes: u64,
+    documents: documents::Totals,
     messages: u64,
     mailbox: Option<MailboxCheck>,
     index: IndexCheck,
@@ -46,7 +47,8 @@ impl AccountCheck {
             validities: BTreeSet::new(),
             mirrored: BTreeSet::new(),
             bytes: 0,
-            document_bytes: (0, 0),
+            collection_bytes: 0,
+            documents: documents::Totals::default(),
             messages: 0,
             mailbox: None,
             index: IndexCheck::default(),
@@ -124,9 +126,9 @@ impl AccountCheck {
                 }
             }
             Kind::Collection => {
-                self.document_bytes.0 += documents::decode::<documents::Collection>(value)?.bytes
+                self.collection_bytes += documents::decode::<documents::Collection>(value)?.bytes
             }
-            Kind::Document => self.document_bytes.1 += documents::content_bytes(parsed.tail, value)?,
+            Kind::Document => self.documents.add(parsed.tail, value)?,
             Kind::Mirror => self.mirrored.extend(crate::mirror::check_row(parsed.tail, value)?),
             Kind::Duplicates => drop(crate::duplicates::decode(value)?),
             Kind::Purging => drop(self.purging.insert(MailboxId(parsed.number()?))),
@@ -222,8 +224,9 @@ impl AccountCheck {
         report.accounts += 1;
         report.messages = report.messages.saturating_add(self.messages);
         report.bytes = report.bytes.saturating_add(self.bytes);
-        let (stored, counted) = self.document_bytes;
-        report.equal(&key, "bytes of the collections", stored, counted);
+        let documents::Totals { bytes: counted, changes: (changes, indexed) } = self.documents;
+        report.equal(&key, "bytes of the collections", self.collection_bytes, counted);
+        report.equal(&key, "changes in the index of the documents", indexed, changes);
         report.equal(&key, "bytes of the account", row.bytes, self.bytes.saturating_add(counted));
         report.equal(&key, "messages of the account", row.messages, self.messages);
         report.equal(&key, "mailboxes of the account", u64::from(row.mailboxes), self.names.len() as u64);

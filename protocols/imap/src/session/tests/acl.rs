@@ -25,7 +25,7 @@ fn rights_are_set_and_reported_with_the_virtual_ones() {
         ("setacl INBOX anyone +k", "a OK SETACL completed"),
         ("GETACL INBOX", "* ACL INBOX \"a b\" lrtd anyone kc\r\na OK GETACL completed"),
         ("DELETEACL INBOX anyone", "a OK DELETEACL completed"),
-        ("DELETEACL INBOX nobody", "a NO [CANNOT] No such user in this domain"),
+        ("DELETEACL INBOX nobody", "a NO [CANNOT] No such user in this organization"),
         ("MYRIGHTS INBOX", "* MYRIGHTS INBOX lrswipkxteacd\r\na OK MYRIGHTS completed"),
         ("LISTRIGHTS INBOX user", "* LISTRIGHTS INBOX user lrswipkxteacd\r\na OK LISTRIGHTS completed"),
         (

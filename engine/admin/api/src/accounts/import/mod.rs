@@ -1,5 +1,6 @@
 //! Handlers for imports from other servers, exports to files, and moves between domains.
 
+pub(crate) mod dav;
 mod export;
 mod file;
 pub(crate) mod imap;
@@ -12,6 +13,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
+        .merge(dav::routes())
         .merge(export::routes())
         .merge(file::routes())
         .merge(imap::routes())

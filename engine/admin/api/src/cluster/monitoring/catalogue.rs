@@ -227,6 +227,11 @@ const SESSIONS: &[Metric] = &[
         &[("method", &[]), ("result", &["success", "rejected", "failure"])],
         "JMAP method calls. A failure is one of the server.",
     ),
+    counter(
+        "estafette_jmap_pushes_total",
+        &[("result", &["accepted", "gone", "failure"])],
+        "Messages to the URLs of push subscriptions. A URL that is gone has answered 404 or 410.",
+    ),
     counter("estafette_jmap_rows_read_total", &[("method", &[])], "Rows that JMAP method calls have read."),
     histogram(
         "estafette_jmap_call_duration_seconds",

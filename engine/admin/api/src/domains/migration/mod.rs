@@ -15,6 +15,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_dav_server::import::{LOGIN_PLACEHOLDER, check_url};
 use estafette_directory::{
     Directory, HostedDomain, ImapSecurity, MasterUser, MigrationChange, MigrationPhase, OldServer,
     OldService, Sealed,
@@ -66,6 +67,7 @@ fn status(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::DomainMigr
             submission: server.submission,
             smtp_host: server.smtp_host.clone(),
             smtp_port: server.smtp_port,
+            dav_url: server.dav_url.clone(),
             master: server.master.as_ref().map(|master| master.name.clone()),
             folders: server.folders.clone(),
             split_delivery: server.split_delivery,
@@ -151,7 +153,29 @@ fn merge(
         split_delivery: input.split_delivery.unwrap_or(former.is_some_and(|one| one.split_delivery)),
         by_operator: is_operator && takes_over,
         finishing_ms: None,
+        dav_url: dav_url(former, input, is_operator)?,
     })
+}
+
+/// The DAV URL after `input`.
+fn dav_url(
+    former: Option<&OldServer>,
+    input: &wire::OldServerUpdate,
+    is_operator: bool,
+) -> Result<Option<String>, ApiError> {
+    let url = input.dav_url.clone().unwrap_or_else(|| former.and_then(|one| one.dav_url.clone()));
+    let Some(url) = url else { return Ok(None) };
+    // Stored passwords go to one host, which DNS must not choose.
+    let url = if url.contains("://") { url.trim().to_owned() } else { format!("https://{}", url.trim()) };
+    check_url(&url, is_operator).map_err(|reason| ApiError::invalid("dav_url", "invalid-dav-url", reason))?;
+    let has_master =
+        input.master.as_ref().map_or(former.is_some_and(|one| one.master.is_some()), Option::is_some);
+    if has_master && !url.contains(LOGIN_PLACEHOLDER) {
+        let reason =
+            format!("with a master user, give the URL of a principal with {LOGIN_PLACEHOLDER} in it");
+        return Err(ApiError::invalid("dav_url", "dav-url-without-login", reason));
+    }
+    Ok(Some(url))
 }
 
 /// Names or changes the old server of a domain.

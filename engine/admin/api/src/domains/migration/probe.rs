@@ -4,6 +4,7 @@
 //! - Each connection passes the same guard as those of a migration.
 //! - The text of a service that is no mail server is never shown.
 
+use crate::accounts::import::dav::source_of;
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
@@ -11,6 +12,7 @@ use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_dav_server::import::Mode;
 use estafette_directory::{ImapSecurity, MigrationRefusal, OldServer, OldService, Refusal};
 use estafette_egress::Net;
 use estafette_types::{AccountId, DomainId};
@@ -95,6 +97,20 @@ async fn check_login(api: &MailApi, account: AccountId) -> Result<wire::OldServe
     Ok(wire::OldServerCheck { service: "login".to_owned(), target: source.login, error })
 }
 
+/// Finds an account's calendars and address books, if the old server has a DAV URL.
+async fn check_dav(api: &MailApi, account: AccountId) -> Result<Option<wire::OldServerCheck>, ApiError> {
+    let copy = api.group.importer.collection_copy(account, true);
+    let Some(copy) = copy.map_err(|_| Refusal::Migration(MigrationRefusal::NoPassword))? else {
+        return Ok(None);
+    };
+    let (target, dav) = (copy.url.clone(), api.dav()?);
+    let error = match dav.import(account, source_of(copy), Mode::Test).await {
+        Ok(done) => done.problems.first().map(|one| format!("{}: {}", one.what, one.reason)),
+        Err(error) => Some(error.to_string()),
+    };
+    Ok(Some(wire::OldServerCheck { service: "dav".to_owned(), target, error }))
+}
+
 fn account_in(api: &Api, caller: Caller, domain: DomainId, name: &str) -> Result<AccountId, Refusal> {
     let account = caller.account(&api.directory(), name)?;
     if account.domain == Some(domain) { Ok(account.id) } else { Err(Refusal::OtherDomain) }
@@ -131,6 +147,7 @@ async fn test_server(
     let mut checks: Vec<_> = checks.into_iter().flatten().collect();
     if let Some(account) = account {
         checks.push(check_login(&api, account).await?);
+        checks.extend(check_dav(&api, account).await?);
     }
     Ok(Json(wire::Page::complete(checks)))
 }

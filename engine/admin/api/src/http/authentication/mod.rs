@@ -17,7 +17,9 @@ use axum::middleware::Next;
 use axum::response::Response;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types::SignInState;
-use estafette_auth::{Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession, revocation};
+use estafette_auth::{
+    CredentialId, Fingerprint, Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession, revocation,
+};
 use estafette_directory::{Account, Actor, Change, Command, Directory, Origin, Reply};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
@@ -84,6 +86,17 @@ impl VerifiedLogin {
     pub(crate) fn is_read_only(&self) -> bool {
         let Proof::Token(presented) = &self.proof else { return false };
         presented.scope(&self.api.directory()).is_none_or(|scope| scope.read_only)
+    }
+
+    /// Identifies the credential; `None` if its session or its account is gone.
+    pub(crate) fn fingerprint(&self, account: AccountId) -> Option<Fingerprint> {
+        let credential = match &self.proof {
+            Proof::Password(verified, estafette_auth::Proof::Password) => CredentialId::Password(verified),
+            Proof::Password(_, estafette_auth::Proof::AppPassword(id)) => CredentialId::AppPassword(*id),
+            Proof::Session(hash) => CredentialId::Session(self.api.sign_ins.get(hash)?.id),
+            Proof::Token(presented) => CredentialId::Token(presented.hash.as_bytes()),
+        };
+        self.api.sign_ins.fingerprint(account, credential)
     }
 
     /// Breaks a download off once the login would no longer succeed.

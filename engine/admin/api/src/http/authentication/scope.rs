@@ -40,7 +40,8 @@ const EVERYDAY: [&str; 8] =
 /// Further such routes. A new token needs the password itself.
 const EVERYDAY_ROUTES: [&str; 3] = ["/api-tokens", "/queue/{id}/retry", "/queue/destinations/{name}/resume"];
 /// Further such routes below the caller's own account, by their beginning.
-const EVERYDAY_OWN: [&str; 16] = [
+const EVERYDAY_OWN: [&str; 17] = [
+    "/dav-import",
     "/filter",
     "/files",
     "/disposable-aliases",
@@ -71,7 +72,7 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Domains, &["customers", "domains", "plans", "srs", "service-mail"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
-    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history"]),
+    (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history", "dav-import"]),
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,

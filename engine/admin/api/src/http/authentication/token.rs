@@ -34,7 +34,7 @@ pub(crate) fn invalid() -> ApiError {
 pub(crate) struct Presented {
     pub(crate) account: AccountId,
     /// Comparing this type takes constant time.
-    hash: blake3::Hash,
+    pub(super) hash: blake3::Hash,
 }
 
 impl Presented {

@@ -118,7 +118,7 @@ fn add_settings(directory: &Directory, id: AccountId, result: &mut wire::TakenBa
     let forwards = directory.account(id).into_iter().flat_map(|account| directory.forwards_of(account));
     result.forwards =
         forwards.map(|(kind, to, enabled)| wire::ReviewedForward { kind, to, enabled }).collect();
-    let grantees: BTreeSet<_> = directory.mailbox_grants(id).map(|(_, grantee, _)| grantee).collect();
+    let grantees: BTreeSet<_> = directory.grants_of(id).map(|(_, grantee, _)| grantee).collect();
     let readers = grantees.into_iter().filter_map(|grantee| directory.grantee_name(grantee));
     result.forwards.extend(readers.map(|to| in_effect(wire::ForwardKind::SharedFolder, to)));
     result.active_script = directory.sieve_scripts(id).active_name().map(str::to_owned);

@@ -1,12 +1,17 @@
 //! The ACL commands (RFC 4314 §3). The grants are in the directory, which every node has.
+//!
+//! A grant on the whole mailbox shows in the list of each folder, and cannot be reduced there.
 
 use super::Router;
-use estafette_directory::{AclChange, Actor, Change, Directory, Grantee, Origin, OwnerChange, Refusal};
+use estafette_directory::{
+    AclChange, Actor, Change, Directory, Grantee, Origin, OwnerChange, Refusal, Shared,
+};
 use estafette_imap::codec::acl::AclAction;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Response, Share};
 use estafette_types::{Rights, RightsEdit};
+use std::collections::BTreeMap;
 
 impl Router<'_> {
     pub(super) async fn acl(&mut self, name: &Mailbox, action: AclAction) -> Result<Response, Failure> {
@@ -17,21 +22,24 @@ impl Router<'_> {
         self.mail.peers().directory_barrier().await.map_err(|_| Failure::Unavailable)?;
         let named = |identifier: &str| self.mail.directory().read().grantee_named(share.owner, identifier);
         let owner = Grantee::Account(share.owner);
+        let fixed = |grantee| fixed_rights(&self.mail.directory().read(), share, grantee);
         let (grantee, edit) = match action {
             AclAction::Set(identifier, edit) => (named(&identifier), edit),
             AclAction::Delete(identifier) => (named(&identifier), RightsEdit::Replace(Rights::NONE)),
             AclAction::ListRights(identifier) => {
-                let always = if named(&identifier) == Some(owner) { Rights::ALL } else { Rights::NONE };
-                return Ok(Response::Rights(always));
+                return Ok(Response::Rights(named(&identifier).map_or(Rights::NONE, fixed)));
             }
             AclAction::Get | AclAction::MyRights => {
                 return Ok(Response::Acl(entries(&self.mail.directory().read(), share)));
             }
         };
-        match grantee.ok_or(Failure::UnknownIdentifier)? {
-            grantee if grantee != owner => self.edit(name, share, grantee, edit).await,
-            _ if edit.apply(Rights::ALL) == Rights::ALL => Ok(Response::Done),
-            _ => Err(Failure::OwnerRights),
+        let grantee = grantee.ok_or(Failure::UnknownIdentifier)?;
+        let always = fixed(grantee);
+        match (edit.apply(always).has(always), grantee == owner) {
+            (true, false) => self.edit(name, share, grantee, edit).await,
+            (true, true) => Ok(Response::Done),
+            (false, false) => Err(Failure::WholeMailboxRights),
+            (false, true) => Err(Failure::OwnerRights),
         }
     }
 
@@ -46,8 +54,8 @@ impl Router<'_> {
         if let Some(at) = self.mail.account_ref(share.owner) {
             self.mail.prune_grants(at).await;
         }
-        let change =
-            OwnerChange::Acl(AclChange::Edit { mailboxes: vec![share.mailbox], name, grantee, edit });
+        let on = vec![Shared::Mailbox(share.mailbox)];
+        let change = OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit });
         let (actor, origin) = (Actor::Account(self.user), Origin::Client(self.client.to_canonical()));
         match self.mail.peers().change(actor, origin, Change::Owner { account: share.owner, change }).await {
             Ok(_) => Ok(Response::Done),
@@ -61,9 +69,24 @@ impl Router<'_> {
     }
 }
 
+/// The rights of a grantee that no change of one mailbox's list removes.
+fn fixed_rights(directory: &Directory, share: Share, grantee: Grantee) -> Rights {
+    if grantee == Grantee::Account(share.owner) {
+        return Rights::ALL;
+    }
+    let found = directory.grants_of(share.owner).find(|(on, to, _)| **on == Shared::Mail && *to == grantee);
+    found.map_or(Rights::NONE, |(.., rights)| rights)
+}
+
 /// The access control list of a mailbox, beginning with its owner.
 fn entries(directory: &Directory, share: Share) -> Vec<(String, Rights)> {
-    let grants = directory.mailbox_grants(share.owner).filter(|(mailbox, ..)| *mailbox == share.mailbox);
-    let all = [(share.mailbox, Grantee::Account(share.owner), Rights::ALL)].into_iter().chain(grants);
-    all.filter_map(|(_, grantee, rights)| Some((directory.grantee_name(grantee)?, rights))).collect()
+    let mut held: BTreeMap<Grantee, Rights> = BTreeMap::new();
+    for (on, grantee, rights) in directory.grants_of(share.owner) {
+        if [Shared::Mail, Shared::Mailbox(share.mailbox)].contains(on) {
+            let all = held.entry(grantee).or_default();
+            *all = *all | rights;
+        }
+    }
+    let all = [(Grantee::Account(share.owner), Rights::ALL)].into_iter().chain(held);
+    all.filter_map(|(grantee, rights)| Some((directory.grantee_name(grantee)?, rights))).collect()
 }

@@ -11,6 +11,7 @@ mod upload;
 use super::super::convert::existing_name;
 use super::super::{execute_with_retries, failure};
 use super::wire::{Call, Reply};
+use estafette_directory::Shared;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Request, Response, Share};
@@ -96,7 +97,7 @@ impl Guest {
         Share {
             owner,
             mailbox,
-            rights: self.mail.directory().read().mailbox_rights(owner, mailbox, self.user),
+            rights: self.mail.directory().read().rights_on(owner, &Shared::Mailbox(mailbox), self.user),
         }
     }
 

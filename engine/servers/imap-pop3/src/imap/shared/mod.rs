@@ -17,6 +17,7 @@ pub(crate) use link::GuestAcceptor;
 pub(super) use link::Link;
 
 use super::{append, execute_with_retries, failure};
+use estafette_directory::Shared;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::session::request::{Failure, MailboxInfo, NewMessage, NewPart, Quota};
 use estafette_imap::session::{Request, Response, SHARED_MAILBOX, Share};
@@ -64,7 +65,8 @@ pub(super) fn is_routed(mail: &MailStore, user: AccountId, has_link: bool, reque
     if selected_mailbox(request).is_some_and(|mailbox| *mailbox == SHARED_MAILBOX) {
         return true;
     }
-    let has_grants = || mail.directory().read().mailbox_grants(user).next().is_some();
+    let has_grants =
+        || mail.directory().read().grants_of(user).any(|(on, ..)| matches!(on, Shared::Mailbox(_)));
     match &*request {
         Request::Acl { .. } | Request::Mailboxes { .. } => true,
         Request::Create { name, .. } => is_reserved(name) || has_grants(),
@@ -72,7 +74,9 @@ pub(super) fn is_routed(mail: &MailStore, user: AccountId, has_link: bool, reque
         Request::Rename { from, to } => is_shared(from) || is_reserved(to),
         Request::Select { name, .. } => has_link || is_shared(name),
         Request::Read { .. } => has_link,
-        Request::Spool { spool_handle: None, .. } => !mail.directory().read().sharing_with(user).is_empty(),
+        Request::Spool { spool_handle: None, .. } => {
+            !mail.directory().read().sharing_mail_with(user).is_empty()
+        }
         Request::Status { name, .. }
         | Request::Subscribe { name, subscribed: false }
         | Request::Append { name, .. }

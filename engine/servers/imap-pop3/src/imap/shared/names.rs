@@ -30,12 +30,12 @@ pub(super) fn join(address: &str, name: &Mailbox) -> Option<Mailbox> {
     Mailbox::new(&format!("{OTHER_USERS}{SEPARATOR}{address}{SEPARATOR}{name}"))
 }
 
-/// The accounts that share something with `user`, each with its level in the namespace. No other
+/// The accounts that share mail with `user`, each with its level in the namespace. No other
 /// account is ever looked up, so that names reveal nothing about them.
 pub(super) fn owners(directory: &Directory, user: AccountId) -> Vec<(AccountId, String)> {
-    let owners = directory.sharing_with(user).into_iter();
+    let owners = directory.sharing_mail_with(user).into_iter();
     owners
-        .filter_map(|owner| {
+        .filter_map(|(owner, _)| {
             let address = directory.primary_address(owner)?.to_string().to_lowercase();
             Some((owner.id, address.replace(SEPARATOR, SEPARATOR_IN_ADDRESS)))
         })

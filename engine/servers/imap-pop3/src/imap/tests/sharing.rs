@@ -164,7 +164,7 @@ async fn only_the_owner_trains_the_filter() {
 async fn nothing_is_kept_of_a_deleted_mailbox_or_after_a_personal_select() {
     let (fixture, mut owner, mut guest) = team().await;
     let account = owner.0.session.as_ref().unwrap().account().account;
-    let grants = || fixture.mail.directory().read().mailbox_grants(account).count();
+    let grants = || fixture.mail.directory().read().grants_of(account).count();
     owner.done(Request::Create { name: mailbox("INBOX/a"), special_use: Vec::new() }).await;
     assert_eq!(grants(), 2);
     owner.done(Request::Delete { name: mailbox("INBOX/a") }).await;

@@ -119,9 +119,10 @@ impl Draft<'_> {
                 self.put(HostedDomain { catch_all, ..HostedDomain::clone(&entry.record) });
             }
         }
-        if from.record.customer != to.record.customer {
+        if leaves_plan {
             self.leave_customer(id, from);
         }
+        self.move_grants(id, domain, leaves_plan);
         self.remove_owned(Owner::Account(id), |lifetime, _| lifetime == Lifetime::UntilMove);
         self.keep_here(id, &to.record);
         let mut rules = self.user_rules(id);

@@ -2,7 +2,7 @@
 
 use super::super::super::convert::{self, new_name};
 use super::{Guest, Stop, is_writable, run};
-use estafette_directory::{AclChange, Change, OwnerChange};
+use estafette_directory::Shared;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::codec::flag::SpecialUse;
 use estafette_imap::session::request::{Failure, MailboxInfo};
@@ -15,13 +15,15 @@ use estafette_types::{MailboxId, Rights};
 #[derive(Default)]
 struct Ancestry {
     parent: Option<Share>,
+    /// The rights on the whole mailbox, which apply at the top level.
+    whole: Rights,
     missing: Vec<Mailbox>,
 }
 
 impl Ancestry {
     /// The failure does not tell whether the parent exists.
     fn require_create(&self) -> Result<(), Failure> {
-        let may_create = self.parent.is_some_and(|parent| parent.rights.has(Rights::CREATE));
+        let may_create = self.parent.map_or(self.whole, |parent| parent.rights).has(Rights::CREATE);
         if may_create { Ok(()) } else { Err(Failure::NoPermission) }
     }
 }
@@ -153,7 +155,9 @@ impl Guest {
     }
 
     async fn ancestry(&mut self, session: &mut AccountSession, name: &Mailbox) -> Result<Ancestry, Error> {
-        let mut ancestry = Ancestry::default();
+        let whole =
+            self.mail.directory().read().rights_on(session.account().account, &Shared::Mail, self.user);
+        let mut ancestry = Ancestry { whole, ..Ancestry::default() };
         let first = new_name(name).ok().and_then(|name| name.parent());
         let ancestors: Vec<Mailbox> = std::iter::successors(first, MailboxName::parent)
             .filter_map(|name| convert::name(&name))
@@ -168,21 +172,14 @@ impl Guest {
         Ok(ancestry)
     }
 
-    /// The mailbox exists already, so a failure only leaves it unshared.
     async fn inherit(&mut self, session: &mut AccountSession, ancestry: Ancestry, created: MailboxId) {
         let Some(Share { owner, mailbox: parent, .. }) = ancestry.parent else { return };
-        if self.mail.directory().read().mailbox_grants(owner).all(|(mailbox, ..)| mailbox != parent) {
-            return;
-        }
         let mut children = vec![created];
         for name in ancestry.missing {
             let found = self.find(session, &name).await.ok().flatten();
             children.extend(found.map(|(share, _)| share.mailbox));
         }
-        let change = OwnerChange::Acl(AclChange::Inherit { parent, children });
-        if let Err(error) = self.mail.peers().system_change(Change::Owner { account: owner, change }).await {
-            tracing::warn!(account = owner.0, %error, "new mailbox did not inherit the grants of its parent");
-        }
+        self.mail.inherit_grants(owner, parent, children).await;
     }
 
     /// Reads the shared entries, under the rights of RFC 5464 §3.3.

@@ -1,0 +1,81 @@
+//! Tests which changes guests are told of. The tests of the server cover the rest.
+
+use super::{Actor, Purpose, schedule};
+use crate::Calendar;
+
+const WEEKLY: &str = "DTSTART:20900301T100000Z\nDURATION:PT1H\nSUMMARY:Tea\nRRULE:FREQ=WEEKLY;COUNT=30\n";
+
+fn meeting(lines: &str) -> Calendar {
+    let people = "ORGANIZER:mailto:ann@example.org\nATTENDEE;PARTSTAT=ACCEPTED:mailto:bob@example.net\n";
+    Calendar::parse(&format!(
+        "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:a\n{people}{lines}END:VEVENT\nEND:VCALENDAR\n"
+    ))
+    .unwrap()
+}
+
+/// The messages for a change of [`WEEKLY`], and whether the guest must answer again.
+fn effect(old: &str, new: &str) -> (Vec<Purpose>, bool) {
+    let is_own = |address: &str| address == "ann@example.org";
+    let actor = Actor {
+        is_own: &is_own,
+        is_organizer: &is_own,
+        is_colleague: &|_| false,
+        is_member: &|_, _| None,
+        address: "ann@example.org",
+        cancelled: None,
+        now: 0,
+    };
+    assert!(WEEKLY.contains(old));
+    let mut changed = meeting(&WEEKLY.replace(old, new));
+    let messages = schedule(Some(&meeting(WEEKLY)), Some(&mut changed), actor).unwrap();
+    (
+        messages.iter().map(|message| message.purpose).collect(),
+        !changed.root().to_string().contains("ACCEPTED"),
+    )
+}
+
+#[test]
+fn personal_and_equivalent_changes_send_nothing() {
+    for (old, new) in [
+        ("SUMMARY", "SEQUENCE:3\nCATEGORIES:a\nTRANSP:TRANSPARENT\nX-A:b\nSUMMARY"),
+        ("SUMMARY", "STATUS:CONFIRMED\nDESCRIPTION:\nSUMMARY"),
+        ("DURATION:PT1H", "DTEND:20900301T110000Z"),
+        ("FREQ=WEEKLY;COUNT=30", "COUNT=30;INTERVAL=1;FREQ=WEEKLY"),
+    ] {
+        assert_eq!(effect(old, new), (Vec::new(), false), "{new}");
+    }
+}
+
+#[test]
+fn only_a_new_time_asks_for_a_new_answer() {
+    for (old, new, asks) in [
+        ("Tea", "Coffee", false),
+        ("SUMMARY", "LOCATION:Here\nSUMMARY", false),
+        ("COUNT=30", "COUNT=2", false),
+        ("COUNT=30", "COUNT=31", true),
+        ("WEEKLY", "DAILY", true),
+        ("PT1H", "PT2H", true),
+        ("SUMMARY", "RDATE:20900302T100000Z\nSUMMARY", true),
+    ] {
+        assert_eq!(effect(old, new), (vec![Purpose::Update], asks), "{new}");
+    }
+}
+
+#[test]
+fn few_deleted_occurrences_are_cancelled_singly_and_many_update_the_series() {
+    let without = |weeks: i64| {
+        let first = crate::time::Time::parse("20900301T100000Z").unwrap().wall;
+        let dates = (1..=weeks).map(|week| crate::time::Time::utc(first + week * 7 * 86_400).format());
+        effect("SUMMARY", &format!("EXDATE:{}\nSUMMARY", dates.collect::<Vec<_>>().join(",")))
+    };
+    assert_eq!(without(2), (vec![Purpose::Cancel; 2], false));
+    assert_eq!(without(11), (vec![Purpose::Update], false));
+    assert_eq!(effect("SUMMARY", "STATUS:CANCELLED\nSUMMARY"), (vec![Purpose::Cancel], false));
+}
+
+#[test]
+fn a_recurrence_is_described_in_words() {
+    use super::message::period;
+    assert_eq!(period("FREQ=WEEKLY;BYDAY=MO").as_deref(), Some("every week"));
+    assert_eq!(period("INTERVAL=3;FREQ=MONTHLY").as_deref(), Some("every 3 months"));
+}

@@ -1,0 +1,100 @@
+//! The searches for principals: `principal-property-search` (RFC 3744 §9.4), and Apple's
+//! `calendarserver-principal-search`.
+
+use crate::Error;
+use crate::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
+
+/// The most texts that one search looks for.
+const TERMS_MAX: usize = 16;
+/// The properties that can be searched, with their descriptions.
+const SEARCHABLE: [(&str, &str, &str); 3] = [
+    (DAV, "displayname", "Name"),
+    (CALDAV, "calendar-user-address-set", "Calendar user address"),
+    (CALENDAR_SERVER, "email-address-set", "Mail address"),
+];
+
+#[derive(Clone, Debug)]
+struct Term {
+    text: String,
+    in_name: bool,
+    in_address: bool,
+    compare: fn(&str, &str) -> bool,
+}
+
+/// A search among names and addresses, which ignores case and accents.
+#[derive(Clone, Debug)]
+pub struct PrincipalSearch {
+    terms: Vec<Term>,
+    needs_all: bool,
+    /// Whether it asks for people, as opposed to rooms or equipment.
+    is_for_people: bool,
+}
+
+fn fold(text: &str) -> String {
+    text.trim().to_lowercase().nfkd().filter(|one| !is_combining_mark(*one)).collect()
+}
+
+fn term(search: &Element) -> Option<Term> {
+    let (wanted, list) = (search.child(DAV, "match")?, search.child(DAV, "prop")?);
+    let names = |names: &[&str]| list.children.iter().any(|one| names.contains(&one.name.as_str()));
+    let compare: fn(&str, &str) -> bool = match wanted.attribute("match-type") {
+        Some("equals") => |value, text| value == text,
+        Some("starts-with") => {
+            |value, text| value.starts_with(text) || value.split(' ').any(|word| word.starts_with(text))
+        }
+        _ => |value, text| value.contains(text),
+    };
+    let in_name = names(&["displayname", "first-name", "last-name"]);
+    let in_address = names(&["calendar-user-address-set", "email-address-set"]);
+    Some(Term {
+        text: fold(&wanted.text).trim_start_matches("mailto:").to_owned(),
+        in_name,
+        in_address,
+        compare,
+    })
+}
+
+impl PrincipalSearch {
+    pub(crate) fn parse(root: &Element) -> Result<PrincipalSearch, Error> {
+        let token = |token: &Element| Term {
+            text: fold(&token.text),
+            in_name: true,
+            in_address: true,
+            compare: |value, text| value.contains(text),
+        };
+        let terms = root.all(DAV, "property-search").filter_map(term);
+        let terms: Vec<_> = terms.chain(root.all(CALENDAR_SERVER, "search-token").map(token)).collect();
+        if terms.len() > TERMS_MAX {
+            return Err(Error::http(400, format!("a search has at most {TERMS_MAX} texts")));
+        }
+        let needs_all = terms.is_empty() || root.attribute("test") != Some("anyof");
+        let is_for_people = !matches!(root.attribute("context"), Some("location" | "resource"));
+        Ok(PrincipalSearch { terms, needs_all, is_for_people })
+    }
+
+    /// Whether the principal with this name and these mail addresses matches.
+    pub fn matches(&self, name: &str, addresses: &[String]) -> bool {
+        let (name, addresses) =
+            (fold(name), addresses.iter().map(|address| fold(address)).collect::<Vec<_>>());
+        let is_found = |term: &Term| {
+            let values = Some(&name).filter(|_| term.in_name).into_iter();
+            values
+                .chain(addresses.iter().filter(|_| term.in_address))
+                .any(|value| (term.compare)(value, &term.text))
+        };
+        let mut terms = self.terms.iter();
+        self.is_for_people && if self.needs_all { terms.all(is_found) } else { terms.any(is_found) }
+    }
+
+    /// The answer to `principal-search-property-set` (RFC 3744 §9.5).
+    pub fn searchable() -> Element {
+        let describe = |(namespace, name, description)| {
+            Element::dav("principal-search-property")
+                .with(Element::dav("prop").with(Element::new(namespace, name)))
+                .with(Element::dav("description").with_attribute("xml:lang", "en").with_text(description))
+        };
+        Element::dav("principal-search-property-set").with_all(SEARCHABLE.map(describe))
+    }
+}
