@@ -2,27 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { closed, exported, field, file, inspect, press, start } from './dav';
+import { calendar, event, shown, WEEK } from './events';
 import { useSite, type Page } from './harness';
 import { newUser, openMail, openMessage } from './webmail';
 
 const site = useSite();
-// In Paris, the clocks change on the Sunday of this week.
-const WEEK = '/calendar?view=week&date=2041-03-25';
-const calendar = (...events: string[]) =>
-  `BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\n${events.join('')}END:VCALENDAR\r\n`;
-const event = (title: string, from: string, length: string, ...more: string[]) =>
-  [
-    'BEGIN:VEVENT',
-    `UID:${title}`,
-    'DTSTAMP:20260101T000000Z',
-    `SUMMARY:${title}`,
-    `DTSTART;${from.includes('T') ? 'TZID=Europe/Paris' : 'VALUE=DATE'}:204103${from}`,
-    `DURATION:${length}`,
-    ...more,
-    'END:VEVENT',
-    '',
-  ].join('\r\n');
-const shown = (page: Page, title: string) => page.locator('.cal-event', { hasText: title });
 
 /** Drags down from a point, in pixels. */
 async function drag(page: Page, x: number, y: number, down: number) {
@@ -129,8 +113,9 @@ test('an invitation is sent, accepted in the message, and cancelled', async () =
   await site.received(guest, 'Planning');
   const other = await openMail(site, guest);
   await openMessage(other, 'Planning');
-  await press(other, 'Accept');
   await other.getByText('This event is in your calendar.').waitFor();
+  await press(other, 'Accept');
+  await other.getByRole('button', { name: 'Accepted' }).waitFor();
   await inspect(other, 'calendar-invitation');
   await site.received(login, 'Planning');
   await expect.poll(stored).toMatch(new RegExp(`PARTSTAT=ACCEPTED.*mailto:${guest.address}`));
@@ -143,6 +128,8 @@ test('an invitation is sent, accepted in the message, and cancelled', async () =
       (await site.messages(guest)).some(({ source }) => /method="?CANCEL/i.test(source)),
     )
     .toBe(true);
+  await other.goto(WEEK);
+  await shown(other, 'Planning (cancelled)').waitFor();
 });
 
 test('an invitation from outside shows its conflict, and its cancellation removes it', async () => {
@@ -164,7 +151,9 @@ test('an invitation from outside shows its conflict, and its cancellation remove
   await page.getByText('· maybe').waitFor();
   expect(await stored()).toContain('PARTSTAT=TENTATIVE');
   await arrive('CANCEL');
-  await press(page, 'Remove from the calendar');
+  // This server does not examine mail from its own host, so the sender is not authenticated.
+  await press(page, 'Remove anyway…');
+  await press(page, 'Remove anyway');
   await page.getByText('The event was deleted.').waitFor();
   expect((await stored()).match(/^SUMMARY:.*/gm)).toEqual(['SUMMARY:Dentist']);
 });
@@ -184,24 +173,12 @@ test('an invitation is declined, and a later version of it updates the calendar'
   await press(page, 'Accept');
   await expect.poll(stored).toContain('PARTSTAT=ACCEPTED');
   await arrive('Moved', '27T150000', 1);
-  await press(page, 'Update the calendar');
+  await press(page, 'Update anyway…');
+  await press(page, 'Update anyway');
   await expect.poll(stored).toContain('20410327T150000');
   await page.getByText('This event is in your calendar.').waitFor();
   await press(page, 'Decline');
   await expect.poll(stored).toContain('PARTSTAT=DECLINED');
   await openMessage(page, 'First');
   await page.getByText('Your calendar has a later version of this event.').waitFor();
-});
-
-test('a reminder is shown when it falls due', async () => {
-  const { page, put } = await start(site, 'calendars', WEEK);
-  const alarm = ['BEGIN:VALARM', 'ACTION:DISPLAY', 'DESCRIPTION:a', 'TRIGGER:-PT15M', 'END:VALARM'];
-  await put('a.ics', calendar(event('Train', '26T100000', 'PT1H', ...alarm)));
-  await page.clock.install({ time: '2041-03-26T09:40:00+01:00' });
-  await page.reload();
-  await shown(page, 'Train').waitFor();
-  await page.clock.fastForward('02:00');
-  expect(await page.getByText('Reminder: Train').count()).toBe(0);
-  await page.clock.fastForward('04:00');
-  await page.getByText('Reminder: Train').waitFor();
 });

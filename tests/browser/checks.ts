@@ -8,6 +8,8 @@ import { expect } from 'vitest';
 import { waitFor } from './server';
 
 const SCREENSHOTS = fileURLToPath(new URL('screenshots/', import.meta.url));
+/** For a screenshot in Firefox, Playwright inserts the style `body {}`, which the CSP blocks by this hash. */
+const SCREENSHOT_STYLE = 'sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA=';
 const pending = new WeakMap<Page, Set<unknown>>();
 
 /** Collects errors of the console, which include CSP violations and missing translations. */
@@ -17,15 +19,20 @@ export function watch(page: Page, problems: string[]) {
   page.on('request', (request) => {
     const isInFrame = request.frame() !== page.mainFrame();
     if (request.isNavigationRequest() && !isInFrame) requests.clear();
+    // Firefox does not report this type of resource.
+    const isStream =
+      request.resourceType() === 'eventsource' || /\/jmap\/events\?/.test(request.url());
     // An event stream never ends, and the requests of a frame that is removed get no last event.
-    if (request.resourceType() !== 'eventsource' && !isInFrame) requests.add(request);
+    if (!isStream && !isInFrame) requests.add(request);
   });
   page.on('requestfinished', (request) => {
     // The old document makes requests until the new one has arrived, and these get no last event.
     if (requests.delete(request) && request.isNavigationRequest()) requests.clear();
   });
   page.on('requestfailed', (request) => requests.delete(request));
-  page.on('pageerror', (error) => problems.push(`${page.url()}: ${error.stack}`));
+  page.on('pageerror', ({ stack }) => {
+    if (!stack?.includes(SCREENSHOT_STYLE)) problems.push(`${page.url()}: ${stack}`);
+  });
   page.on('console', (message) => {
     // The browser also logs each response that reports an error.
     if (message.type() !== 'error' || message.text().startsWith('Failed to load resource')) return;

@@ -3,16 +3,21 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { violations } from './checks';
-import { changeView, overflow, screenshot, type Page, type Site } from './harness';
+import { changeView, overflow, screenshot, type Page, type Site, type View } from './harness';
 import { newUser, openMail } from './webmail';
 
 const SYNC =
   '<sync-collection xmlns="DAV:"><sync-token/><sync-level>1</sync-level><prop><getetag/></prop></sync-collection>';
 
 /** Signs in a new user, and gives access to the default collection as another client has it. */
-export async function start(site: Site, kind: 'addressbooks' | 'calendars', path: string) {
+export async function start(
+  site: Site,
+  kind: 'addressbooks' | 'calendars',
+  path: string,
+  view?: View,
+) {
   const login = await newUser(site);
-  const page = await openMail(site, login, path);
+  const page = await openMail(site, login, path, view);
   const home = `/dav/${kind}/${login.username}/default/`;
   const send = (method: string, href: string, body?: string, type = 'application/xml') =>
     page.evaluate(
@@ -34,6 +39,21 @@ export async function start(site: Site, kind: 'addressbooks' | 'calendars', path
   };
   return { login, page, put, stored };
 }
+
+export type Person = Awaited<ReturnType<typeof start>>;
+
+/** Shares the default collection. `lr` allows reading, and `lrswikxte` also writing. */
+export const share = (
+  site: Site,
+  owner: Person,
+  kind: 'calendar' | 'address_book',
+  user: Person,
+  rights: string,
+) =>
+  site.api('PUT', `/accounts/${owner.login.username}/mailboxes/acl/${user.login.address}`, {
+    [kind]: 'default',
+    rights,
+  });
 
 export const press = (page: Page, name: string) =>
   page.getByRole('button', { name, exact: true }).last().click();

@@ -35,6 +35,8 @@ export async function changeView(page: Page, view: View) {
   await page.setViewportSize(viewportOf(view));
 }
 
+type Preferences = Record<string, string | number | boolean>;
+
 const LAUNCHERS = {
   // Debian packages: chromium-headless-shell fonts-inter
   chromium: () =>
@@ -42,8 +44,9 @@ const LAUNCHERS = {
   // This channel drives an unmodified Firefox, by WebDriver BiDi. From 1.65 on, Playwright needs a
   // command that Firefox ESR 153 lacks.
   // Debian packages: firefox-esr
-  firefox: () =>
+  firefox: (firefoxUserPrefs?: Preferences) =>
     firefox.launch({
+      firefoxUserPrefs,
       channel: 'moz-firefox',
       executablePath: process.env.FIREFOX ?? '/usr/bin/firefox-esr',
     }),
@@ -196,15 +199,19 @@ export class Site {
   }
 }
 
-/** Starts a server and a browser for the tests of this file or `describe` block. */
-export function useSite(options: ServerOptions = {}, engine: Engine = 'chromium'): Site {
+/** Starts a server and a browser for the tests of this file or `describe` block. `preferences` are Firefox's. */
+export function useSite(
+  options: ServerOptions = {},
+  engine: Engine = 'chromium',
+  preferences?: Preferences,
+): Site {
   const site = new Site(engine);
   beforeAll(async () => {
     await startNodes(site.nodes, {
       nodes: Number(process.env.ESTAFETTE_TEST_NODES ?? 1),
       ...options,
     });
-    site.browser = await LAUNCHERS[engine]();
+    site.browser = await LAUNCHERS[engine](preferences);
   });
   afterEach(async ({ task }) => {
     for (const [index, context] of site.browser.contexts().entries()) {

@@ -1,8 +1,6 @@
 // Reading in the webmail: the frame's isolation, attachments, warnings, unsubscribing and snooze.
 
 import { execFileSync } from 'node:child_process';
-import { generateKeyPairSync } from 'node:crypto';
-import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -10,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import { FILTER, privateKey } from './dkim';
 import { axe, screenshot, settled, useSite, waitFor, type Page } from './harness';
 import { append, callJmap, message, newUser, openMail, openMessage, row } from './webmail';
 
@@ -45,25 +44,6 @@ const [outside, internal] = [await listen('127.0.0.1'), await listen('127.0.0.2'
 beforeEach(() => void asked.splice(0));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const { privateKey, publicKey } = generateKeyPairSync('rsa', {
-  modulusLength: 2048,
-  publicKeyEncoding: { type: 'spki', format: 'der' },
-  privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-});
-
-/** A name server whose only records are that DKIM key. */
-const dns = createSocket('udp4', (query, { port, address }) => {
-  const question = query.subarray(12, query.indexOf(0, 12) + 5);
-  const count = Number(/_domainkey/i.test(question.toString('latin1')));
-  const header = Buffer.from([query[0], query[1], 0x81, 0x80, 0, 1, 0, count, 0, 0, 0, 0]);
-  const strings = `v=DKIM1; k=rsa; p=${publicKey.toString('base64')}`.match(/.{1,255}/g) ?? [];
-  const data = [...strings].flatMap((text) => [text.length, ...Buffer.from(text)]);
-  const txt = [0xc0, 12, 0, 16, 0, 1, 0, 0, 0, 60, data.length >> 8, data.length & 255, ...data];
-  dns.send(Buffer.concat([header, question, Buffer.from(count ? txt : [])]), port, address);
-});
-await once(dns.bind(0, '127.0.0.1'), 'listening');
-afterAll(() => void dns.close());
-
 const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
 async function inMenu(page: Page, name: string) {
@@ -95,7 +75,7 @@ describe('one node', () => {
   const site = useSite({
     settings: {
       egress: { allow_networks: ['127.0.0.1/32'], ca: cert },
-      filter: { allow_clients: [], greylist: false, dns: [`127.0.0.1:${dns.address().port}`] },
+      filter: FILTER,
     },
   });
 

@@ -365,6 +365,9 @@ test('a phone shows one pane at a time, and the screen stays within its budget o
   await screenshot(page, 'mail-drawer');
   await page.getByRole('link', { name: 'Corbeille' }).click();
   await page.getByRole('heading', { name: 'Corbeille' }).waitFor();
+  // The reminders of the calendar load a little later.
+  const loaded = () => performance.getEntriesByType('resource').map(({ name }) => name);
+  await expect.poll(async () => (await page.evaluate(loaded)).join()).toContain('/dav/');
   // French has the longer messages, and by now the script for menus and dialogs has been loaded.
   const bytes = await page.evaluate(() =>
     (performance.getEntriesByType('resource') as PerformanceResourceTiming[])

@@ -115,6 +115,28 @@ test('the operator is warned of the values that a customer has entered', async (
   await inspect(page, 'takeover');
 });
 
+test('the address for calendars and contacts is checked and stored', async () => {
+  await site.cli('domain', 'create', 'dav.test', '--plan', 'large', '--state', 'preparing');
+  const page = await site.signIn('operator', '/domains/dav.test/migration');
+  const refuse = async (url: string, text: string) => {
+    await field(page, 'dav_url').fill(url);
+    await answer(page, 'Save');
+    await dialog(page).locator('.field-error').getByText(text).waitFor();
+  };
+  await button(page, 'Name the old server').click();
+  await field(page, 'host').fill('old.dav.test');
+  await refuse('ftp://old.dav.test/', 'begins with https://');
+  await field(page, 'master').fill('master');
+  await field(page, 'password').fill('secret');
+  await refuse('https://old.dav.test/', 'must contain {login}');
+  await inspect(page, 'dav-field');
+  await field(page, 'dav_url').fill('https://old.dav.test/{login}/');
+  await answer(page, 'Save');
+  await page.locator('dd').getByText('https://old.dav.test/{login}/').waitFor();
+  await changeView(page, { phone: true });
+  await inspect(page, 'dav');
+});
+
 test('going live names the accounts that lose their password', async () => {
   await site.cli('migration', 'mark', 'bob@moving.test');
   const page = await site.signIn('operator', PAGE);

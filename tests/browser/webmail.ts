@@ -89,9 +89,9 @@ export function append(site: Site, login: Login, messages: Stored[], folder = 'I
 export function callJmap<T>(page: Page, name: string, args: object): Promise<T> {
   return page.evaluate(
     async (call) => {
-      const { capabilities, accounts } = await (await fetch('/.well-known/jmap')).json();
+      const { capabilities, primaryAccounts } = await (await fetch('/.well-known/jmap')).json();
       const methodCalls = [
-        [call.name, { accountId: Object.keys(accounts)[0], ...JSON.parse(call.args) }, ''],
+        [call.name, { accountId: Object.values(primaryAccounts)[0], ...JSON.parse(call.args) }, ''],
       ];
       const response = await fetch('/jmap/api', {
         method: 'POST',

@@ -7,7 +7,7 @@ const INBOX_ROOTS = ['features/mail/Mail.tsx', 'features/mail/Host.tsx', 'app/We
 /** The modules that the manager uses too, and that therefore stay out of the inbox's file. */
 const SHARED = /react-(router|query)|\/src\/(ui|api|i18n|app)\/(?!WebmailLayout)/;
 const COMPONENTS =
-  /lucide-react|\/src\/(ui\/(Menu|Dialog|Form|display|fields|OverlayHost)|i18n\/format|app\/preferences)\./;
+  /lucide-react|\/src\/(ui\/(Menu|Dialog|Form|display|fields|OverlayHost)|i18n\/format|app\/preferences|random)\./;
 
 /** The groups for the folder `src`. An earlier group takes a module first. */
 export function groups(src: string): Rolldown.CodeSplittingGroup[] {

@@ -13,7 +13,7 @@ export function createStore<T>(initial: T) {
     value = next;
     listeners.forEach((listener) => listener());
   };
-  return { get, set, use: () => useSyncExternalStore(subscribe, get) };
+  return { get, set, subscribe, use: () => useSyncExternalStore(subscribe, get) };
 }
 
 /** Reads what `remember` has kept. Storage may be switched off. */

@@ -1,6 +1,7 @@
-// The service worker, which lets the application start without a connection.
+// The service worker, which lets the application start without a connection, and announces new mail.
 //
 // It holds the files of one release and nothing of a user, and leaves the API, JMAP and DAV alone.
+// A push has all that its notification shows; `features/mail/push.ts` makes the subscription.
 // The start page comes from the server whenever that answers, so a new release applies at once.
 // scripts/pack.js puts `RELEASE` before this text, which makes each release a new worker.
 
@@ -52,4 +53,46 @@ self.addEventListener('fetch', (event) => {
   } else if (request.mode === 'navigate' && SCREENS.test(pathname)) {
     event.respondWith(startPage(request));
   }
+});
+
+/** The open windows of the webmail, beginning with the one that had the focus last. */
+async function webmailWindows() {
+  const all = await self.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  return all.filter(({ url }) => /^\/webmail(\/|$)/.test(new URL(url).pathname));
+}
+
+/** Safari ends a subscription whose pushes show nothing, even while the page is in front. */
+async function mustShow() {
+  const subscription = await self.registration.pushManager.getSubscription();
+  return /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? '');
+}
+
+async function receive(message) {
+  if (message['@type'] === 'PushVerification') {
+    // The page that has just subscribed is waiting for it, so the user need not be told.
+    const channel = new BroadcastChannel('push-verification');
+    channel.postMessage(message);
+    return channel.close();
+  }
+  if ((await webmailWindows()).some(({ focused }) => focused) && !(await mustShow())) return;
+  for (const { id, sender, subject } of message.newMail ?? []) {
+    // With the tag, a message that is pushed again replaces its notification.
+    const options = { body: subject, tag: id, icon: '/icon-192.png', data: { email: id } };
+    await self.registration.showNotification(sender || location.host, options);
+  }
+}
+
+/** An open page navigates by itself, because loading another would interrupt a draft. */
+async function openEmail(id) {
+  const [path, [page]] = [`/webmail?email=${encodeURIComponent(id)}`, await webmailWindows()];
+  if (!page) return self.clients.openWindow(path);
+  page.postMessage({ open: path });
+  return page.focus();
+}
+
+self.addEventListener('push', (event) => event.waitUntil(receive(event.data?.json() ?? {})));
+self.addEventListener('notificationclick', (event) => {
+  const { notification } = event;
+  notification.close();
+  if (notification.data?.email) event.waitUntil(openEmail(notification.data.email));
 });

@@ -44,6 +44,16 @@ export async function setDeviceOwner(username: string | null) {
   deviceOwner.set(recall(OWNER_KEY));
 }
 
+/** Ends this browser's push subscription, and closes its notifications. False if there is none. */
+export async function endPush() {
+  const registration = await navigator.serviceWorker?.getRegistration();
+  const subscription = await registration?.pushManager?.getSubscription();
+  if (!registration || !subscription) return false;
+  for (const shown of await registration.getNotifications()) shown.close();
+  await subscription.unsubscribe();
+  return true;
+}
+
 /** Opens the copy for writing, if the device is this user's. */
 export async function openCopy(username: string) {
   return recall(OWNER_KEY) === username ? caches.open(COPY) : undefined;

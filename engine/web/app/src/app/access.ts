@@ -2,7 +2,7 @@
 
 import { api, ApiError, call, queryClient, type Schemas } from '@/api';
 import { deferSignOut, deviceOwner, finishSignOut, isOffline, isSignOutDue } from '@/api';
-import { isUnreachable, leaveCopy, pause, readStart, setDeviceOwner } from '@/api';
+import { endPush, isUnreachable, leaveCopy, pause, readStart, setDeviceOwner } from '@/api';
 import { createStore } from '@/store';
 import { useQuery } from '@tanstack/react-query';
 import { path, useAccount, type Params } from './url';
@@ -132,6 +132,7 @@ function leave() {
 export async function signOut() {
   const isDeferred = Boolean(deviceOwner.get() && navigator.serviceWorker?.controller);
   await setDeviceOwner(null);
+  await Promise.race([endPush().catch(() => undefined), pause(START_MAX_MS)]);
   if (!isDeferred) {
     await call(api.DELETE('/session'), { refresh: false }).catch((error: unknown) => {
       if (!(error instanceof ApiError && error.status === 401)) throw error;

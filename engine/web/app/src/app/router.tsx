@@ -11,11 +11,11 @@ import {
   useRouter,
 } from '@tanstack/react-router';
 import { lazy, Suspense, useEffect, useLayoutEffect } from 'react';
-import { ACCESS_QUERY, home, useAccess, useAccessQuery } from './access';
+import { ACCESS_QUERY, hasMailbox, home, useAccess, useAccessQuery } from './access';
 import { Bare } from './Bare';
 import { Crashed, Forbidden, NotFound } from './errors';
 import { preloadable } from './preloadable';
-import { screens, type Screen } from './screens';
+import { backgroundSlots, screens, type Screen } from './screens';
 import { useNavigate, useParams } from './url';
 
 declare module '@tanstack/react-router' {
@@ -42,8 +42,16 @@ function SignedIn({ screen }: { screen?: Screen }) {
       <Redirect to={href === '/' ? '/sign-in' : `/sign-in?next=${encodeURIComponent(href)}`} />
     );
   }
-  if (query.data && screen?.webmail) return <WebmailLayout screen={screen} />;
-  if (query.data) return <Layout screen={screen} />;
+  if (query.data) {
+    return (
+      <>
+        {screen?.webmail ? <WebmailLayout screen={screen} /> : <Layout screen={screen} />}
+        <Suspense>
+          {hasMailbox(query.data) && backgroundSlots.map((Host, index) => <Host key={index} />)}
+        </Suspense>
+      </>
+    );
+  }
   return (
     query.error && (
       <Bare>

@@ -1,5 +1,6 @@
 // The screens and slots that the features declare in their `routes.tsx`.
 
+import { pause } from '@/api';
 import { loadMailMessages } from '@/i18n';
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
@@ -43,6 +44,8 @@ export interface Slots {
   beforeSignOut?: () => Promise<{ default: (access: Access) => Promise<boolean> }>;
   /** What stays while the user moves between the screens of the webmail. */
   webmail?: Loader;
+  /** What runs behind every screen of a user with a mailbox. It loads after the first screen. */
+  background?: Loader;
 }
 
 const features = Object.values(
@@ -60,6 +63,16 @@ export const userMenuSlots = filled((slots) => slots.userMenu);
 export const bannerSlots = filled((slots) => slots.banner);
 export const webmailSlots = filled(
   ({ webmail }) => webmail && (async () => (await Promise.all([webmail(), loadMailMessages()]))[0]),
+);
+const BACKGROUND_DELAY_MS = 3000;
+// A script that does not load must not replace the screen with an error.
+export const backgroundSlots = filled(
+  ({ background }) =>
+    background &&
+    (() =>
+      pause(BACKGROUND_DELAY_MS)
+        .then(background)
+        .catch(() => ({ default: () => null }))),
 );
 export const signInAgainSlots = filled((slots) => slots.signInAgain);
 export const signOutSlots = features.flatMap(({ slots }) => slots?.beforeSignOut ?? []);

@@ -1,5 +1,6 @@
 // What the screens of contacts and calendar share: the side column and the handling of collections.
 
+import { ShareDialog } from '@/features/sharing/ShareDialog';
 import { useT } from '@/i18n';
 import {
   ActionMenu,
@@ -12,13 +13,13 @@ import {
   useForm,
   type MenuAction,
 } from '@/ui';
-import { Download, PanelLeft, Pencil, Trash2 } from 'lucide-react';
+import { Download, PanelLeft, Pencil, Share2, Trash2 } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import * as Dav from './client';
 import './frame.css';
-import { isBuiltIn, nameOf } from './names';
+import { isBuiltIn, labelOf, nameOf } from './names';
 
-const NAME_MAX = 100;
+export const NAME_MAX = 100;
 
 interface FrameProps {
   title: string;
@@ -62,17 +63,40 @@ export function Frame({ title, side, bar, children }: FrameProps) {
 
 export function Section(props: {
   title: string;
-  action: Parameters<typeof IconButton>[0];
+  action?: Parameters<typeof IconButton>[0];
   children: ReactNode;
 }) {
   return (
     <div className="pim-section">
       <div>
         <h2>{props.title}</h2>
-        <IconButton {...props.action} />
+        {props.action && <IconButton {...props.action} />}
       </div>
       <ul>{props.children}</ul>
     </div>
+  );
+}
+
+/** The name of an entry of the side column, with notes below it. */
+export function Entry({ name, children }: { name: string; children?: ReactNode }) {
+  return (
+    <span className="pim-entry">
+      <span>{name}</span>
+      {children}
+    </span>
+  );
+}
+
+/** The note that says who shares a collection. */
+export function Owner({ collection }: { collection?: Dav.Collection }) {
+  const t = useT();
+  if (!collection?.owner) return null;
+  const { owner, mayAdd, mayChange, mayDelete } = collection;
+  return (
+    <>
+      <small title={owner[0]}>{owner[0]}</small>
+      {!mayAdd && !mayChange && !mayDelete && <small>{t('dav-read-only')}</small>}
+    </>
   );
 }
 
@@ -102,33 +126,60 @@ export function NameDialog(props: {
 }
 
 export function CollectionMenu(props: {
+  kind: 'calendar' | 'address-book';
   collection: Dav.Collection;
   onEdit: () => void;
   exports: Omit<MenuAction, 'icon'>[];
 }) {
   const t = useT();
-  const { collection } = props;
-  const name = nameOf(collection);
+  const [isSharing, setSharing] = useState(false);
+  const { kind, collection } = props;
+  const [name, isOwn] = [nameOf(collection), Dav.isOwn(collection)];
+  const question = collection.subscription
+    ? {
+        title: t('dav-unsubscribe-title', { name }),
+        body: t('dav-unsubscribe-body'),
+        action: t('dav-unsubscribe'),
+      }
+    : { title: t('dav-delete-title', { name }), body: t('dav-delete-body'), action: t('delete') };
   const remove = async () => {
-    const question = { title: t('dav-delete-title', { name }), body: t('dav-delete-body') };
-    if (!(await confirm({ ...question, action: t('delete'), danger: true }))) return;
+    if (!(await confirm({ ...question, danger: true }))) return;
     await Dav.changing(() => Dav.request('DELETE', collection.href));
     toast(t('deleted'));
   };
+  const items = [
+    // The name and the colour of a shared collection are the user's own.
+    {
+      label: t('edit'),
+      icon: Pencil,
+      hidden: isOwn && !collection.mayChange,
+      onAction: props.onEdit,
+    },
+    {
+      label: t('dav-share'),
+      icon: Share2,
+      hidden: !isOwn || !collection.mayChange,
+      onAction: () => setSharing(true),
+    },
+    ...props.exports.map((item) => ({ ...item, icon: Download })),
+    {
+      label: question.action,
+      icon: Trash2,
+      danger: true,
+      hidden: isBuiltIn(collection) || Boolean(collection.owner),
+      onAction: remove,
+    },
+  ];
   return (
-    <ActionMenu
-      label={t('actions-for', { name })}
-      items={[
-        { label: t('edit'), icon: Pencil, hidden: !collection.writable, onAction: props.onEdit },
-        ...props.exports.map((item) => ({ ...item, icon: Download })),
-        {
-          label: t('delete'),
-          icon: Trash2,
-          danger: true,
-          hidden: isBuiltIn(collection),
-          onAction: remove,
-        },
-      ]}
-    />
+    <>
+      <ActionMenu label={t('actions-for', { name: labelOf(collection) })} items={items} />
+      {isSharing && (
+        <ShareDialog
+          subject={{ kind, name: decodeURIComponent(collection.id) }}
+          title={name}
+          onClose={() => setSharing(false)}
+        />
+      )}
+    </>
   );
 }

@@ -1,6 +1,7 @@
 // The import of a file, with a preview. It never replaces an object, and sends no mail to guests,
 // so an import that was interrupted can be run again.
 
+import { path, useAccess } from '@/app';
 import { errorText, useT } from '@/i18n';
 import {
   Alert,
@@ -10,6 +11,7 @@ import {
   Dialog,
   FileField,
   Form,
+  Link,
   Meter,
   Select,
   textOf,
@@ -18,7 +20,7 @@ import {
 } from '@/ui';
 import { Fragment, useEffect, useRef, useState, type ReactNode } from 'react';
 import * as Dav from './client';
-import { nameOf } from './names';
+import { optionsOf } from './names';
 
 const FILE_MAX_BYTES = 50 << 20;
 const SHOWN_MAX = 50;
@@ -86,7 +88,7 @@ function Preview({ items }: { items: Item[] }) {
 }
 
 export function ImportDialog({ title, help, accept, collections, read, options, onClose }: Props) {
-  const t = useT();
+  const [t, { account }] = [useT(), useAccess()];
   const [chosen, setChosen] = useState<{
     file: File;
     text: string;
@@ -144,8 +146,14 @@ export function ImportDialog({ title, help, accept, collections, read, options, 
           <Select
             {...form.field('into')}
             label={t('dav-import-into')}
-            options={collections.map((each) => ({ value: each.href, label: nameOf(each) }))}
+            options={optionsOf(collections)}
           />
+          {!chosen && account && (
+            <p className="muted">
+              {t('dav-import-server')}{' '}
+              <Link to={path`/accounts/${account}/storage`}>{t('own-storage')}</Link>
+            </p>
+          )}
           {chosen && (
             <Fragment key={chosen.number}>
               {options?.(chosen.text, chosen.items, (items) => setChosen({ ...chosen, items }))}

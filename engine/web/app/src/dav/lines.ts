@@ -152,7 +152,8 @@ export const param = (line: Line | undefined, name: string) =>
 export function changed(old: Line, params: Params, value = old.value): Line {
   const added = Object.entries(params).flatMap(([name, text]) => {
     if (!text) return [];
-    const safe = withoutControls(text.replaceAll('^', '^^').replaceAll('"', "^'"));
+    const escaped = text.replaceAll('^', '^^').replaceAll('"', "^'").replaceAll('\n', '^n');
+    const safe = withoutControls(escaped);
     return `${name}=${(name === 'TYPE' ? /[;:]/ : /[;:,]/).test(safe) ? `"${safe}"` : safe}`;
   });
   const kept = old.params.filter((each) => !(paramName(each) in params));
@@ -193,8 +194,7 @@ export function setText(component: Component, name: string, text: string) {
   replace(component, name, ...now, ...others);
 }
 
-/** A time in the form `20260301T093000Z`. */
-export const stamp = (ms = Date.now()) => new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '');
+export { stamp } from './clock';
 
 export const PRODUCT = '-//Estafette//Webmail//EN';
 

@@ -1,5 +1,5 @@
 import { translate } from '@/i18n';
-import type { Collection } from './client';
+import { sharerOf, type Collection } from './client';
 
 /** The names that the server gives its collections, in English. */
 const SERVER_NAMES: Record<string, string> = {
@@ -8,9 +8,21 @@ const SERVER_NAMES: Record<string, string> = {
   'Collected recipients': 'collected',
 };
 
-export const isBuiltIn = ({ id }: Collection) => ['default', 'collected', 'directory'].includes(id);
+/** Whether every account has the collection. */
+export const isBuiltIn = ({ id }: Collection) =>
+  ['default', 'collected', 'directory'].includes(id.slice(sharerOf(id).length));
 
 export function nameOf(collection: Collection) {
   const key = collection.id === 'directory' ? 'directory' : SERVER_NAMES[collection.name];
   return key && isBuiltIn(collection) ? translate(`dav-name-${key}`) : collection.name;
 }
+
+/** A name, followed by the owner if it is that of something shared. */
+export const withOwner = (name: string, collection?: Collection) =>
+  collection?.owner?.[0] ? `${name} (${collection.owner[0]})` : name;
+
+export const labelOf = (collection: Collection) => withOwner(nameOf(collection), collection);
+
+/** The options of a `Select`. */
+export const optionsOf = (collections: Collection[]) =>
+  collections.map((each) => ({ value: each.href, label: labelOf(each) }));

@@ -63,7 +63,7 @@ export async function loadAllMessages() {
   if (loaded !== loaders) await setLanguage(wanted ?? preferredLanguage());
 }
 
-/** Adds the messages that reading and writing mail need. */
+/** Adds the messages that reading mail needs. */
 export async function loadMailMessages() {
   if (loaders === PUBLIC) loaders = MAIL;
   if (loaded === PUBLIC) await setLanguage(wanted ?? preferredLanguage());

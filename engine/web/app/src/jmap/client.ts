@@ -1,12 +1,17 @@
 // The JMAP client: the session and method calls (RFC 8620 §2 and §3).
 //
 // A request that changes something is repeated only if the server has said that it did not run.
-// A page uses one account for its whole life, whether the server or the offline copy named it.
+// A page has one own account for its whole life, whether the server or the offline copy named it.
+// `ids.ts` says how a request reaches a shared account. The offline copy has nothing of these.
 
 import { ApiError, isOffline, isUnreachable, leaveCopy, pause, readStart } from '@/api';
 import { renewSession, type Exchange } from '@/api';
+import { createStore } from '@/store';
 import { sendOnce } from './early';
+import { qualified, route } from './ids';
 import type { SetError, SetResponse } from './types';
+
+export { accountOf, bareId, qualifiedId } from './ids';
 
 /** Half of the server's limit for an account, which leaves room for another tab. */
 const REQUESTS_MAX = 4;
@@ -14,6 +19,8 @@ const BUSY_RETRIES_MAX = 4;
 const BUSY_BACKOFF_MS = 250;
 /** The errors that have a message `error-jmap-TYPE`. */
 const EXPLAINED = [
+  'accountNotFound',
+  'accountReadOnly',
   'alreadyExists',
   'mailboxHasChild',
   'notFound',
@@ -102,20 +109,40 @@ export interface Session {
   /** In seconds. */
   maxDelayedSend: number;
   apiUrl: string;
+  /** This URL and the next have the variable `{accountId}`. */
   uploadUrl: string;
   downloadUrl: string;
   eventSourceUrl: string;
+  /** The server's public key for Web Push, in base64url. */
+  pushKey: string;
 }
+
+/** Another account of which the user may open some or all folders. */
+export interface SharedAccount {
+  /** The primary address. */
+  name: string;
+  maySend: boolean;
+  mayCreateTopLevel: boolean;
+}
+
+/** By their IDs, in the order of their names. Undefined until the server has named them. */
+export const sharedAccounts = createStore<Map<string, SharedAccount> | undefined>(undefined);
 
 type Capabilities = Record<string, Record<string, number>>;
 type SessionObject = Session & {
   capabilities: Capabilities;
   primaryAccounts: Record<string, string>;
-  accounts: Record<string, { accountCapabilities: Capabilities }>;
+  accounts: Record<
+    string,
+    { name: string; isReadOnly: boolean; accountCapabilities: Capabilities }
+  >;
+  state: string;
 };
 
 let loading: Promise<Session> | undefined;
 let loaded: Session | undefined;
+let sessionState: string | undefined;
+let reloading: Promise<unknown> | undefined;
 
 /** The account of the first session that was read. */
 let pageAccountId: string | undefined;
@@ -127,15 +154,28 @@ async function requireAccount(accountId: string) {
   throw new JmapError({ type: 'accountNotFound' });
 }
 
+const urn = (name: string) => `urn:ietf:params:jmap:${name}`;
+
+function sharedOf({ accounts }: SessionObject, ownId: string) {
+  const others = Object.entries(accounts)
+    .filter(([id, one]) => id !== ownId && urn('mail') in one.accountCapabilities)
+    .sort(([, a], [, b]) => a.name.localeCompare(b.name));
+  return new Map(
+    others.map(([id, { name, isReadOnly, accountCapabilities: has }]) => {
+      const maySend = !isReadOnly && urn('submission') in has;
+      const mayCreateTopLevel = Boolean(has[urn('mail')].mayCreateTopLevelMailbox);
+      return [id, { name, maySend, mayCreateTopLevel }];
+    }),
+  );
+}
+
 async function readSession(): Promise<Session> {
   const raw = (await (await fetchOrFail('/.well-known/jmap')).json()) as SessionObject;
-  const urn = (name: string) => `urn:ietf:params:jmap:${name}`;
   const accountId = raw.primaryAccounts[urn('mail')];
   await requireAccount(accountId);
   const [core, own] = [raw.capabilities[urn('core')], raw.accounts[accountId].accountCapabilities];
   // Behind a proxy the server may not know the origin, and the pages may use no other than theirs.
-  const local = (url: string) =>
-    url.replace(/^\w+:\/\/[^/]+/, '').replace('{accountId}', accountId);
+  const local = (url: string) => url.replace(/^\w+:\/\/[^/]+/, '');
   loaded = {
     accountId,
     username: raw.username,
@@ -148,9 +188,21 @@ async function readSession(): Promise<Session> {
     uploadUrl: local(raw.uploadUrl),
     downloadUrl: local(raw.downloadUrl),
     eventSourceUrl: local(raw.eventSourceUrl),
+    pushKey: String(raw.capabilities[urn('webpush-vapid')]?.applicationServerKey),
   };
+  if (raw.state !== sessionState) {
+    sessionState = raw.state;
+    sharedAccounts.set(sharedOf(raw, accountId));
+  }
   return loaded;
 }
+
+/** Reads the session object again, because grants may have changed. A failure leaves the old one. */
+export const reloadSession = () =>
+  (reloading ??= readSession()
+    .then((session) => (loading = Promise.resolve(session)))
+    .catch(() => undefined)
+    .finally(() => (reloading = undefined)));
 
 /** Reads the session object once. After a failure, the next call tries again. */
 export function getSession(): Promise<Session> {
@@ -195,7 +247,8 @@ export const ref = (tag: string | number, name: string, path: string) => ({
 const queued = limiter(REQUESTS_MAX);
 const isRead = ([name]: Call) => /\/(get|query|changes|queryChanges|parse|echo)$/.test(name);
 
-function requestBody({ accountId, using }: Session, calls: Call[]) {
+function requestBody({ using, ...session }: Session, calls: Call[], account = '') {
+  const accountId = account || session.accountId;
   const methodCalls = calls.map(([name, args, tag], index) => [
     name,
     { accountId, ...args },
@@ -211,20 +264,37 @@ export function requestOnExit(calls: Call[]) {
   void sendOnce(loaded.apiUrl, options).catch(() => undefined);
 }
 
-/** Makes calls in one request. The account and the capabilities are added. */
-export async function request(calls: Call[]): Promise<Results> {
+/** Sends calls to an account. Their IDs, and those of the responses, are the server's. */
+async function post(account: string, calls: Call[]) {
   const session = await getSession();
   const isChange = !calls.every(isRead);
-  return queued(async () => {
+  const answer = await queued(async () => {
     const response = await fetchOrFail(session.apiUrl, {
-      body: requestBody(session, calls),
+      body: requestBody(session, calls, account),
       isChange,
     });
-    const body = (await response.json().catch(() => {
+    return (await response.json().catch(() => {
       throw new ApiError(0, { code: isChange ? 'outcome-unknown' : 'network' });
-    })) as { methodResponses: Invocation[] };
-    return new Results(body.methodResponses);
+    })) as { methodResponses: Invocation[]; sessionState?: string };
   });
+  if (answer.sessionState && answer.sessionState !== sessionState) {
+    const reload = reloadSession();
+    // An account that is no longer shared leaves the screen before its refusal could be shown.
+    if (account) await reload;
+  }
+  return answer.methodResponses;
+}
+
+/** Makes calls to one account in one request. The account and the capabilities are added. */
+export async function request(given: Call[]): Promise<Results> {
+  const { account, calls } = route(given);
+  return new Results(qualified(account, await post(account, calls)));
+}
+
+/** Calls a method `/copy` (RFC 8620 §5.4, §6.3). Its arguments and its response have bare IDs. */
+export async function copyBetween<T>(name: string, from: string, to: string, args: object) {
+  const fromAccountId = from || (await getSession()).accountId;
+  return new Results(await post(to, [[name, { fromAccountId, ...args }]])).get<T>(0);
 }
 
 /**
@@ -232,6 +302,7 @@ export async function request(calls: Call[]): Promise<Results> {
  * date, so this is for showing mail, and never for deciding a change.
  */
 export async function readOrKept(calls: Call[]): Promise<Results> {
+  if (route(calls).account) return request(calls);
   if (!isOffline.get()) {
     try {
       return await request(calls);

@@ -1,25 +1,36 @@
 // The event stream (RFC 8620 §7.3), which all listeners of the page share.
 
 import { api, deviceOwner, watchdog } from '@/api';
-import { getSession } from './client';
+import { getSession, reloadSession, sharedAccounts } from './client';
 
 const PING_SECONDS = 30;
 const BACKOFF_MS = { min: 1000, max: 30_000 };
 
-const listeners = new Set<{ types: string[]; listener: () => void }>();
+/** Receives the account that has changed, as `accountOf` names it. */
+type Listener = (account: string) => void;
+
+const listeners = new Set<{ types: string[]; listener: Listener; shared: boolean }>();
 let source: EventSource | undefined;
 let timer: ReturnType<typeof setTimeout> | undefined;
 let silence: ReturnType<typeof watchdog> | undefined;
 let backoff = BACKOFF_MS.min;
 
-function notify(changed?: string[]) {
-  for (const { types, listener } of [...listeners]) {
-    if (!changed || types.some((type) => changed.includes(type))) listener();
+function notify(account: string, changed?: string[]) {
+  for (const { types, listener, shared } of [...listeners]) {
+    if (account && !shared) continue;
+    if (!changed || types.some((type) => changed.includes(type))) listener(account);
   }
 }
 
+const notifyShared = () => sharedAccounts.get()?.forEach((_, account) => notify(account));
+// Other rights show other folders and emails.
+sharedAccounts.subscribe(notifyShared);
+
 /** Tells every listener that anything may have changed. */
-export const notifyAll = () => notify();
+export function notifyAll() {
+  notify('');
+  notifyShared();
+}
 
 function close() {
   silence?.stop();
@@ -60,21 +71,28 @@ async function connect() {
     backoff = BACKOFF_MS.min;
     expectPing();
     // Anything may have changed while there was no stream.
-    notify();
+    notifyAll();
   };
   source.addEventListener('ping', expectPing);
   source.addEventListener('state', ({ data }: MessageEvent<string>) => {
     const { changed } = JSON.parse(data) as { changed: Record<string, object> };
     expectPing();
-    notify(Object.keys(changed[session.accountId] ?? {}));
+    for (const [id, states] of Object.entries(changed)) {
+      if (id === session.accountId) notify('', Object.keys(states));
+      else if (sharedAccounts.get()?.has(id)) notify(id, Object.keys(states));
+      else void reloadSession();
+    }
   });
 }
 
 globalThis.addEventListener?.('online', () => listeners.size > 0 && connectIn(0));
 
-/** Calls `listener` when objects of these types may have changed. Returns what ends that. */
-export function onChange(types: string[], listener: () => void): () => void {
-  const entry = { types, listener };
+/**
+ * Calls `listener` when objects of these types may have changed in the user's own account, or with
+ * `shared` in any. Returns what ends that.
+ */
+export function onChange(types: string[], listener: Listener, { shared = false } = {}): () => void {
+  const entry = { types, listener, shared };
   if (listeners.add(entry).size === 1 && !source) connectIn(0);
   return () => {
     listeners.delete(entry);

@@ -7,6 +7,10 @@ export interface Address {
 
 export type MailboxRole = 'inbox' | 'archive' | 'drafts' | 'junk' | 'sent' | 'trash';
 
+type MailboxRight =
+  | `may${'Read' | 'Add' | 'Remove'}Items`
+  | `may${'SetSeen' | 'SetKeywords' | 'CreateChild' | 'Rename' | 'Delete'}`;
+
 export interface Mailbox {
   id: string;
   name: string;
@@ -18,6 +22,7 @@ export interface Mailbox {
   totalThreads: number;
   unreadThreads: number;
   isSubscribed: boolean;
+  myRights: Record<MailboxRight, boolean>;
 }
 
 export interface BodyPart {

@@ -25,6 +25,7 @@ own-forwarding = Forwarding
 own-replies = Automatic replies
 own-rules = Rules
 own-addresses = Addresses
+share-title = Sharing
 own-storage = Storage
 past-title = Restore mail
 own-devices = Set up a device

@@ -25,6 +25,7 @@ own-forwarding = Transfert
 own-replies = Réponses automatiques
 own-rules = Règles
 own-addresses = Adresses
+share-title = Partage
 own-storage = Stockage
 past-title = Restaurer du courrier
 own-devices = Configurer un appareil

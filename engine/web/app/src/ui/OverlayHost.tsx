@@ -12,12 +12,12 @@ const TOAST_MS = 5000;
 /** For a toast that needs reading or offers Undo. */
 const LONG_TOAST_MS = 20000;
 
-function ToastView({ id, text, tone = 'success', undo }: Toast) {
+function ToastView({ id, text, detail, tone = 'success', undo, stays }: Toast) {
   const t = useT();
   const [held, setHeld] = useState(false);
   const dismiss = () => toasts.set(toasts.get().filter((other) => other.id !== id));
   useEffect(() => {
-    if (held) return;
+    if (held || stays) return;
     const timer = setTimeout(dismiss, undo || tone === 'danger' ? LONG_TOAST_MS : TOAST_MS);
     return () => clearTimeout(timer);
   }, [held]);
@@ -36,7 +36,10 @@ function ToastView({ id, text, tone = 'success', undo }: Toast) {
       onBlur={() => setHeld(false)}
     >
       <Icon aria-hidden />
-      <p>{text}</p>
+      <p>
+        {text}
+        {detail && <small>{detail}</small>}
+      </p>
       {undo && (
         <Button small onPress={revert}>
           {t('undo')}

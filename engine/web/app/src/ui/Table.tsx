@@ -27,6 +27,8 @@ export interface TableProps<R> {
   rowName?: (row: R) => string;
   columns: Column<R>[];
   rowActions?: (row: R) => MenuAction[];
+  /** Takes the place of the menu, for rows that have only one action. */
+  rowButton?: (row: R) => ReactNode;
 }
 
 interface Controls<R> {
@@ -56,7 +58,7 @@ function Header<R>({ column, sorting, onSort }: Controls<R> & { column: Column<R
 
 /** A table. On a narrow screen each row is a card, headed by its first column. */
 export function Table<R>(props: TableProps<R> & Controls<R>) {
-  const { label, rows, rowKey, columns, rowActions, selected = [], onSelect } = props;
+  const { label, rows, rowKey, columns, rowActions, rowButton, selected = [], onSelect } = props;
   const t = useT();
   const name = (row: R) => ({ name: String((props.rowName ?? rowKey)(row)) });
   const all = selected.length === rows.length;
@@ -88,7 +90,7 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
                 onSort={props.onSort}
               />
             ))}
-            {rowActions && (
+            {(rowActions || rowButton) && (
               <th className="actions">
                 <span className="sr-only">{t('actions')}</span>
               </th>
@@ -122,6 +124,7 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
                   <ActionMenu label={t('actions-for', name(row))} items={rowActions(row)} />
                 </td>
               )}
+              {rowButton && <td className="actions">{rowButton(row)}</td>}
             </tr>
           ))}
         </tbody>

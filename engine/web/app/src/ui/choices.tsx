@@ -7,12 +7,23 @@ export interface Option<T extends string = string> {
   label: string;
   help?: ReactNode;
   disabled?: boolean;
+  /** In a `Select`, the heading above this option. Options without one come first. */
+  group?: string;
 }
 
 type ChoiceProps<T extends string, V> = FieldProps<V> & { options: readonly Option<NoInfer<T>>[] };
 
 export function Select<T extends string>(props: ChoiceProps<T, T>) {
   const help = props.options.find((option) => option.value === props.value)?.help ?? props.help;
+  const groups = new Set(props.options.flatMap(({ group }) => group ?? []));
+  const optionsOf = (group: string | undefined) =>
+    props.options
+      .filter((option) => option.group === group)
+      .map(({ value, label, disabled }) => (
+        <option key={value} value={value} disabled={disabled}>
+          {label}
+        </option>
+      ));
   return (
     <Field {...props} help={help}>
       {(control) => (
@@ -22,10 +33,11 @@ export function Select<T extends string>(props: ChoiceProps<T, T>) {
             value={props.value}
             onChange={({ target }) => void attempt(() => props.onChange(target.value as T))}
           >
-            {props.options.map(({ value, label, disabled }) => (
-              <option key={value} value={value} disabled={disabled}>
-                {label}
-              </option>
+            {optionsOf(undefined)}
+            {[...groups].map((group) => (
+              <optgroup key={group} label={group}>
+                {optionsOf(group)}
+              </optgroup>
             ))}
           </select>
         </div>

@@ -9,8 +9,12 @@ export type Tone = 'neutral' | 'info' | 'success' | 'warning' | 'danger';
 export interface Toast {
   id: number;
   text: string;
+  /** A second line. */
+  detail?: string;
   tone?: Tone;
   undo?: () => unknown;
+  /** It remains until the user dismisses it. */
+  stays?: boolean;
 }
 
 export interface ConfirmOptions {
@@ -34,9 +38,12 @@ export const toasts = createStore<Toast[]>([]);
 export const questions = createStore<Question[]>([]);
 
 /** Reports what has just happened, and offers to undo it if `undo` is given. */
-export function toast(text: string, options: Pick<Toast, 'tone' | 'undo'> = {}) {
-  const others = toasts.get().filter((other) => other.text !== text || other.undo);
-  toasts.set([...others, { id: ++lastId, text, ...options }].slice(-TOASTS_MAX));
+export function toast(text: string, options: Omit<Toast, 'id' | 'text'> = {}) {
+  const isSame = (other: Toast) => other.text === text && other.detail === options.detail;
+  const others = toasts.get().filter((other) => !isSame(other) || other.undo);
+  const all = [...others, { id: ++lastId, text, ...options }];
+  const latest = all.filter(({ stays }) => !stays).slice(-TOASTS_MAX);
+  toasts.set(all.filter((each) => each.stays || latest.includes(each)));
 }
 
 export const toastError = (error: unknown) => toast(errorText(error), { tone: 'danger' });

@@ -5,6 +5,7 @@ import { Limits } from '@/features/domains/Limits';
 import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { MoveCard } from '@/features/import/cards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
+import { SharingPanel } from '@/features/sharing/SharingPanel';
 import { useFormat, useT } from '@/i18n';
 import {
   Button,
@@ -89,6 +90,11 @@ export default function AccountScreen() {
                     <LoginNames account={account.username} />
                   </Stack>
                 ),
+              },
+              {
+                id: 'sharing',
+                label: t('share-title'),
+                content: <SharingPanel account={account.username} />,
               },
               {
                 id: 'password',

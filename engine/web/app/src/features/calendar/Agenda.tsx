@@ -4,7 +4,7 @@ import { useT } from '@/i18n';
 import { Empty } from '@/ui';
 import { CalendarDays } from 'lucide-react';
 import type { Occurrence } from './data';
-import { standingOf } from './Grid';
+import { looksOf } from './looks';
 import type { User } from './series';
 import { DAY, midnight } from './time';
 import { colorOf, useWords } from './words';
@@ -32,11 +32,12 @@ export function Agenda({ occurrences, from = -Infinity, user, empty, onOpen }: P
             .map((each) => {
               const { isDate } = each.span.start;
               const isLong = each.to - midnight(each.from) > DAY;
+              const { title, className } = looksOf(t, each, user);
               return (
                 <button
                   key={each.key}
                   type="button"
-                  className={standingOf(each, user)}
+                  className={className}
                   onClick={() => onOpen(each)}
                 >
                   <span className="muted">
@@ -45,7 +46,7 @@ export function Agenda({ occurrences, from = -Infinity, user, empty, onOpen }: P
                   </span>
                   <span className="cal-dot" style={{ background: colorOf(each.calendar) }} />
                   <span>
-                    <span className="cal-event-title">{each.title || t('calendar-untitled')}</span>{' '}
+                    <span className="cal-event-title">{title}</span>{' '}
                     <span className="muted">
                       {[isLong && words.span(each.from, each.to, isDate), each.location]
                         .filter(Boolean)

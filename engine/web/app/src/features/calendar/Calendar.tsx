@@ -22,14 +22,16 @@ import { useMemo, useState } from 'react';
 import { open, type Opened } from './actions';
 import { Agenda } from './Agenda';
 import './calendar.css';
+import { useColleagues } from './colleagues';
 import { overlaps, readRange, searchEvents, useCalendars, useUser, type Occurrence } from './data';
 import { EventDialog, Import, ScopeDialog } from './dialogs';
 import { Editor } from './Editor';
 import { Grid } from './Grid';
 import { periodOf, spanOf, step, VIEWS } from './period';
-import { useReminders } from './reminders';
+import { holdsEvents } from './queries';
 import type { User } from './series';
-import { CalendarList, MiniMonth } from './Side';
+import { CalendarList, ColleagueList, MiniMonth } from './Side';
+import { TaskList } from './TaskList';
 import * as T from './time';
 import { useWords } from './words';
 import { Zones } from './zones';
@@ -47,7 +49,12 @@ function usePlace(zone: string) {
   const view = VIEWS.find((each) => each === named) ?? (innerWidth < 600 ? 'day' : 'week');
   const today = T.midnight(now);
   const day = T.wallOf(params.date ?? '') || today;
-  const go = (to: number) => change({ date: to === today ? '' : T.isoDay(to), q: '' });
+  const go = (to: number) =>
+    change({
+      date: to === today ? '' : T.isoDay(to),
+      q: '',
+      ...(view === 'tasks' && { view: 'day' }),
+    });
   return {
     ...periodOf(view, day, useWords().firstDay),
     view,
@@ -60,9 +67,11 @@ function usePlace(zone: string) {
   };
 }
 
-function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate: () => void }) {
+type Place = ReturnType<typeof usePlace>;
+
+function Period({ place }: { place: Place }) {
   const [t, words] = [useT(), useWords()];
-  const { view, day, from, to, go, change, text } = place;
+  const { view, day, from, to, go, text } = place;
   const title =
     view === 'month'
       ? words.format({ month: 'long', year: 'numeric' }).format(day)
@@ -83,8 +92,22 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
       <h2 className="cal-title" aria-live="polite">
         {text ? t('calendar-results') : title}
       </h2>
+    </>
+  );
+}
+
+function Bar({ place, onCreate }: { place: Place; onCreate: () => void }) {
+  const t = useT();
+  const { view, change, text } = place;
+  return (
+    <>
+      {view === 'tasks' ? (
+        <h2 className="cal-title">{t('calendar-view-tasks')}</h2>
+      ) : (
+        <Period place={place} />
+      )}
       <SearchBox
-        label={t('calendar-search')}
+        label={t(view === 'tasks' ? 'tasks-search' : 'calendar-search')}
         value={text}
         onChange={(q) => change({ q }, Boolean(text))}
       />
@@ -93,7 +116,7 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
           <button
             key={each}
             type="button"
-            aria-pressed={!text && each === view}
+            aria-pressed={each === view && (!text || view === 'tasks')}
             onClick={() => {
               change({ view: each, q: '' });
               void attempt(() => saveMailSettingsSoon({ calendarView: each }));
@@ -103,9 +126,11 @@ function Bar({ place, onCreate }: { place: ReturnType<typeof usePlace>; onCreate
           </button>
         ))}
       </div>
-      <span className="pim-narrow">
-        <Button variant="primary" icon={Plus} label={t('calendar-new')} onPress={onCreate} />
-      </span>
+      {view !== 'tasks' && (
+        <span className="pim-narrow">
+          <Button variant="primary" icon={Plus} label={t('calendar-new')} onPress={onCreate} />
+        </span>
+      )}
     </>
   );
 }
@@ -129,8 +154,10 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
     queryFn: () =>
       text ? searchEvents(calendars, text, user.zone) : readRange(calendars, from, to, user.zone),
     placeholderData: keepPreviousData,
+    enabled: view !== 'tasks',
   });
-  useReminders(calendars, user, place.today);
+  const grid = text || view === 'agenda' || view === 'tasks' ? undefined : view;
+  const colleagues = useColleagues(user, from, to, Boolean(grid));
   const occurrences = useMemo(
     () =>
       (query.data?.occurrences ?? []).filter(
@@ -138,16 +165,16 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
       ),
     [query.data, hidden, text, from, to],
   );
-  const isHidden = ({ href }: Collection) => Number(hidden.includes(href));
-  const writable = calendars
-    .filter((each) => each.writable)
-    .sort((a, b) => isHidden(a) - isHidden(b));
+  // Something new goes into the first of the user's own calendars that is shown.
+  const rank = ({ href, owner }: Collection) => (owner ? 2 : Number(hidden.includes(href)));
+  const ranked = calendars.toSorted((a, b) => rank(a) - rank(b));
   const onClose = () => show(undefined);
   const onOpen = (each: Occurrence) =>
     void attempt(async () => show({ kind: 'event', opened: await open(each, user) }));
   const onCreate = (subject: T.Span) => show({ kind: 'edit', subject });
   const start = day === place.today ? Math.ceil(place.now / T.HOUR) * T.HOUR : day + 9 * T.HOUR;
   const create = () => onCreate(spanOf(start, start + T.HOUR, false, user.zone));
+  const failed = view !== 'tasks' && [query, colleagues.query].find(({ error }) => error);
   const side = (
     <>
       <Button variant="primary" icon={Plus} onPress={create}>
@@ -155,6 +182,7 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
       </Button>
       <MiniMonth day={day} today={place.today} onPick={place.go} />
       <CalendarList calendars={calendars} hidden={hidden} onToggle={toggle} />
+      <ColleagueList {...{ colleagues, user }} hasGrid={Boolean(grid)} />
       <Button variant="ghost" icon={Upload} onPress={() => show({ kind: 'import' })}>
         {t('calendar-import')}
       </Button>
@@ -162,10 +190,18 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
   );
   return (
     <Frame title={t('calendar-title')} side={side} bar={<Bar place={place} onCreate={create} />}>
-      {query.error && <LoadError error={query.error} retry={() => query.refetch()} />}
-      {Boolean(query.data?.skipped) && <Alert tone="warning">{t('calendar-skipped')}</Alert>}
-      {!text && view !== 'agenda' ? (
-        <Grid {...{ view, day, user, occurrences, onOpen, onCreate }} />
+      {failed && <LoadError error={failed.error} retry={() => failed.refetch()} />}
+      {view !== 'tasks' && Boolean(query.data?.skipped) && (
+        <Alert tone="warning">{t('calendar-skipped')}</Alert>
+      )}
+      {view === 'tasks' ? (
+        <TaskList calendars={ranked} {...{ hidden, text, user }} now={place.now} />
+      ) : grid ? (
+        <Grid
+          view={grid}
+          blocks={colleagues.blocks}
+          {...{ day, user, occurrences, onOpen, onCreate }}
+        />
       ) : query.isPending || (query.isPlaceholderData && occurrences.length === 0) ? (
         <Skeleton />
       ) : (
@@ -178,12 +214,17 @@ function Screen({ calendars, user }: { calendars: Collection[]; user: User }) {
       {shown?.kind === 'event' && (
         <EventDialog
           opened={shown.opened}
+          user={user}
           onClose={onClose}
           onEdit={() => show({ kind: 'edit', subject: shown.opened })}
         />
       )}
       {shown?.kind === 'edit' && (
-        <Editor subject={shown.subject} calendars={writable} {...{ user, onClose }} />
+        <Editor
+          subject={shown.subject}
+          calendars={ranked.filter((each) => each.mayAdd && holdsEvents(each))}
+          {...{ user, onClose }}
+        />
       )}
       {shown?.kind === 'import' && (
         <Import calendars={calendars} zone={user.zone} onClose={onClose} />

@@ -2,108 +2,46 @@
 
 import * as Dav from '@/dav/client';
 import { differences } from '@/dav/lines';
-import { nameOf } from '@/dav/names';
-import { suggestRecipients } from '@/features/contacts/recipients';
+import { optionsOf } from '@/dav/names';
 import { useT, type Translate } from '@/i18n';
 import {
-  Button,
   Checkbox,
   DateField,
   Dialog,
-  Field,
   Form,
   IconButton,
-  ListField,
   NumberField,
   Select,
   TextArea,
   TextField,
   useForm,
-  type FieldProps,
   type FormState,
 } from '@/ui';
-import { useQuery } from '@tanstack/react-query';
-import { Plus, X } from 'lucide-react';
-import { useMemo, useRef } from 'react';
+import { X } from 'lucide-react';
+import { useRef } from 'react';
 import * as A from './actions';
-import { isForeign } from './event';
+import { Availability } from './Availability';
+import { userIn } from './data';
+import { isAddress, isForeign } from './event';
+import { GuestsField } from './People';
 import { FREQUENCIES, ONCE, suited, type Repeat } from './rule';
 import { repeatOf, type User } from './series';
 import * as T from './time';
-import { toFields, toValues, wallsOf, type Values } from './values';
+import { toFields, toValues, type Values } from './values';
+import { timeErrors, When, type Part } from './When';
 import { useWords } from './words';
+import { Zones } from './zones';
 
 const REMINDERS = [0, 5, 10, 15, 30, 60, 120, 1440, 2880, 10080];
-const isAddress = (text: string) => /^[^\s@<>"]+@[^\s@<>"]+$/.test(text);
-type Part = { form: FormState<Values> };
-
-function TimeField(props: FieldProps<string>) {
-  return (
-    <Field {...props} required>
-      {(control) => (
-        <div className="input">
-          <input
-            {...control}
-            type="time"
-            value={props.value}
-            onChange={({ target }) => props.onChange(target.value)}
-          />
-        </div>
-      )}
-    </Field>
-  );
-}
-
-function When({ form }: Part) {
-  const t = useT();
-  const { values } = form;
-  const [from, to] = wallsOf(values);
-  // The length outlasts the moments in which a date is half typed.
-  const length = useRef(T.HOUR);
-  if (to >= from) length.current = to - from;
-  const moveStart = (name: 'startDay' | 'startTime') => (value: string) => {
-    form.set(name, value);
-    const end = wallsOf({ ...values, [name]: value })[0] + length.current;
-    if (Number.isNaN(end)) return;
-    form.set('endDay', T.isoDay(end - (values.allDay ? T.DAY : 0)));
-    if (!values.allDay) form.set('endTime', T.isoClock(end));
-  };
-  const own = useRef(values.zone).current;
-  const zones = useMemo(
-    () =>
-      [...new Set([own, 'UTC', ...Intl.supportedValuesOf('timeZone')])]
-        .sort()
-        .map((value) => ({ value, label: value.replaceAll('_', ' ') || t('calendar-floating') })),
-    [own, t],
-  );
-  return (
-    <>
-      <div className="pim-fields">
-        <DateField
-          {...form.field('startDay')}
-          label={t('calendar-start-day')}
-          required
-          onChange={moveStart('startDay')}
-        />
-        {!values.allDay && (
-          <TimeField
-            {...form.field('startTime')}
-            label={t('calendar-start-time')}
-            onChange={moveStart('startTime')}
-          />
-        )}
-      </div>
-      <div className="pim-fields">
-        <DateField {...form.field('endDay')} label={t('calendar-end-day')} required />
-        {!values.allDay && <TimeField {...form.field('endTime')} label={t('calendar-end-time')} />}
-      </div>
-      <Checkbox {...form.field('allDay')} label={t('calendar-all-day')} />
-      {!values.allDay && (
-        <Select {...form.field('zone')} label={t('calendar-zone')} options={zones} />
-      )}
-    </>
-  );
-}
+const BLANK = {
+  title: '',
+  location: '',
+  notes: '',
+  reminders: [],
+  guests: [],
+  busy: true,
+  isPrivate: false,
+};
 
 function Weekdays({ value, onChange }: { value: number[]; onChange: (days: number[]) => void }) {
   const [t, words] = [useT(), useWords()];
@@ -272,58 +210,61 @@ function Reminders({ form }: Part) {
   );
 }
 
-function Guests({ form }: Part) {
-  const t = useT();
-  const { guests } = form.values;
-  const typed = guests.at(-1) ?? '';
-  const { data = [] } = useQuery({
-    queryKey: ['guests', typed],
-    queryFn: () => suggestRecipients(typed, 4),
-    enabled: typed !== '',
-  });
+/** Who invites: the owner of the calendar, under the address that was chosen if it is theirs. */
+function organizerIn(calendar: Dav.Collection, user: User, chosen: string) {
+  const actor = userIn(calendar, user);
+  return actor.addresses.includes(chosen) ? { ...actor, email: chosen } : actor;
+}
+
+function Guests(props: Part & { calendar: Dav.Collection; old?: A.Opened; user: User }) {
+  const [t, { form, calendar, old, user }] = [useT(), props];
+  const { guests, organizer } = form.values;
+  const { email, addresses } = organizerIn(calendar, user, organizer);
+  const isFirst = guests.length > 0 && !old?.event.organizer;
   return (
-    <div className="stack gap-s">
-      <ListField
-        {...form.field('guests')}
-        label={t('calendar-guests')}
-        help={t('calendar-guests-help')}
+    <>
+      <GuestsField {...form.field('guests')} />
+      <Availability
+        people={[email, ...guests]}
+        values={form.values}
+        uid={old?.event.uid}
+        zones={old?.zones ?? new Zones(user.zone)}
+        user={user}
       />
-      {data
-        .filter(({ addresses }) => addresses.some(({ email }) => !guests.includes(email)))
-        .map(({ key, name, addresses }) => (
-          <Button
-            key={key}
-            small
-            icon={Plus}
-            onPress={() =>
-              form.set('guests', [
-                ...new Set([...guests.slice(0, -1), ...addresses.map(({ email }) => email)]),
-              ])
-            }
-          >
-            <span className="pim-line">
-              {name} {addresses.length === 1 && <span className="muted">{addresses[0].email}</span>}
-            </span>
-          </Button>
-        ))}
-    </div>
+      {isFirst && (calendar.owner || addresses.length > 1) && (
+        <Select
+          {...form.field('organizer')}
+          label={t('calendar-invite-as')}
+          value={email}
+          options={addresses.map((value) => ({ value, label: value }))}
+        />
+      )}
+    </>
   );
 }
 
-function validate(t: Translate, values: Values, initial: Values) {
-  const [from, to] = wallsOf(values);
+function validate(
+  t: Translate,
+  values: Values,
+  initial: Values,
+  into: Dav.Collection,
+  old?: A.Opened,
+) {
   const bad = values.guests.find((guest) => !isAddress(guest) && !initial.guests.includes(guest));
+  const isMeeting = values.guests.length > 0 || old?.event.organizer;
+  const changesOwner = old && !Dav.haveSameOwner(old.calendar.href, into.href);
   return {
-    startDay: Number.isNaN(T.wallOf(values.startDay)) && t('field-invalid'),
-    endDay: !(values.allDay ? to > from : to >= from) && t('calendar-ends-early'),
+    ...timeErrors(t, values),
     guests: bad && t('calendar-bad-guest', { guest: bad }),
+    calendar: changesOwner && isMeeting && t('calendar-meeting-stays'),
+    isPrivate: values.isPrivate && into.owner && t('calendar-private-stays'),
   };
 }
 
 interface Props {
   /** An event, or the time of a new one. */
   subject: A.Opened | T.Span;
-  /** Those that can be written. A new event goes into the first. */
+  /** Those to which an event can be added. A new event goes into the first. */
   calendars: Dav.Collection[];
   user: User;
   onClose: () => void;
@@ -333,35 +274,43 @@ export function Editor({ subject, calendars, user, onClose }: Props) {
   const t = useT();
   const old = 'stored' in subject ? subject : undefined;
   const latest = useRef(old);
-  const blank = { title: '', location: '', notes: '', reminders: [], guests: [], busy: true };
   const initial =
     'stored' in subject
-      ? toValues(
-          subject.event,
-          repeatOf(subject.target),
-          subject.occurrence.calendar.href,
-          user.zone,
-        )
-      : toValues({ ...blank, span: subject }, ONCE, calendars[0].href, user.zone);
+      ? toValues(subject.event, repeatOf(subject.target), subject.calendar.href, user.zone)
+      : toValues({ ...BLANK, span: subject }, ONCE, calendars[0].href, user.zone);
+  const choices = Dav.placesFor(calendars, old?.calendar);
+  const chosen = ({ calendar }: Values) =>
+    choices.find(({ href }) => href === calendar) ?? choices[0];
   const submit = async (values: Values) => {
-    const fields = toFields(values);
+    const [fields, into] = [toFields(values), chosen(values)];
+    const actor = organizerIn(into, user, values.organizer);
     const base = latest.current;
-    if (!base) return A.create(fields, fields.repeat, values.calendar, user).then(() => true);
+    if (!base) return A.create(fields, fields.repeat, into.href, actor).then(() => true);
+    const { calendar, stored, target } = base;
     try {
-      return await A.save(base, differences(toFields(initial), fields), values.calendar);
+      const opened = { ...base, target: { ...target, user: actor } };
+      return await A.save(opened, differences(toFields(initial), fields), into.href);
     } catch (error) {
       // The conflict is reported. Saving again applies the changes to the newer version.
-      if (Dav.hasCode(error, 'dav-conflict')) latest.current = await A.open(base.occurrence, user);
+      if (Dav.hasCode(error, 'dav-conflict')) {
+        latest.current = await A.open(
+          { calendar, href: stored.href, recurrenceId: target.recurrenceId },
+          user,
+        );
+      }
       throw error;
     }
   };
   const form = useForm({
     initial,
     submit,
-    validate: (values) => validate(t, values, initial),
+    validate: (values) => validate(t, values, initial, chosen(values), old),
     onDone: (saved) => saved && onClose(),
   });
-  const isOwn = !old || !isForeign(old.event, user.addresses);
+  const [isOwn, calendar] = [
+    !old || !isForeign(old.event, old.target.user.addresses),
+    chosen(form.values),
+  ];
   return (
     <Dialog title={t(old ? 'calendar-edit' : 'calendar-new')} onClose={onClose} wide={isOwn}>
       <Form form={form} submit={t('save')} onCancel={onClose}>
@@ -371,19 +320,28 @@ export function Editor({ subject, calendars, user, onClose }: Props) {
               <TextField {...form.field('title')} label={t('calendar-event-title')} autoFocus />
               <When form={form} />
               <Repetition form={form} />
+              <TextField {...form.field('location')} label={t('calendar-location')} />
             </div>
           )}
           <div className="stack">
-            {isOwn && <TextField {...form.field('location')} label={t('calendar-location')} />}
-            {isOwn && <Guests form={form} />}
-            <Select
-              {...form.field('calendar')}
-              label={t('calendar-calendar')}
-              options={calendars.map((each) => ({ value: each.href, label: nameOf(each) }))}
-            />
-            <Reminders form={form} />
+            {isOwn && <Guests {...{ form, calendar, old, user }} />}
+            <div className="pim-fields cal-filing">
+              <Select
+                {...form.field('calendar')}
+                label={t('calendar-calendar')}
+                options={optionsOf(choices)}
+              />
+              <Reminders form={form} />
+            </div>
             {isOwn && <TextArea {...form.field('notes')} label={t('calendar-notes')} rows={3} />}
             <Checkbox {...form.field('busy')} label={t('calendar-busy')} />
+            {(!calendar.owner || form.values.isPrivate) && (
+              <Checkbox
+                {...form.field('isPrivate')}
+                label={t('calendar-private')}
+                help={t('calendar-private-help')}
+              />
+            )}
           </div>
         </div>
       </Form>

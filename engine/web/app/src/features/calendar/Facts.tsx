@@ -2,10 +2,9 @@
 
 import { linked } from '@/features/mail/message/links';
 import { useT } from '@/i18n';
-import { Button } from '@/ui';
 import {
   Bell,
-  Check,
+  CircleArrowRight,
   CircleCheck,
   CircleDashed,
   CircleHelp,
@@ -18,7 +17,7 @@ import {
   type LucideIcon,
 } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { ANSWERS, type Answer, type Details, type Person } from './event';
+import { type Details, type Person } from './event';
 import './facts.css';
 import { Notes } from './Notes';
 import type { Repeat } from './rule';
@@ -30,6 +29,7 @@ const ANSWER_LOOKS = {
   ACCEPTED: [CircleCheck, 'success'],
   TENTATIVE: [CircleHelp, 'warning'],
   DECLINED: [CircleX, 'danger'],
+  DELEGATED: [CircleArrowRight, 'neutral'],
   'NEEDS-ACTION': [CircleDashed, 'neutral'],
 } as const;
 
@@ -45,20 +45,36 @@ export function Fact(props: { icon: LucideIcon; label: string; children: ReactNo
   );
 }
 
-function Attendee({ person, organizes }: { person: Person; organizes: boolean }) {
-  const t = useT();
-  const [Icon, tone] = ANSWER_LOOKS[organizes ? 'ACCEPTED' : person.answer];
-  const state = organizes
-    ? t('calendar-organizer')
-    : t(`calendar-state-${person.answer.toLowerCase()}`);
+/** A group does not answer: its members do. */
+function Attendee(props: { person: Person; organizes?: boolean; isGroup?: boolean }) {
+  const [t, { person, organizes, isGroup }] = [useT(), props];
+  const { answer, group, delegate, delegator, comment } = person;
+  const name = person.name.toLowerCase() === person.email ? '' : person.name;
+  const [Icon, tone] = ANSWER_LOOKS[organizes ? 'ACCEPTED' : answer];
+  const state =
+    answer === 'DELEGATED' && delegate
+      ? t('calendar-delegated-to', { delegate })
+      : t(
+          `calendar-state-${isGroup && answer === 'NEEDS-ACTION' ? 'group' : answer.toLowerCase()}`,
+        );
+  const notes = [
+    organizes ? t('calendar-organizer') : state,
+    group && t('calendar-through-group', { group }),
+    delegator && t('calendar-in-place-of', { delegator }),
+  ];
   return (
     <li className={`tone-${tone}`}>
       <Icon aria-hidden />
       <span>
-        {person.name && person.name !== person.email && `${person.name} `}
-        <span className={person.name ? 'muted' : undefined}>{person.email}</span>
-        <span className="muted"> · {state}</span>
-        {person.unreached && <span className="field-error"> · {t('calendar-unreached')}</span>}
+        {name && `${name} `}
+        <span className={name ? 'muted' : undefined}>{person.email}</span>
+        <span className="muted"> · {notes.filter(Boolean).join(' · ')}</span>
+        {person.unreached && (
+          <span className="field-error fact-problem">
+            {t(organizes ? 'calendar-answer-unsent' : 'calendar-unreached')}
+          </span>
+        )}
+        {comment && <q className="fact-comment">{comment}</q>}
       </span>
     </li>
   );
@@ -75,11 +91,14 @@ export function Facts(props: {
   const { organizer, span } = event;
   const [from, to] = [zones.localWall(span.start), zones.localWall(span.end)];
   const guests = event.attendees.filter(({ email }) => email !== organizer?.email);
+  const groups = new Set(guests.map(({ group }) => group).filter(Boolean));
+  const [day, hours] = words.spanParts(from, to, span.start.isDate);
   return (
     <dl className="facts">
       {span.start.wall !== 0 && (
         <Fact icon={Clock} label={t('calendar-when')}>
-          {words.span(from, to, span.start.isDate)}
+          {day}
+          <span className="fact-hours">{hours}</span>
           {from !== span.start.wall && span.start.zone !== 'UTC' && (
             <div className="muted">
               {words.clock(span.start.wall)} – {words.clock(span.end.wall)},{' '}
@@ -103,7 +122,7 @@ export function Facts(props: {
           <ul className="attendees">
             {organizer && <Attendee person={organizer} organizes />}
             {guests.slice(0, PEOPLE_MAX).map((person, index) => (
-              <Attendee key={index} person={person} organizes={false} />
+              <Attendee key={index} person={person} isGroup={groups.has(person.email)} />
             ))}
           </ul>
           {guests.length > PEOPLE_MAX && t('dav-more', { count: guests.length - PEOPLE_MAX })}
@@ -121,28 +140,5 @@ export function Facts(props: {
       )}
       {props.children}
     </dl>
-  );
-}
-
-export function AnswerButtons(props: { current?: Answer; onAnswer: (answer: Answer) => unknown }) {
-  const t = useT();
-  return (
-    <div className="row" role="group" aria-label={t('calendar-your-answer')}>
-      {ANSWERS.map((answer) => {
-        const isGiven = answer === props.current;
-        return (
-          <Button
-            key={answer}
-            variant={isGiven ? 'primary' : 'secondary'}
-            icon={isGiven ? Check : undefined}
-            onPress={() => isGiven || props.onAnswer(answer)}
-          >
-            {isGiven
-              ? t(`calendar-answered-${answer.toLowerCase()}`)
-              : t(`calendar-answer-${answer.toLowerCase()}`)}
-          </Button>
-        );
-      })}
-    </div>
   );
 }

@@ -1,7 +1,7 @@
 // The day, week and month. FullCalendar runs in UTC and is given wall times, so it converts no zone
 // and expands no rule.
 
-import { useT } from '@/i18n';
+import { useT, type Translate } from '@/i18n';
 import { toastError } from '@/ui';
 import FullCalendar, {
   type CalendarRef,
@@ -18,8 +18,10 @@ import '@fullcalendar/react/themes/classic/theme.css';
 import timeGrid from '@fullcalendar/react/timegrid';
 import { useEffect, useMemo, useRef } from 'react';
 import { reschedule } from './actions';
-import type { Occurrence } from './data';
-import { isForeign, selfIn } from './event';
+import type { Block } from './colleagues';
+import { userIn, type Occurrence } from './data';
+import { isForeign } from './event';
+import { looksOf } from './looks';
 import { spanOf } from './period';
 import type { User } from './series';
 import * as T from './time';
@@ -35,26 +37,27 @@ interface Props {
   day: number;
   user: User;
   occurrences: Occurrence[];
+  /** The busy times of colleagues. */
+  blocks: Block[];
   onOpen: (occurrence: Occurrence) => void;
   onCreate: (span: T.Span) => void;
 }
 
-/** The class that shows an event as cancelled, declined or not yet accepted. */
-export function standingOf(each: Occurrence, { addresses }: User) {
-  const answer = isForeign(each, addresses) && selfIn(each, addresses)?.answer;
-  if (each.cancelled || answer === 'DECLINED') return 'cal-off';
-  return answer && answer !== 'ACCEPTED' ? 'cal-unsure' : '';
+function toInput(t: Translate, each: Occurrence, user: User): EventInput {
+  const { title, className, isHidden } = looksOf(t, each, user);
+  const { calendar } = each;
+  return {
+    ...{ id: each.key, title, className, start: new Date(each.from), end: new Date(each.to) },
+    allDay: each.span.start.isDate,
+    color: colorOf(calendar),
+    editable: calendar.mayChange && !isHidden && !isForeign(each, userIn(calendar, user).addresses),
+  };
 }
 
-const toInput = (each: Occurrence, user: User, untitled: string): EventInput => ({
-  id: each.key,
-  title: each.title || untitled,
-  start: new Date(each.from),
-  end: new Date(each.to),
-  allDay: each.span.start.isDate,
-  color: colorOf(each.calendar),
-  className: standingOf(each, user),
-  editable: each.calendar.writable && !isForeign(each, user.addresses),
+const blockInput = (t: Translate, { email, color, from, to, isTentative }: Block): EventInput => ({
+  ...{ color, start: new Date(from), end: new Date(to), editable: false, interactive: false },
+  title: t(isTentative ? 'calendar-colleague-tentative' : 'calendar-colleague-busy', { email }),
+  className: 'cal-busy',
 });
 
 const header = ({ text, weekdayText, dayNumberText, inPopover, isToday }: DayHeaderInfo) =>
@@ -77,13 +80,16 @@ function onEnter(lane: HTMLElement, action: () => void) {
   });
 }
 
-export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) {
+export function Grid({ view, day, user, occurrences, blocks, onOpen, onCreate }: Props) {
   const [t, words] = [useT(), useWords()];
   const calendar = useRef<CalendarRef>(null);
   useEffect(() => calendar.current?.getApi().gotoDate(new Date(day)), [day]);
   const events = useMemo(
-    () => occurrences.map((each) => toInput(each, user, t('calendar-untitled'))),
-    [occurrences, user, t],
+    () => [
+      ...occurrences.map((each) => toInput(t, each, user)),
+      ...blocks.map((each) => blockInput(t, each)),
+    ],
+    [occurrences, blocks, user, t],
   );
   const now = useMemo(() => () => new Date(new Zones(user.zone).at(Date.now()).wall), [user.zone]);
   const find = ({ id }: EventApi) => occurrences.filter(({ key }) => key === id).slice(0, 1);
@@ -132,6 +138,7 @@ export function Grid({ view, day, user, occurrences, onOpen, onCreate }: Props) 
         listItemEventClass="cal-row"
         rowMoreLinkClass="cal-row"
         eventTitleClass="cal-event-title"
+        columnEventTitleClass={({ isShort }) => (isShort ? '' : 'cal-wraps')}
         eventTimeClass="cal-event-time"
         slotHeaderInnerClass="cal-axis"
         allDayHeaderInnerClass="cal-axis"

@@ -1,94 +1,59 @@
-// The card in a message that has an iCalendar part (iMIP, RFC 6047). Opening it changes nothing.
+// The cards in a message that has iCalendar parts (iMIP, RFC 6047). Opening it changes nothing.
 
-import * as Dav from '@/dav/client';
-import type { Collection, Stored } from '@/dav/client';
-import { serialize, type Component } from '@/dav/lines';
-import { nameOf } from '@/dav/names';
+import { isOffline } from '@/api';
+import { changing, type Collection } from '@/dav/client';
+import { same, textOf, type Component } from '@/dav/lines';
+import { optionsOf } from '@/dav/names';
 import { useT } from '@/i18n';
-import { Alert, Button, Loaded, Select, toast } from '@/ui';
+import type { BodyPart } from '@/jmap';
+import { Alert, Button, confirm, Loaded, LoadError, Select, toast } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
-import { CalendarDays, CalendarPlus, CalendarX } from 'lucide-react';
-import { useMemo, useState } from 'react';
-import { findByUid, readRange, useUser, type Occurrence } from './data';
+import {
+  CalendarCheck,
+  CalendarClock,
+  CalendarDays,
+  CalendarPlus,
+  CalendarX,
+  MessageSquare,
+} from 'lucide-react';
+import { useState, type ReactNode } from 'react';
+import * as A from './actions';
+import { declineCounter } from './answers';
+import { useUser, type Copy } from './data';
 import * as E from './event';
-import { AnswerButtons, Facts } from './Facts';
+import { Fact, Facts } from './Facts';
 import * as I from './itip';
+import * as R from './received';
+import { Responder } from './Responder';
 import * as S from './series';
 import { dayOfMonth, isoDay } from './time';
 import { useWords } from './words';
 import { Zones } from './zones';
 
-/** The largest object that a calendar stores, in characters. */
-const TEXT_MAX = 1 << 20;
 const CONFLICTS_SHOWN = 5;
 
 interface Props {
-  message: Component;
+  received: R.Received;
+  state: I.State;
+  origin: I.Origin;
   user: S.User;
-  from: string;
+  /** The calendar for new events, if the user can write to any. */
+  into?: Collection;
 }
 
-interface Known {
-  calendars: Collection[];
-  stored: Stored | null;
-  conflicts: Occurrence[];
+/** The event as the user's copy has it. */
+function knownOf({ received, user }: Props) {
+  const stored = R.storedOf(received);
+  const event = stored && S.occurrenceOf(I.targetOf(received.message, stored, user));
+  if (!event) return undefined;
+  const zones = new Zones(user.zone, stored);
+  return { ...E.readEvent(event, zones), zones, sequence: E.sequenceOf(event) };
 }
 
-async function lookUp(event: E.Details, zones: Zones, user: S.User): Promise<Known> {
-  const calendars = await Dav.listCollections('calendars');
-  const [from, to] = [zones.localWall(event.span.start), zones.localWall(event.span.end)];
-  const [stored = null, { occurrences }] = await Promise.all([
-    findByUid(calendars, event.uid),
-    readRange(calendars, from, Math.max(to, from + 1), user.zone),
-  ]);
-  const blocks = (other: Occurrence) =>
-    other.uid !== event.uid &&
-    other.busy &&
-    !other.cancelled &&
-    E.selfIn(other, user.addresses)?.answer !== 'DECLINED';
-  return { calendars, stored, conflicts: occurrences.filter(blocks) };
-}
+const wallsOf = ({ span }: E.Details, zones: Zones) =>
+  [zones.localWall(span.start), zones.localWall(span.end)] as const;
 
-function useActions({ message, user, from }: Props, stored: Stored | null, calendar: string) {
-  const t = useT();
-  const old = stored ? E.parseCalendar(stored.text) : undefined;
-  const store = (object?: Component) => {
-    const text = object && serialize(object);
-    return stored ? Dav.update(stored, text) : Dav.creation(calendar, text ?? '');
-  };
-  const answered = (object: Component, addresses: string[], answer: E.Answer) => {
-    const target = I.targetOf(message, object, user);
-    return S.answer(target, addresses, answer, target.recurrenceId ? 'this' : 'all');
-  };
-  const silently = async (object: Component | undefined, text: string) =>
-    toast(text, { undo: await Dav.commit([store(object)], true) });
-  return {
-    add: () => silently(I.incorporate(message, old, user), t('calendar-saved')),
-    cancel: () => silently(old && I.cancel(message, old, user), t('calendar-deleted')),
-    record() {
-      const guest = I.replier(message, from);
-      if (old && guest) return silently(answered(old, [guest.email], guest.answer), t('saved'));
-    },
-    answer: (answer: E.Answer, isCurrent: boolean) =>
-      Dav.changing(async () => {
-        const object = isCurrent && old ? old : I.incorporate(message, old, user);
-        // The server replies when the stored answer changes, so an update is stored unanswered first.
-        const before =
-          stored && !isCurrent ? (await Dav.write(store(object), true)).before : stored;
-        const text = serialize(answered(object, user.addresses, answer));
-        await Dav.write(before ? Dav.update(before, text) : Dav.creation(calendar, text));
-        toast(t('calendar-answer-sent'));
-      }),
-  };
-}
-
-/** The user as an attendee of the stored event, which has the answer that they gave. */
-function storedSelf(message: Component, stored: Stored | null | undefined, user: S.User) {
-  const known = stored && S.occurrenceOf(I.targetOf(message, E.parseCalendar(stored.text), user));
-  return known ? E.selfIn(E.readEvent(known, new Zones(user.zone)), user.addresses) : undefined;
-}
-
-function Conflicts({ conflicts }: Pick<Known, 'conflicts'>) {
+function Conflicts({ conflicts }: Pick<R.Received, 'conflicts'>) {
   const [t, words] = [useT(), useWords()];
   return (
     <Alert tone="warning" title={t('calendar-conflicts', { count: conflicts.length })}>
@@ -102,80 +67,177 @@ function Conflicts({ conflicts }: Pick<Known, 'conflicts'>) {
   );
 }
 
-function Standing(props: Props & Known & { event: E.Details; day: string }) {
-  const { message, user, from, stored, conflicts, event } = props;
-  const t = useT();
-  const calendars = props.calendars.filter(({ writable }) => writable);
-  const [calendar, setCalendar] = useState(calendars[0]?.href ?? '');
-  const actions = useActions(props, stored, calendar);
-  const [method, old] = [I.methodOf(message), stored ? E.parseCalendar(stored.text) : undefined];
-  const state = I.assess(message, old, user, from);
-  const self = storedSelf(message, stored, user);
-  const isOpen = ['new', 'update', 'current'].includes(state);
-  const asks = isOpen && method === 'REQUEST' && event.organizer && E.selfIn(event, user.addresses);
-  const author = method === 'REPLY' ? I.replier(message, from)?.email : event.organizer?.email;
-  const acts = method !== 'PUBLISH' && ['new', 'update', 'cancel', 'reply'].includes(state);
+/** What an attendee can do with a REQUEST, and anybody with a published event. */
+function Answers(props: Props & { into: Collection }) {
+  const [t, { received, state, origin, user, into }] = [useT(), props];
+  const { message, event, zones } = received;
+  const known = knownOf(props);
+  const self = known && E.selfIn(known, user.addresses);
+  const isListed = state === 'current' ? self : (E.selfIn(event, user.addresses) ?? self?.group);
+  const groups = isListed ? [] : I.groupsOf(event, origin, user);
+  const [chosen, setGroup] = useState('');
+  const group = groups.find((each) => each === chosen) ?? groups.at(0);
+  const asks = I.methodOf(message) === 'REQUEST' && event.organizer && (isListed || group);
+  const isCurrent = state === 'current';
   return (
     <>
-      {acts && author && author !== from.toLowerCase() && (
-        <Alert tone="warning">{t('calendar-other-sender', { from, author })}</Alert>
+      {asks && groups.length === 1 && (
+        <p className="invitation-line">{t('calendar-group-invited', { group: groups[0] })}</p>
       )}
-      {isOpen && conflicts.length > 0 && <Conflicts conflicts={conflicts} />}
-      {state !== 'new' && <p role="status">{t(`calendar-standing-${state}`)}</p>}
-      <div className="row">
-        {asks && (
-          <AnswerButtons
-            current={state === 'current' ? self?.answer : undefined}
-            onAnswer={(answer) => actions.answer(answer, state === 'current')}
-          />
-        )}
-        {(state === 'update' || (state === 'new' && !asks)) && (
-          <Button icon={CalendarPlus} onPress={actions.add}>
-            {t(state === 'new' ? 'calendar-add' : 'calendar-apply')}
-          </Button>
-        )}
-        {state === 'new' && !stored && calendars.length > 1 && (
+      {asks && groups.length > 1 && (
+        <div className="invitation-line">
           <Select
-            hideLabel
-            label={t('calendar-calendar')}
-            value={calendar}
-            onChange={setCalendar}
-            options={calendars.map((each) => ({ value: each.href, label: nameOf(each) }))}
+            label={t('calendar-group')}
+            value={group ?? ''}
+            onChange={setGroup}
+            options={groups.map((value) => ({ value, label: value }))}
           />
-        )}
-        {state === 'cancel' && (
-          <Button icon={CalendarX} onPress={actions.cancel}>
-            {t('calendar-remove')}
-          </Button>
-        )}
-        {state === 'reply' && <Button onPress={actions.record}>{t('calendar-record')}</Button>}
-        <Button variant="ghost" icon={CalendarDays} to={`/calendar?view=day&date=${props.day}`}>
-          {t('calendar-show-day')}
+        </div>
+      )}
+      {asks && (
+        <Responder
+          {...{ event, zones, user, current: isCurrent ? self?.answer : undefined }}
+          mayPropose
+          act={(action) =>
+            changing(async () => action(await R.prepare(received, isCurrent, user, into, group)))
+          }
+        />
+      )}
+      {(state === 'update' || (state === 'new' && !asks)) && (
+        <Button icon={CalendarPlus} onPress={() => R.store([received], user, into)}>
+          {t(state === 'new' ? 'calendar-add' : 'calendar-apply')}
         </Button>
-      </div>
+      )}
     </>
   );
 }
 
-function Card(props: Props & { text: string }) {
-  const { message, user, from } = props;
+/** What the organizer can do with a COUNTER. */
+function Proposal({ received, copy, origin, user }: Props & { copy: Copy }) {
+  const t = useT();
+  const [isDeclined, setDeclined] = useState(false);
+  const { message, event, zones } = received;
+  const accept = () =>
+    A.moveTo(R.opened(received, copy, user), ...wallsOf(event, zones), event.span.start.isDate);
+  const decline = async () => {
+    const guest = I.speakerOf(message, origin.from)?.email ?? '';
+    await A.send(declineCounter(message, I.subjectOf(message), guest));
+    setDeclined(true);
+    toast(t('calendar-proposal-declined', { guest }));
+  };
+  return (
+    <>
+      <Button icon={CalendarCheck} onPress={accept}>
+        {t('calendar-proposal-accept')}
+      </Button>
+      <Button icon={CalendarX} disabled={isDeclined} onPress={decline}>
+        {t('calendar-proposal-decline')}
+      </Button>
+    </>
+  );
+}
+
+/** `doubt` says why the message may be forged. It then changes a stored event only after a question. */
+function Actions(props: Props & { into: Collection; doubt?: string }) {
+  const [t, { received, state, origin, user, into, doubt }] = [useT(), props];
+  const { message, copy } = received;
+  if (!copy) return state === 'new' && <Answers {...props} />;
+  const apply = () =>
+    state === 'cancel' ? R.applyCancel(received, copy, user) : R.store([received], user, into);
+  if (doubt && (state === 'update' || state === 'cancel')) {
+    const action = t(state === 'cancel' ? 'calendar-remove-anyway' : 'calendar-apply-anyway');
+    const question = {
+      title: t('calendar-doubt-title'),
+      body: `${doubt} ${t('calendar-doubt-advice')}`,
+    };
+    const ask = async () => (await confirm({ ...question, action, danger: true })) && apply();
+    return <Button onPress={ask}>{action}…</Button>;
+  }
+  if (state === 'update' || state === 'current') return <Answers {...props} />;
+  if (state === 'counter') return <Proposal {...props} copy={copy} />;
+  const guest = I.speakerOf(message, origin.from);
+  if (state === 'reply' && guest) {
+    return (
+      <Button onPress={() => R.recordReply(received, copy, guest, user)}>
+        {t('calendar-record')}
+      </Button>
+    );
+  }
+  const isLeft =
+    state === 'cancelled' && I.methodOf(message) === 'CANCEL' && knownOf(props)?.cancelled;
+  return (
+    (state === 'cancel' || isLeft) && (
+      <Button
+        icon={CalendarX}
+        onPress={isLeft ? () => A.remove(R.opened(received, copy, user)) : apply}
+      >
+        {t('calendar-remove')}
+      </Button>
+    )
+  );
+}
+
+function Summary(props: Props) {
   const [t, words] = [useT(), useWords()];
-  const zones = new Zones(user.zone, message);
-  const subject = I.subjectOf(message) as Component;
-  const event = { ...E.readEvent(subject, zones), reminders: [] };
-  const query = useQuery({
-    queryKey: ['dav', 'invitation', props.text, user.zone],
-    queryFn: () => lookUp(event, zones, user),
-  });
-  const [method, guest] = [I.methodOf(message), I.replier(message, from)];
-  const day = zones.localWall(event.span.start) || zones.at(Date.now()).wall;
+  const { received, state, origin, user } = props;
+  const { message, event, zones } = received;
+  const [method, known] = [I.methodOf(message), knownOf(props)];
+  const isOfGuest = method === 'REPLY' || method === 'COUNTER';
+  const comment = isOfGuest
+    ? I.speakerOf(message, origin.from)?.comment
+    : textOf(I.subjectOf(message), 'COMMENT').trim();
+  // The user's copy has the answers that were given since.
+  const attendees =
+    isOfGuest || method === 'DECLINECOUNTER'
+      ? []
+      : state === 'current' && known
+        ? known.attendees
+        : event.attendees;
+  const organizer = state === 'current' && known ? known.organizer : event.organizer;
+  return (
+    <Facts
+      event={{ ...event, organizer, attendees, notes: method === 'PUBLISH' ? event.notes : '' }}
+      repeat={S.repeatOf({ calendar: message, user })}
+      zones={zones}
+    >
+      {known &&
+        ['counter', 'update'].includes(state) &&
+        !same(wallsOf(known, known.zones), wallsOf(event, zones)) && (
+          <Fact icon={CalendarClock} label={t('calendar-calendar')}>
+            {t('calendar-present-time', {
+              when: words.span(...wallsOf(known, known.zones), known.span.start.isDate),
+            })}
+          </Fact>
+        )}
+      {comment && (
+        <Fact icon={MessageSquare} label={t('calendar-comment')}>
+          <q className="fact-comment">{comment}</q>
+        </Fact>
+      )}
+    </Facts>
+  );
+}
+
+function Card(props: Props & { children?: ReactNode }) {
+  const [t, words] = [useT(), useWords()];
+  const { received, state, origin, user, into } = props;
+  const { message, event, zones, conflicts } = received;
+  const [method, guest] = [I.methodOf(message), I.speakerOf(message, origin.from)];
+  const name = guest?.name || guest?.email || origin.from;
   const kind =
     method === 'REPLY' && guest
-      ? t(`calendar-replied-${guest.answer.toLowerCase()}`, { name: guest.name || guest.email })
-      : t('calendar-message', { method });
-  const self = storedSelf(message, query.data?.stored, user);
-  const attendees = event.attendees.map((each) => (each.email === self?.email ? self : each));
-  const shown = { ...event, attendees: method === 'REPLY' ? [] : attendees };
+      ? t(`calendar-replied-${guest.answer.toLowerCase()}`, {
+          name,
+          delegate: guest.delegate || 'none',
+        })
+      : t('calendar-message', { method, name });
+  const day = zones.localWall(event.span.start) || zones.at(Date.now()).wall;
+  const found = I.doubtOf(message, state, origin, user);
+  const doubt =
+    found && t(`calendar-doubt-${found.reason}`, { from: origin.from, author: found.author });
+  const isOpen = ['new', 'update', 'current', 'counter'].includes(state);
+  const isRevised =
+    state === 'counter' && (knownOf(props)?.sequence ?? 0) > E.sequenceOf(I.subjectOf(message));
   return (
     <div className="invitation" role="group" aria-label={kind}>
       <div className="invitation-head">
@@ -188,25 +250,115 @@ function Card(props: Props & { text: string }) {
           <strong>{event.title || t('calendar-untitled')}</strong>
         </div>
       </div>
-      <Facts
-        event={{ ...shown, notes: method === 'PUBLISH' ? event.notes : '' }}
-        repeat={S.repeatOf({ calendar: message, user })}
-        zones={zones}
-      />
-      <Loaded query={query}>
-        {(known) => <Standing {...props} {...known} event={event} day={isoDay(day)} />}
-      </Loaded>
+      <Summary {...props} />
+      {doubt && <Alert tone="warning">{doubt}</Alert>}
+      {isOpen && conflicts.length > 0 && <Conflicts conflicts={conflicts} />}
+      {state !== 'new' && (
+        <p role="status">{t(`calendar-standing-${isRevised ? 'revised' : state}`)}</p>
+      )}
+      <div className="row">
+        {into && <Actions {...props} into={into} doubt={doubt} />}
+        {props.children}
+        <Button variant="ghost" icon={CalendarDays} to={`/calendar?view=day&date=${isoDay(day)}`}>
+          {t('calendar-show-day')}
+        </Button>
+      </div>
     </div>
   );
 }
 
-/** `text` is the decoded part, and `from` the address of the message's author. */
-export default function Invitation({ text, from }: { text: string; from: string }) {
-  const message = useMemo(() => E.parseCalendar(text.length > TEXT_MAX ? '' : text), [text]);
-  const user = useUser();
-  const subject = I.subjectOf(message);
-  if (!subject || !E.readEvent(subject, new Zones('UTC')).uid) return null;
+function Cards({
+  messages,
+  id,
+  origin,
+  user,
+}: {
+  messages: Component[];
+  id: string;
+  origin: I.Origin;
+  user: S.User;
+}) {
+  const t = useT();
+  const [chosen, choose] = useState('');
+  const query = useQuery({
+    queryKey: ['dav', 'invitation', id, user],
+    queryFn: () => R.lookUp(messages, user),
+    structuralSharing: false,
+  });
   return (
-    <Loaded query={user}>{(data) => <Card {...{ message, text, from }} user={data} />}</Loaded>
+    <Loaded query={query}>
+      {({ calendars, received: all }) => {
+        const into = calendars.find(({ href }) => href === chosen) ?? calendars.at(0);
+        const stateOf = (each: R.Received) =>
+          I.assess(each.message, R.storedOf(each), user, origin.from);
+        const fresh = all.filter((each) => stateOf(each) === 'new');
+        const select = into && fresh.length > 0 && calendars.length > 1 && (
+          <Select
+            hideLabel
+            label={t('calendar-calendar')}
+            value={into.href}
+            onChange={choose}
+            options={optionsOf(calendars)}
+          />
+        );
+        return (
+          <>
+            {into && all.length > 1 && fresh.length > 0 && (
+              <div className="row">
+                <Button
+                  variant="primary"
+                  icon={CalendarPlus}
+                  onPress={() => R.store(fresh, user, into)}
+                >
+                  {t('calendar-add-all', { count: fresh.length })}
+                </Button>
+                {select}
+              </div>
+            )}
+            {all.slice(0, R.CARDS_MAX).map((received) => (
+              <Card
+                key={received.event.uid}
+                {...{ received, origin, user, into }}
+                state={stateOf(received)}
+              >
+                {all.length === 1 && select}
+              </Card>
+            ))}
+            {all.length > R.CARDS_MAX && (
+              <p className="muted">{t('dav-more', { count: messages.length - R.CARDS_MAX })}</p>
+            )}
+            {messages.length > all.length && (
+              <Alert>{t('calendar-too-many', { count: all.length })}</Alert>
+            )}
+          </>
+        );
+      }}
+    </Loaded>
   );
+}
+
+function Parts({ parts, origin }: { parts: BodyPart[]; origin: I.Origin }) {
+  const [t, user, id] = [useT(), useUser(), parts.map(({ blobId }) => blobId).join(' ')];
+  const { data, error, refetch } = useQuery({
+    queryKey: ['invitation', id],
+    queryFn: () => R.readParts(parts),
+    staleTime: 'static',
+  });
+  if (!data) return error && <LoadError error={error} retry={refetch} />;
+  const { messages, isTooLarge } = data;
+  return (
+    <>
+      {messages.length > 0 && (
+        <Loaded query={user}>
+          {(known) => <Cards {...{ messages, id, origin }} user={known} />}
+        </Loaded>
+      )}
+      {isTooLarge && <Alert>{t('calendar-too-large')}</Alert>}
+    </>
+  );
+}
+
+export default function Invitation(props: { parts: BodyPart[]; origin: I.Origin }) {
+  // The offline copy has no calendars.
+  return !isOffline.use() && <Parts {...props} />;
 }

@@ -1,15 +1,17 @@
-import type { Collection } from '@/dav/client';
-import { CollectionMenu, Section } from '@/dav/Frame';
+import { isOwn, type Collection } from '@/dav/client';
+import { CollectionMenu, Entry, Owner, Section } from '@/dav/Frame';
 import { nameOf } from '@/dav/names';
-import { useT } from '@/i18n';
+import { useFormat, useT } from '@/i18n';
 import { download, IconButton } from '@/ui';
-import { ChevronLeft, ChevronRight, Plus } from 'lucide-react';
+import { ChevronLeft, ChevronRight, Plus, X } from 'lucide-react';
 import { useState, type CSSProperties, type KeyboardEvent } from 'react';
+import type { Colleagues } from './colleagues';
 import { readAll } from './data';
-import { CalendarDialog } from './dialogs';
+import { CalendarDialog, ColleagueDialog, refreshError, SubscribeDialog } from './dialogs';
 import { parseCalendar } from './event';
 import { joinFile } from './files';
 import { periodOf, step } from './period';
+import type { User } from './series';
 import * as T from './time';
 import { colorOf, useWords } from './words';
 
@@ -84,8 +86,22 @@ export function MiniMonth({
 }
 
 async function exportCalendar(calendar: Collection) {
-  const objects = (await readAll(calendar.href)).map(({ text }) => parseCalendar(text));
+  const objects = (await readAll(calendar)).map(({ text }) => parseCalendar(text));
   download(`${nameOf(calendar)}.ics`, joinFile(nameOf(calendar), objects), 'text/calendar');
+}
+
+function Refreshed({ subscription }: Pick<Collection, 'subscription'>) {
+  const [t, f] = [useT(), useFormat()];
+  if (!subscription) return null;
+  const { refreshed, error } = subscription;
+  return (
+    <>
+      {refreshed > 0 && <small>{t('calendar-refreshed', { when: f.relative(refreshed) })}</small>}
+      {error && (
+        <small className="field-error">{t(`calendar-refresh-${refreshError(error)}`)}</small>
+      )}
+    </>
+  );
 }
 
 export function CalendarList({
@@ -98,33 +114,89 @@ export function CalendarList({
   onToggle: (href: string) => void;
 }) {
   const t = useT();
-  const [edited, setEdited] = useState<{ calendar?: Collection }>();
+  const [edited, setEdited] = useState<{ calendar?: Collection } | 'subscription'>();
+  const onClose = () => setEdited(undefined);
+  const row = (calendar: Collection) => (
+    <li key={calendar.href}>
+      <label style={{ '--accent': colorOf(calendar) } as CSSProperties}>
+        <input
+          type="checkbox"
+          checked={!hidden.includes(calendar.href)}
+          onChange={() => onToggle(calendar.href)}
+        />
+        <Entry name={nameOf(calendar)}>
+          <Owner collection={calendar} />
+          <Refreshed subscription={calendar.subscription} />
+        </Entry>
+      </label>
+      <CollectionMenu
+        kind="calendar"
+        collection={calendar}
+        onEdit={() => setEdited({ calendar })}
+        exports={[{ label: t('calendar-export'), onAction: () => exportCalendar(calendar) }]}
+      />
+    </li>
+  );
+  const shared = calendars.filter(({ owner }) => owner);
   return (
     <>
       <Section
         title={t('calendar-calendars')}
         action={{ icon: Plus, label: t('calendar-new-calendar'), onPress: () => setEdited({}) }}
       >
-        {calendars.map((calendar) => (
-          <li key={calendar.href}>
-            <label style={{ '--accent': colorOf(calendar) } as CSSProperties}>
-              <input
-                type="checkbox"
-                checked={!hidden.includes(calendar.href)}
-                onChange={() => onToggle(calendar.href)}
-              />
-              <span>{nameOf(calendar)}</span>
-            </label>
-            <CollectionMenu
-              collection={calendar}
-              onEdit={() => setEdited({ calendar })}
-              exports={[{ label: t('calendar-export'), onAction: () => exportCalendar(calendar) }]}
+        {calendars.filter(isOwn).map(row)}
+      </Section>
+      {shared.length > 0 && <Section title={t('dav-shared')}>{shared.map(row)}</Section>}
+      <Section
+        title={t('calendar-subscriptions')}
+        action={{
+          icon: Plus,
+          label: t('calendar-subscribe-title'),
+          onPress: () => setEdited('subscription'),
+        }}
+      >
+        {calendars.filter(({ owner, subscription }) => subscription && !owner).map(row)}
+      </Section>
+      {edited === 'subscription' ? (
+        <SubscribeDialog others={calendars} onClose={onClose} />
+      ) : (
+        edited && <CalendarDialog {...edited} others={calendars} onClose={onClose} />
+      )}
+    </>
+  );
+}
+
+/** The colleagues whose busy times lie over the grid. `hasGrid` is false for the other views. */
+export function ColleagueList(props: { colleagues: Colleagues; hasGrid: boolean; user: User }) {
+  const [t, { colleagues, hasGrid, user }] = [useT(), props];
+  const [isAdding, setAdding] = useState(false);
+  return (
+    <>
+      <Section
+        title={t('calendar-colleagues')}
+        action={{ icon: Plus, label: t('calendar-colleague-add'), onPress: () => setAdding(true) }}
+      >
+        {colleagues.people.map(({ email, color, isUnknown }) => (
+          <li key={email}>
+            <div title={email}>
+              <span className="cal-dot" style={{ background: color }} />
+              <Entry name={email}>
+                {!hasGrid && <small>{t('calendar-colleague-unseen')}</small>}
+                {isUnknown && (
+                  <small className="field-error">{t('calendar-availability-unknown')}</small>
+                )}
+              </Entry>
+            </div>
+            <IconButton
+              icon={X}
+              label={t('remove-entry', { name: email })}
+              onPress={() => colleagues.remove(email)}
             />
           </li>
         ))}
       </Section>
-      {edited && (
-        <CalendarDialog {...edited} others={calendars} onClose={() => setEdited(undefined)} />
+      {isAdding && (
+        <ColleagueDialog user={user} onPick={colleagues.add} onClose={() => setAdding(false)} />
       )}
     </>
   );

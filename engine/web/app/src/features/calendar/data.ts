@@ -2,11 +2,12 @@
 
 import * as Dav from '@/dav/client';
 import type { Collection, Stored } from '@/dav/client';
-import { stamp } from '@/dav/lines';
+import { unescapeText, valueOf, type Component } from '@/dav/lines';
 import { useFormat } from '@/i18n';
 import { useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
-import { eventsOf, parseCalendar, readEvent, TEXTS, type Details } from './event';
+import { eventsOf, isPrivate, parseCalendar, readEvent, TEXTS, type Details } from './event';
+import { contains, expanded, having, holdsEvents, query, range } from './queries';
 import type { User } from './series';
 import { DAY } from './time';
 import { Zones } from './zones';
@@ -35,13 +36,16 @@ export const useCalendars = () =>
   });
 
 export function useUser() {
-  const query = useQuery({
+  const {
+    data: principal,
+    error,
+    refetch,
+  } = useQuery({
     queryKey: ['principal'],
-    queryFn: Dav.readPrincipal,
+    queryFn: () => Dav.readPrincipal(),
     staleTime: 60_000,
   });
   const zone = useFormat().timeZone ?? new Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const { data: principal, error, refetch } = query;
   const data = useMemo<User | undefined>(
     () => principal && { ...principal, email: principal.addresses[0] ?? '', zone },
     [principal, zone],
@@ -49,23 +53,17 @@ export function useUser() {
   return { data, error, refetch };
 }
 
-const range = (name: string, from: number, to: number) =>
-  `<C:${name} start="${stamp(from)}" end="${stamp(to)}"/>`;
-const properties = (expand = '') =>
-  `<D:prop><D:getetag/><C:calendar-data>${expand}</C:calendar-data></D:prop>`;
-
-function query(href: string, filter?: string, expand?: string) {
-  const inner =
-    filter === undefined ? '' : `<C:comp-filter name="VEVENT">${filter}</C:comp-filter>`;
-  const filters = `<C:filter><C:comp-filter name="VCALENDAR">${inner}</C:comp-filter></C:filter>`;
-  return Dav.report(href, Dav.xml('C:calendar-query', properties(expand) + filters));
+/** The person as whom the user acts in a calendar: the owner of a shared one, and nobody in a subscription. */
+export function userIn({ owner, subscription }: Collection, user: User): User {
+  const addresses = subscription ? [] : owner;
+  return addresses ? { ...user, name: '', email: addresses[0] ?? '', addresses } : user;
 }
 
-const contains = (name: string, text: string, collation: string) =>
-  `<C:prop-filter name="${name}"><C:text-match collation="${collation}">` +
-  `${Dav.escapeXml(text)}</C:text-match></C:prop-filter>`;
+/** Whether an object is somebody else's private one, of which the server shows only the times. */
+export const isVeiled = ({ owner }: Collection, object: Component) =>
+  Boolean(owner) && object.children.some(isPrivate);
 
-function occurrences({ href, etag, text }: Stored, calendar: Collection, local: string) {
+export function occurrences({ href, etag, text }: Stored, calendar: Collection, local: string) {
   const object = parseCalendar(text);
   const zones = new Zones(local, object);
   return eventsOf(object).map((event): Occurrence => {
@@ -88,9 +86,12 @@ export async function readRange(calendars: Collection[], from: number, to: numbe
   const [filter, expand] = ['time-range', 'expand'].map((name) =>
     range(name, from - DAY, to + DAY),
   );
-  const answers = await Promise.all(calendars.map(({ href }) => query(href, filter, expand)));
+  const asked = calendars.filter(holdsEvents);
+  const answers = await Promise.all(
+    asked.map((each) => query(each, having('VEVENT', filter), expand)),
+  );
   const found = answers.flatMap(({ objects }, index) =>
-    objects.flatMap((object) => occurrences(object, calendars[index], zone)),
+    objects.flatMap((object) => occurrences(object, asked[index], zone)),
   );
   return {
     occurrences: found.filter((each) => overlaps(each, from, to)).sort(inOrder),
@@ -107,9 +108,7 @@ export async function expand(
   zone: string,
 ) {
   if (hrefs.length === 0) return [];
-  const wanted = hrefs.map((href) => `<D:href>${Dav.escapeXml(href)}</D:href>`).join('');
-  const body = Dav.xml('C:calendar-multiget', properties(range('expand', from, to)) + wanted);
-  const { objects } = await Dav.report(calendar.href, body);
+  const { objects } = await expanded(calendar, hrefs, from, to);
   return objects.flatMap((object) => occurrences(object, calendar, zone)).sort(inOrder);
 }
 
@@ -117,7 +116,9 @@ export async function expand(
 export async function searchEvents(calendars: Collection[], text: string, zone: string) {
   const inCalendar = async (calendar: Collection) => {
     const filters = TEXTS.map(([, name]) => contains(name, text, 'i;unicode-casemap'));
-    const answers = await Promise.all(filters.map((filter) => query(calendar.href, filter)));
+    const answers = await Promise.all(
+      filters.map((filter) => query(calendar, having('VEVENT', filter))),
+    );
     const objects = new Map(answers.flatMap((answer) => answer.objects).map((o) => [o.href, o]));
     const series = [...objects.values()].filter((each) => /^(RRULE|RDATE)/im.test(each.text));
     const hrefs = series.slice(0, RESULTS_MAX).map(({ href }) => href);
@@ -128,20 +129,28 @@ export async function searchEvents(calendars: Collection[], text: string, zone: 
         occurrences(object, calendar, zone).slice(0, 1),
     );
   };
-  const found = (await Promise.all(calendars.map(inCalendar))).flat();
+  const found = (await Promise.all(calendars.filter(holdsEvents).map(inCalendar))).flat();
   const distance = ({ from }: Occurrence) => Math.abs(from - Date.now());
   const nearest = found.sort((a, b) => distance(a) - distance(b)).slice(0, RESULTS_MAX);
   return { occurrences: nearest.sort(inOrder), skipped: 0 };
 }
 
-export const readAll = async (href: string) => (await query(href)).objects;
+export const readAll = async (calendar: Collection) => (await query(calendar)).objects;
 
-export async function findByUid(calendars: Collection[], uid: string) {
-  const filter = contains('UID', uid, 'i;octet');
-  const answers = await Promise.all(calendars.map(({ href }) => query(href, filter)));
-  const zones = new Zones('UTC');
+/** An object with the calendar that it lies in. */
+export interface Copy {
+  calendar: Collection;
+  stored: Stored;
+}
+
+export async function findByUid(calendars: Collection[], uid: string): Promise<Copy | undefined> {
+  const filter = having('VEVENT', contains('UID', unescapeText(uid), 'i;octet'));
+  const inCalendar = async (calendar: Collection) =>
+    (await query(calendar, filter)).objects.map((stored) => ({ calendar, stored }));
   // The filter matches a part of the UID.
-  return answers
-    .flatMap(({ objects }) => objects)
-    .find(({ text }) => eventsOf(parseCalendar(text)).some((e) => readEvent(e, zones).uid === uid));
+  return (await Promise.all(calendars.map(inCalendar)))
+    .flat()
+    .find(({ stored }) =>
+      eventsOf(parseCalendar(stored.text)).some((event) => valueOf(event, 'UID') === uid),
+    );
 }

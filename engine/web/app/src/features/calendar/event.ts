@@ -1,6 +1,7 @@
 // Reads and writes the properties of one VEVENT (RFC 5545 §3.6.1). A write touches only the
 // properties that it is given.
 
+import { addressIn, mailto } from '@/dav/client';
 import * as L from '@/dav/lines';
 import type { Component, Line } from '@/dav/lines';
 import * as T from './time';
@@ -8,7 +9,10 @@ import type { Span, Time } from './time';
 import type { Zones } from './zones';
 
 export const ANSWERS = ['ACCEPTED', 'TENTATIVE', 'DECLINED'] as const;
-export type Answer = (typeof ANSWERS)[number] | 'NEEDS-ACTION';
+const PARTSTATS = [...ANSWERS, 'DELEGATED', 'NEEDS-ACTION'] as const;
+export type Answer = (typeof PARTSTATS)[number];
+/** The parameter of an ATTENDEE with the comment that came with the answer. */
+export const COMMENT = 'X-RESPONSE-COMMENT';
 
 export interface Address {
   name: string;
@@ -18,6 +22,12 @@ export interface Address {
 
 export interface Person extends Address {
   answer: Answer;
+  comment: string;
+  /** The address through which the person was invited, or empty. */
+  group: string;
+  /** Who attends in the person's place, and in whose place the person attends. Usually empty. */
+  delegate: string;
+  delegator: string;
   /** The server could not send the mail to this person (RFC 6638 §3.2.9). */
   unreached: boolean;
 }
@@ -32,6 +42,8 @@ export interface Fields {
   /** Without the organizer. */
   guests: Address[];
   busy: boolean;
+  /** Those with whom the calendar is shared see only its time. */
+  isPrivate: boolean;
 }
 
 export interface Details extends Fields {
@@ -66,18 +78,31 @@ export const eventsOf = (calendar: Component) => L.childrenOf(calendar, 'VEVENT'
 export const masterOf = (calendar: Component) =>
   eventsOf(calendar).find((event) => !L.first(event, 'RECURRENCE-ID'));
 
+/** The address of an ORGANIZER or ATTENDEE, which another kind of URI has in EMAIL (RFC 7986 §6.2). */
 export function emailOf(line?: Line) {
   const value = line?.value.trim() ?? '';
-  return (/^mailto:/i.test(value) ? value.slice(7) : L.param(line, 'EMAIL') || value).toLowerCase();
+  return addressIn(/^mailto:/i.test(value) ? value : L.param(line, 'EMAIL') || value);
 }
 
-const readPerson = (line: Line): Person => ({
-  name: L.unescapeText(L.param(line, 'CN')),
-  email: emailOf(line),
-  answer:
-    ANSWERS.find((each) => each === L.param(line, 'PARTSTAT').toUpperCase()) ?? 'NEEDS-ACTION',
-  unreached: /^[35]/.test(L.param(line, 'SCHEDULE-STATUS')),
-});
+export const isAddress = (text: string) => /^[^\s@<>"]+@[^\s@<>"]+$/.test(text);
+
+export function readPerson(line: Line): Person {
+  const address = (name: string) => addressIn(L.paramValues(line, name)[0] ?? '');
+  const answer = L.param(line, 'PARTSTAT').toUpperCase();
+  return {
+    name: L.unescapeText(L.param(line, 'CN')),
+    email: emailOf(line),
+    answer: PARTSTATS.find((each) => each === answer) ?? 'NEEDS-ACTION',
+    comment: L.param(line, COMMENT),
+    group: address('MEMBER'),
+    delegate: address('DELEGATED-TO'),
+    delegator: address('DELEGATED-FROM'),
+    unreached: /^[35]/.test(L.param(line, 'SCHEDULE-STATUS')),
+  };
+}
+
+/** An unknown CLASS counts as private (RFC 5545 §3.8.1.3). */
+export const isPrivate = (item: Component) => !/^(PUBLIC)?$/i.test(L.valueOf(item, 'CLASS'));
 
 /** The end is in the form of the start. A missing one follows from RFC 5545 §3.6.1. */
 export function readSpan(event: Component, zones: Zones): Span {
@@ -102,12 +127,35 @@ export function spanFrom(start: Time, model: Span, zones: Zones): Span {
   return { start, end: after(start, length, zones) };
 }
 
+const isPlain = (alarm: Component) => /^(DISPLAY|AUDIO)$/i.test(L.valueOf(alarm, 'ACTION'));
+const isFromEnd = (trigger?: Line) => /END/i.test(L.param(trigger, 'RELATED'));
+
+/**
+ * The instants of the alarms that are shown or heard (RFC 5545 §3.8.6.3), except those that the user
+ * has dismissed in another program (RFC 9074 §6). A fixed one does not depend on the event's times.
+ */
+export function alarmsOf(event: Component, zones: Zones) {
+  const { start, end } = readSpan(event, zones);
+  return L.childrenOf(event, 'VALARM')
+    .filter(isPlain)
+    .flatMap((alarm) => {
+      const trigger = L.first(alarm, 'TRIGGER');
+      const [offset, fixed] = [T.parseDuration(trigger?.value ?? ''), T.readTime(trigger)];
+      const base = offset ? T.plus(isFromEnd(trigger) ? end : start, offset.days) : fixed;
+      if (!base) return [];
+      const due = zones.instant(base) + (offset?.exact ?? 0);
+      const dismissed = T.parseTime(
+        L.valueOf(alarm, 'ACKNOWLEDGED') || L.valueOf(event, 'X-MOZ-LASTACK'),
+      );
+      return dismissed && dismissed.wall >= due ? [] : { due, isFixed: !offset };
+    });
+}
+
 /** The minutes of an alarm that is shown or heard before the start. Others are left alone. */
 function reminderOf(alarm: Component) {
   const trigger = L.first(alarm, 'TRIGGER');
   const duration = T.parseDuration(trigger?.value ?? '');
-  const isPlain = /^(DISPLAY|AUDIO)$/i.test(L.valueOf(alarm, 'ACTION'));
-  if (!duration || !isPlain || /END/i.test(L.param(trigger, 'RELATED'))) return undefined;
+  if (!duration || !isPlain(alarm) || isFromEnd(trigger)) return undefined;
   return 0 - Math.round((duration.days + duration.exact) / T.MINUTE);
 }
 
@@ -126,6 +174,7 @@ export function readEvent(event: Component, zones: Zones): Details {
       .filter(({ email }) => email !== organizer?.email)
       .map(({ name, email }) => ({ name, email })),
     busy: !/^TRANSPARENT$/i.test(L.valueOf(event, 'TRANSP')),
+    isPrivate: isPrivate(event),
     cancelled: /^CANCELLED$/i.test(L.valueOf(event, 'STATUS')),
   };
 }
@@ -133,9 +182,24 @@ export function readEvent(event: Component, zones: Zones): Details {
 /** Whether someone else organizes the event. `own` are the user's addresses. */
 export const isForeign = ({ organizer }: Details, own: string[]) =>
   Boolean(organizer && !own.includes(organizer.email));
+/** Whether an attendee is the user, who may have been invited as `user+detail@`. */
+export const isSelf = (email: string, own: string[]) =>
+  own.includes(email) || own.includes(email.replace(/\+[^@]*@/, '@'));
 /** The user among the attendees. */
 export const selfIn = ({ attendees }: Details, own: string[]) =>
-  attendees.find(({ email }) => own.includes(email));
+  attendees.find(({ email }) => isSelf(email, own));
+
+/** Why the user may not attend an event. It is empty if they do. */
+export function standingOf(details: Details, own: string[]) {
+  if (details.cancelled) return 'CANCELLED';
+  const answer = isForeign(details, own) && selfIn(details, own)?.answer;
+  return answer && answer !== 'ACCEPTED' ? answer : '';
+}
+
+/** Whether the user will not attend an event. */
+export const isOff = (details: Details, own: string[]) =>
+  ['CANCELLED', 'DECLINED', 'DELEGATED'].includes(standingOf(details, own));
+
 /** Whether the server sends mail when the user changes or deletes the event. */
 export const sendsMail = (details: Details, own: string[]) =>
   isForeign(details, own)
@@ -170,7 +234,7 @@ function writeReminders(event: Component, reminders: number[]) {
 
 function writeGuests(event: Component, guests: Address[], user: Address) {
   const person = (name: string, { name: CN, email }: Address, params = {}) =>
-    L.line(name, `mailto:${email}`, { CN, ...params });
+    L.line(name, mailto(email), { CN, ...params });
   if (!L.first(event, 'ORGANIZER') && guests.length > 0) {
     const chair = person('ATTENDEE', user, { ROLE: 'CHAIR', PARTSTAT: 'ACCEPTED' });
     const isListed = L.all(event, 'ATTENDEE').some((line) => emailOf(line) === user.email);
@@ -199,15 +263,40 @@ export function writeFields(
   if (changes.location !== undefined) L.replace(event, 'X-APPLE-STRUCTURED-LOCATION');
   if (changes.busy !== undefined)
     L.setValue(event, 'TRANSP', changes.busy ? 'OPAQUE' : 'TRANSPARENT');
+  if (changes.isPrivate !== undefined)
+    L.replace(event, 'CLASS', ...(changes.isPrivate ? [L.line('CLASS', 'PRIVATE')] : []));
   if (changes.span && !L.same(changes.span, readSpan(event, zones))) writeSpan(event, changes.span);
   if (changes.reminders) writeReminders(event, changes.reminders);
   if (changes.guests) writeGuests(event, changes.guests, user);
 }
 
+/** An attendee's answer. `delegate` goes with the answer DELEGATED. */
+export type Reply = Pick<Person, 'answer'> & Partial<Pick<Person, 'comment' | 'delegate'>>;
+
 /** Sets the answer of the attendees whose address passes a test. */
-export function writeAnswer(event: Component, is: (email: string) => boolean, answer: Answer) {
-  const params = { PARTSTAT: answer, RSVP: answer === 'NEEDS-ACTION' ? 'TRUE' : '' };
+export function writeAnswer(event: Component, is: (email: string) => boolean, reply: Reply) {
+  const params = {
+    PARTSTAT: reply.answer,
+    RSVP: reply.answer === 'NEEDS-ACTION' ? 'TRUE' : '',
+    [COMMENT]: reply.comment,
+    'DELEGATED-TO': reply.delegate && mailto(reply.delegate),
+  };
   event.lines = event.lines.map((line) =>
     line.name === 'ATTENDEE' && is(emailOf(line)) ? L.changed(line, params) : line,
   );
+}
+
+/** Adds an attendee who is missing. `through` has the group, or the attendee who has delegated. */
+export function addAttendee(
+  event: Component,
+  { name, email }: Address,
+  through: Partial<Pick<Person, 'group' | 'delegator'>>,
+) {
+  if (L.all(event, 'ATTENDEE').some((line) => emailOf(line) === email)) return;
+  const params = {
+    ...{ CN: name, PARTSTAT: 'NEEDS-ACTION', RSVP: 'TRUE' },
+    MEMBER: through.group && mailto(through.group),
+    'DELEGATED-FROM': through.delegator && mailto(through.delegator),
+  };
+  event.lines.push(L.line('ATTENDEE', mailto(email), params));
 }

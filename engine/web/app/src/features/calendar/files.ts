@@ -1,9 +1,9 @@
 // iCalendar files, which hold many objects, while a calendar stores one for each UID.
 
+import * as Dav from '@/dav/client';
 import * as L from '@/dav/lines';
 import type { Component } from '@/dav/lines';
-import { randomUuid } from '@/random';
-import { newCalendar } from './event';
+import { newCalendar, startOf } from './event';
 
 const KINDS = ['VEVENT', 'VTODO', 'VJOURNAL'];
 
@@ -19,17 +19,19 @@ const zonesByName = (calendars: Component[]) =>
       .map((zone) => [L.textOf(zone, 'TZID'), zone]),
   );
 
-/** One object for each UID, with the zones that it uses and without METHOD (RFC 4791 §4.1). */
+/**
+ * One object for each UID and for each item that has none, with the zones that it uses and without
+ * METHOD (RFC 4791 §4.1).
+ */
 export function splitFile(text: string): Component[] {
   const calendars = L.parse(text).filter(({ name }) => name === 'VCALENDAR');
   const zones = zonesByName(calendars);
-  const byUid = new Map<string, Component[]>();
+  const byUid = new Map<string | Component, Component[]>();
   for (const item of calendars.flatMap(({ children }) => children)) {
     if (!KINDS.includes(item.name)) continue;
-    if (!L.valueOf(item, 'UID')) L.setValue(item, 'UID', randomUuid());
-    if (!L.first(item, 'DTSTAMP')) L.setValue(item, 'DTSTAMP', L.stamp());
-    const items = byUid.get(L.valueOf(item, 'UID')) ?? [];
-    byUid.set(L.valueOf(item, 'UID'), items);
+    const key = L.valueOf(item, 'UID') || item;
+    const items = byUid.get(key) ?? [];
+    byUid.set(key, items);
     items.push(item);
   }
   return [...byUid.values()].map((items) => {
@@ -51,4 +53,42 @@ export function joinFile(name: string, calendars: Component[]) {
   const file = { ...newCalendar(), children: [...zones.values(), ...items] };
   L.setText(file, 'X-WR-CALNAME', name);
   return L.serialize(file);
+}
+
+/** Whether the preview of an import would lack the object's UID or its date. */
+const isUnreadable = ({ children }: Component) =>
+  children.some(
+    (item) =>
+      KINDS.includes(item.name) &&
+      (!L.valueOf(item, 'UID') || (L.first(item, 'DTSTART') && !startOf(item))),
+  );
+
+/** Files with the objects, each of at most `maxBytes` unless one object alone has more. */
+function batches(objects: Component[], maxBytes: number) {
+  const groups: Component[][] = [];
+  let room = 0;
+  for (const object of objects) {
+    const size = new Blob([L.serialize(object)]).size;
+    if (size > room) [groups[groups.length], room] = [[], maxBytes];
+    groups[groups.length - 1].push(object);
+    room -= size;
+  }
+  return groups.map((group) => joinFile('', group));
+}
+
+/**
+ * The objects of a file, after the server has repaired those that the page cannot read. One that is
+ * beyond repair stays as it is, so that storing it reports the reason.
+ */
+export async function readFile(text: string, maxBytes: number) {
+  const objects = splitFile(text);
+  const parts = [objects.filter((object) => !isUnreadable(object))];
+  for (const batch of batches(objects.filter(isUnreadable), maxBytes)) {
+    const repaired = await Dav.repair(batch, 'utf-8').catch((error: unknown) => {
+      if (Dav.hasCode(error, 'dav-invalid') || Dav.hasCode(error, 'too-large')) return batch;
+      throw error;
+    });
+    parts.push(splitFile(repaired));
+  }
+  return parts.flat();
 }

@@ -2,9 +2,9 @@
 
 import * as T from './time';
 
-export const VIEWS = ['day', 'week', 'month', 'agenda'] as const;
+export const VIEWS = ['day', 'week', 'month', 'agenda', 'tasks'] as const;
 export type View = (typeof VIEWS)[number];
-const DAYS = { day: 1, week: 7, month: 42, agenda: 30 };
+const DAYS = { day: 1, week: 7, month: 42, agenda: 30, tasks: 1 };
 
 /** The end is exclusive. `firstDay` begins the week; Sunday is 0. */
 export function periodOf(view: View, day: number, firstDay: number) {

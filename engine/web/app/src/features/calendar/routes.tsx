@@ -1,4 +1,4 @@
-import { hasMailbox, type Screen } from '@/app';
+import { hasMailbox, type Screen, type Slots } from '@/app';
 
 export default [
   {
@@ -9,3 +9,5 @@ export default [
     webmail: true,
   },
 ] satisfies Screen[];
+
+export const slots = { background: () => import('./ReminderHost') } satisfies Slots;

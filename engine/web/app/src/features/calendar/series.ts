@@ -1,7 +1,8 @@
 // Changes to a calendar object: a single event, or a series with its exceptions.
 //
 // A series is kept in local time with a TZID, so it keeps its time of day across clock changes.
-// No function changes the object that it is given.
+// No function changes the object that it is given. The server decides which changes the guests are
+// told of, and which need a new answer.
 
 import * as L from '@/dav/lines';
 import type { Component } from '@/dav/lines';
@@ -80,7 +81,7 @@ export function scopesFor(target: Target, changes: Changes = {}): Scope[] {
   const isOwn = !E.isForeign(E.readEvent(master, zones), target.user.addresses);
   const isLater = zones.like(target.recurrenceId, first).wall > first.wall;
   const wide: Scope[] = isOwn && isLater ? ['later', 'all'] : ['all'];
-  if (changes.repeat) return wide;
+  if (changes.repeat || changes.isPrivate !== undefined) return wide;
   const { frequency, weekdays } = repeatOf(target);
   const shown = E.readSpan(occurrenceOf(target) as Component, zones).start;
   const start = changes.span?.start ?? shown;
@@ -251,7 +252,12 @@ function continuation(original: Target, listed: Time[]): Target {
   }
   E.writeSpan(master, E.spanFrom(cut, span, zones));
   const uid = randomUuid();
-  for (const event of E.eventsOf(target.calendar)) L.setValue(event, 'UID', uid);
+  const isGuest = (email: string) => !E.isSelf(email, target.user.addresses);
+  for (const event of E.eventsOf(target.calendar)) {
+    L.setValue(event, 'UID', uid);
+    // For the guests, this is a new invitation.
+    E.writeAnswer(event, isGuest, { answer: 'NEEDS-ACTION' });
+  }
   return target;
 }
 
@@ -272,12 +278,7 @@ export function change(original: Target, changes: Changes, scope: Scope, listed:
     const rest = keepsCount ? { repeat: { ...repeat, count: repeatOf(target).count } } : {};
     changeAll(target, edited, { ...changes, ...rest });
   }
-  const isRescheduled = Boolean(changes.span ?? changes.repeat);
-  for (const event of isRescheduled ? (scope === 'this' ? [edited] : E.eventsOf(calendar)) : []) {
-    E.writeAnswer(event, (email) => !user.addresses.includes(email), 'NEEDS-ACTION');
-  }
-  const raise = isRescheduled || Boolean(changes.guests ?? changes.location);
-  finish(target, original.calendar, { raise });
+  finish(target, original.calendar, { raise: Boolean(changes.span ?? changes.repeat) });
   return scope === 'later' ? [endBefore(original), calendar] : [calendar];
 }
 
@@ -304,12 +305,10 @@ export function create(fields: E.Fields, repeat: R.Repeat, user: User) {
   return created;
 }
 
-/** Sets the answer of the attendees with these addresses. */
-export function answer(original: Target, addresses: string[], given: E.Answer, scope: Scope) {
+/** Returns the object after `edit` has changed the occurrence, or else each of its events. */
+export function editing(original: Target, scope: Scope, edit: (event: Component) => void) {
   const target = copyOf(original);
   const events = scope === 'this' ? [ensureOverride(target)] : E.eventsOf(target.calendar);
-  for (const event of events) {
-    if (event) E.writeAnswer(event, (email) => addresses.includes(email), given);
-  }
+  for (const event of events) if (event) edit(event);
   return target.calendar;
 }

@@ -3,11 +3,11 @@
 // A "wall" number is a local date and time, counted in milliseconds as if it were UTC. Days can be
 // added to it without regard to clock changes. An "instant" is real milliseconds since 1970.
 
-import { line, param, stamp, type Line } from '@/dav/lines';
+import { DAY, HOUR, MINUTE, stamp } from '@/dav/clock';
+import { line, param, type Line } from '@/dav/lines';
 
-export const MINUTE = 60_000;
-export const HOUR = 60 * MINUTE;
-export const DAY = 24 * HOUR;
+export { DAY, HOUR, MINUTE };
+
 /** In the order of `getUTCDay`. */
 export const WEEKDAYS = ['SU', 'MO', 'TU', 'WE', 'TH', 'FR', 'SA'];
 

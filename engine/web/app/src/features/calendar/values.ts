@@ -16,13 +16,16 @@ export interface Values extends Omit<Fields, 'span' | 'guests'> {
   guests: string[];
   repeat: Repeat;
   calendar: string;
+  /** The address that the user has chosen to invite from, or empty. */
+  organizer: string;
 }
 
 export function toValues(fields: Fields, repeat: Repeat, calendar: string, zone: string): Values {
-  const { title, location, notes, reminders, busy, span } = fields;
+  const { title, location, notes, reminders, busy, isPrivate, span } = fields;
   const allDay = span.start.isDate;
   return {
-    ...{ title, location, notes, reminders, busy, repeat, calendar, allDay },
+    ...{ title, location, notes, reminders, busy, isPrivate, repeat, calendar, allDay },
+    organizer: '',
     startDay: T.isoDay(span.start.wall),
     startTime: allDay ? '09:00' : T.isoClock(span.start.wall),
     endDay: T.isoDay(span.end.wall - (allDay ? T.DAY : 0)),
@@ -39,11 +42,11 @@ export const wallsOf = (v: Values) =>
     : [T.wallOf(v.startDay, v.startTime), T.wallOf(v.endDay, v.endTime)];
 
 export function toFields(values: Values): Fields & { repeat: Repeat } {
-  const { title, location, notes, reminders, busy } = values;
+  const { title, location, notes, reminders, busy, isPrivate } = values;
   const [from, to] = wallsOf(values);
   const emails = new Set(values.guests.map((email) => email.toLowerCase()));
   return {
-    ...{ title, location, notes, reminders, busy },
+    ...{ title, location, notes, reminders, busy, isPrivate },
     span: spanOf(from, to, values.allDay, values.zone),
     guests: [...emails].map((email) => ({ name: '', email })),
     repeat: suited(values.repeat, from),

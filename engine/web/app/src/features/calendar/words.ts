@@ -1,6 +1,6 @@
 // Times, rules and reminders in the user's language.
 
-import type { Collection } from '@/dav/client';
+import { isOwn, type Collection } from '@/dav/client';
 import { useFormat, useT, type Format, type Translate } from '@/i18n';
 import { useMemo } from 'react';
 import type { Repeat } from './rule';
@@ -18,7 +18,12 @@ export const COLORS = {
   grey: '#7a8394',
 };
 
-export const colorOf = ({ color }: Collection) => color || COLORS.blue;
+/** Without a colour of its own, somebody else's calendar still differs from the user's first. */
+export function colorOf(calendar: Collection) {
+  const [own, ...others] = Object.values(COLORS);
+  const sum = [...calendar.id].reduce((all, one) => all + one.charCodeAt(0), 0);
+  return calendar.color || (isOwn(calendar) ? own : others[sum % others.length]);
+}
 
 /** A day that was a Sunday. */
 const SUNDAY = Date.UTC(2023, 0, 1);
@@ -30,7 +35,7 @@ function firstWeekday(locale: string) {
   return (week?.firstDay ?? (/^en(-US|-CA)?$/.test(locale) ? 7 : 1)) % 7;
 }
 
-function createWords(t: Translate, f: Format) {
+export function createWords(t: Translate, f: Format) {
   const format = (options: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat(f.locale, { ...options, timeZone: 'UTC' });
   const date = { weekday: 'long', day: 'numeric', month: 'long', year: 'numeric' } as const;
@@ -48,16 +53,19 @@ function createWords(t: Translate, f: Format) {
       ...{ day: T.dayOfMonth(start), nth: T.weekOfMonth(start) },
       weekday: weekday(T.weekdayOf(start)),
     });
+  /** The text of a span, and apart from it an end that should stay on one line. */
+  const spanParts = (from: number, to: number, isDate: boolean) => {
+    if (isDate) return [day.formatRange(from, Math.max(from, to - T.DAY)), ''];
+    if (to - T.midnight(from) > T.DAY) return [`${moment.format(from)} – `, moment.format(to)];
+    const times = [...new Set([from, to])].map((each) => clock.format(each));
+    return [`${day.format(from)}, `, times.join(' – ')];
+  };
   return {
     ...{ format, firstDay, week, weekday, monthly, locale: f.locale },
     day: (wall: number) => day.format(wall),
     clock: (wall: number) => clock.format(wall),
-    span(from: number, to: number, isDate: boolean) {
-      if (isDate) return day.formatRange(from, Math.max(from, to - T.DAY));
-      if (to - T.midnight(from) > T.DAY) return `${moment.format(from)} – ${moment.format(to)}`;
-      const times = [...new Set([from, to])].map((each) => clock.format(each));
-      return `${day.format(from)}, ${times.join(' – ')}`;
-    },
+    spanParts,
+    span: (from: number, to: number, isDate: boolean) => spanParts(from, to, isDate).join(''),
     repeat({ frequency, interval, weekdays, monthly: kind, count, until }: Repeat, start: number) {
       if (frequency === 'OTHER' || frequency === '') return t('calendar-repeat-other');
       const days = weekdays.length > 0 ? weekdays : [T.weekdayOf(start)];

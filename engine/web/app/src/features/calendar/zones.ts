@@ -178,10 +178,10 @@ export function defineZone(zone: string, year: number): Component {
   return { name: 'VTIMEZONE', lines: [L.line('TZID', zone)], children };
 }
 
-/** Adds a VTIMEZONE for each IANA zone that events use and that lacks one or predates its own. */
+/** Adds a VTIMEZONE for each IANA zone that events or tasks use and that lacks one or predates its own. */
 export function defineZones(calendar: Component) {
   const years = new Map<string, number>();
-  for (const line of L.childrenOf(calendar, 'VEVENT').flatMap(({ lines }) => lines)) {
+  for (const line of calendar.children.flatMap(({ lines }) => lines)) {
     const time = L.param(line, 'TZID') ? T.readTime(line) : undefined;
     if (time) years.set(time.zone, Math.min(T.yearOf(time.wall), years.get(time.zone) ?? Infinity));
   }

@@ -1,7 +1,7 @@
 // What has become of a sent message, for each of its recipients.
 
 import { useFormat, useT } from '@/i18n';
-import { onChange, ref, request, type GetResponse } from '@/jmap';
+import { accountOf, onChange, ref, request, type GetResponse } from '@/jmap';
 import { Alert, Button, type Tone } from '@/ui';
 import { Check, CheckCheck, CircleAlert, Clock, type LucideIcon } from 'lucide-react';
 import { useEffect, useState } from 'react';
@@ -66,7 +66,11 @@ function useSubmission(emailId: string) {
       pause = Math.min(1.5 * pause, POLL_MS.max);
     };
     void read();
-    const unsubscribe = onChange(['EmailSubmission'], () => void read());
+    const unsubscribe = onChange(
+      ['EmailSubmission'],
+      (changed) => void (changed === accountOf(emailId) && read()),
+      { shared: true },
+    );
     return () => (latest++, clearTimeout(timer), unsubscribe());
   }, [emailId]);
   return found?.emailId === emailId ? found : undefined;

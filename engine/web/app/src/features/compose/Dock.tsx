@@ -103,10 +103,14 @@ export default function Dock({ account }: { account: string }) {
   const entries = undoables.use().filter(({ submission }) => !stopped.includes(submission.id));
   const [dock, setDock] = useState<HTMLElement | null>(null);
   useEffect(() => {
-    const follow = () => compositions.get().forEach((one) => one.follow());
+    const follow = (changed?: string) => {
+      for (const one of compositions.get())
+        if ((changed ?? one.account) === one.account) one.follow();
+    };
+    const reload = (changed: string) => void reloadIdentities(changed).catch(() => undefined);
     const stops = [
-      onChange(['Identity'], () => void reloadIdentities().catch(() => undefined)),
-      onChange(['Email'], follow),
+      onChange(['Identity'], reload, { shared: true }),
+      onChange(['Email'], follow, { shared: true }),
     ];
     follow();
     void restore(account);

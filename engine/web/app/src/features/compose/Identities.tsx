@@ -105,7 +105,7 @@ function IdentityDialog({ identity, view, onSaved, onClose }: DialogProps) {
 
 export function Identities() {
   const t = useT();
-  const query = useQuery({ queryKey: ['identities'], queryFn: getIdentities });
+  const query = useQuery({ queryKey: ['identities'], queryFn: () => getIdentities() });
   const [edited, setEdited] = useState<{ identity?: Identity; view: Window }>();
   const edit = async (identity?: Identity) => setEdited({ identity, view: await inertWindow() });
   const remove = async ({ id, email, images }: Identity) => {

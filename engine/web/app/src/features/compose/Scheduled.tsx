@@ -22,12 +22,12 @@ interface Held {
   envelope: { mailFrom: { parameters?: { HOLDFOR?: string } | null }; rcptTo: { email: string }[] };
 }
 
-async function readHeld() {
+async function readHeld(accountId: string) {
   const query = { filter: { undoStatus: 'pending' }, sort: [{ property: 'sentAt' }] };
   const properties = ['emailId', 'sendAt', 'envelope', 'deliveryStatus'];
   const emailIds = ref(1, 'EmailSubmission/get', '/list/*/emailId');
   const results = await request([
-    ['EmailSubmission/query', { ...query, limit: LISTED_MAX }],
+    ['EmailSubmission/query', { accountId, ...query, limit: LISTED_MAX }],
     ['EmailSubmission/get', { '#ids': ref(0, 'EmailSubmission/query', '/ids'), properties }],
     ['Email/get', { '#ids': emailIds, properties: ['subject'] }],
   ]);
@@ -45,7 +45,7 @@ async function readHeld() {
 
 type Entry = Awaited<ReturnType<typeof readHeld>>[number];
 
-export function Scheduled() {
+export function Scheduled({ account }: { account: string }) {
   const [t, f] = [useT(), useFormat()];
   const [entries, setEntries] = useState<Entry[]>([]);
   useEffect(() => {
@@ -53,13 +53,17 @@ export function Scheduled() {
     const read = async () => {
       const number = ++latest;
       // After an outage, the event stream asks for another reading.
-      const list = await readHeld().catch(() => undefined);
+      const list = await readHeld(account).catch(() => undefined);
       if (list && number === latest) setEntries(list);
     };
     void read();
-    const unsubscribe = onChange(['EmailSubmission', 'Email'], () => void read());
+    const unsubscribe = onChange(
+      ['EmailSubmission', 'Email'],
+      (changed) => void (changed === account && read()),
+      { shared: true },
+    );
     return () => (latest++, unsubscribe());
-  }, []);
+  }, [account]);
   const cancel = async ({ id, emailId, email }: Entry) => {
     await cancelSubmission(id);
     if (email) compose({ mode: 'draft', emailId });

@@ -5,9 +5,9 @@ import { Device } from '@/features/offline/Device';
 import { useT } from '@/i18n';
 import { Button, Card, Grid, IconButton, Loaded, Page, Row, Select, Switch, toast } from '@/ui';
 import { X } from 'lucide-react';
-import { useState } from 'react';
 import { Identities } from './Identities';
 import { Labels } from './Labels';
+import { Notifications } from './Notifications';
 import './settings.css';
 import { getMailSettings, saveMailSettings, useMailSettingsQuery } from './settings';
 import type { MailSettings } from './settings';
@@ -56,7 +56,10 @@ function Reading({ settings }: { settings: MailSettings }) {
         value={settings.conversations}
         onChange={(conversations) => save({ conversations })}
       />
-      <Notifications isOn={settings.notifications} />
+      <Notifications
+        isOn={settings.notifications}
+        save={(notifications) => save({ notifications })}
+      />
       <Switch
         label={t('mail-settings-trash')}
         help={t('mail-settings-trash-help')}
@@ -64,32 +67,6 @@ function Reading({ settings }: { settings: MailSettings }) {
         onChange={(emptyTrashAtSignOut) => save({ emptyTrashAtSignOut })}
       />
     </Card>
-  );
-}
-
-/** The setting is the account's, but each browser must also give its permission. */
-function Notifications({ isOn }: { isOn: boolean }) {
-  const [t, save] = [useT(), useSave()];
-  const isOffered = 'Notification' in window;
-  const [permission, setPermission] = useState(isOffered ? Notification.permission : 'denied');
-  const ask = async () => isOffered && setPermission(await Notification.requestPermission());
-  const help =
-    isOn && permission === 'denied' ? (
-      t('mail-settings-notifications-denied')
-    ) : isOn && permission === 'default' ? (
-      <Button small onPress={ask}>
-        {t('mail-settings-notifications-allow')}
-      </Button>
-    ) : (
-      t('mail-settings-notifications-help')
-    );
-  return (
-    <Switch
-      label={t('mail-settings-notifications')}
-      help={help}
-      value={isOn}
-      onChange={(notifications) => Promise.all([notifications && ask(), save({ notifications })])}
-    />
   );
 }
 

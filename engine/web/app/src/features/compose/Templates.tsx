@@ -11,7 +11,7 @@ import { useState } from 'react';
 import type { Composition } from './composition';
 import { BODY_ARGUMENTS, contentOf } from './content';
 import { parser } from './desk';
-import { cidUrl, toContent, type Draft } from './draft';
+import { attachmentsIn, cidUrl, toContent, type Draft } from './draft';
 import { parseBody, SIGNATURE_CLASS } from './html';
 import { addToLibrary, listTemplates } from './library';
 
@@ -56,7 +56,8 @@ async function saveTemplate(composition: Composition, subject: string) {
   );
   const lost = attachments.find(({ blobId }) => !blobId);
   if (lost) throw new Error(translate('compose-attachment-lost', { name: lost.name }));
-  const content = toContent(parser.get(), { ...draft, body, attachments });
+  const own = await attachmentsIn('', attachments);
+  const content = toContent(parser.get(), { ...draft, body, attachments: own });
   await addToLibrary('template', { ...content, from: [draft.from], subject });
   const replaced = templates.filter((one) => one.subject === subject);
   if (replaced.length === 0) return;

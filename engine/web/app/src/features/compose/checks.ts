@@ -1,7 +1,7 @@
 // What stands between Send and the server: the questions before, and the explanation of a refusal.
 
 import { errorText, translate, type Format } from '@/i18n';
-import { JmapError, knownSession } from '@/jmap';
+import { accountOf, JmapError, knownSession, maySendFrom } from '@/jmap';
 import { confirm } from '@/ui';
 import { isValid } from './addresses';
 import { allRecipients, isSignatureImage, mentionsAttachment, type Draft } from './draft';
@@ -17,8 +17,14 @@ export function refusedRecipients(error: unknown): string[] {
 }
 
 /** Explains why a draft was not saved or not sent. */
-export function explain(error: unknown, draft: Pick<Draft, 'from'>, f: Format): string {
+export function explain(
+  error: unknown,
+  draft: Pick<Draft, 'from'> & Partial<Draft>,
+  f: Format,
+): string {
   if (!(error instanceof JmapError)) return errorText(error);
+  if (!maySendFrom(accountOf(draft.identityId)))
+    return translate('compose-revoked', { address: draft.from.email });
   const { type, description: reason, details } = error;
   switch (type) {
     case 'invalidRecipients':
@@ -35,7 +41,7 @@ export function explain(error: unknown, draft: Pick<Draft, 'from'>, f: Format): 
       });
     }
     case 'overQuota':
-      return translate('compose-over-quota');
+      return translate(accountOf(draft.identityId) ? 'compose-shared-full' : 'compose-over-quota');
     case 'tooManyRecipients':
       return translate('compose-too-many-recipients', { max: Number(details.maxRecipients) });
     case 'forbiddenFrom':

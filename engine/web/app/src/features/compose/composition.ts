@@ -5,14 +5,15 @@
 // - The browser has a copy until the server is known to have everything.
 // - The copy records a submission before it is requested. From then on the draft cannot change, and
 //   only that same submission is repeated, until the server has accepted or refused it.
+// - All versions are in one account. A sender of another account needs another composition.
 // - After a conflict the text becomes a draft of its own, and is not sent before the user was told.
 
 import { errorText, translate } from '@/i18n';
-import { JmapError, uploadBlob, type Address } from '@/jmap';
+import { accountOf, JmapError, maySendFrom, uploadBlob, type Address } from '@/jmap';
 import { randomId } from '@/random';
 import { createStore, forget } from '@/store';
 import { cidUrl, localDate, RECIPIENT_FIELDS, recipients, storedParts, toEmail } from './draft';
-import type { Attachment, Draft } from './draft';
+import { attachmentsIn, type Attachment, type Draft } from './draft';
 import { writeLocal } from './local';
 import { newMessageId } from './messageIds';
 import { isTransient, retrying, type Submission } from './submission';
@@ -83,6 +84,11 @@ export class Composition {
 
   get draft() {
     return this.state.get().draft;
+  }
+
+  /** The account of its sender, which keeps its versions. */
+  get account() {
+    return accountOf(this.draft.identityId);
   }
 
   get isDirty() {
@@ -172,7 +178,7 @@ export class Composition {
       this.set({ uploads: { ...this.state.get().uploads, [key]: share } });
     const upload = async () => {
       try {
-        const options = { onProgress, signal: controller.signal };
+        const options = { account: this.account, onProgress, signal: controller.signal };
         const { blobId } = await retrying(() => uploadBlob(file, options));
         if (this.phase === 'done') return;
         this.change({
@@ -257,6 +263,7 @@ export class Composition {
 
   /** Creates a version, and makes it the current one. */
   private async create(draft: Draft, sentAt?: Date) {
+    const stored = { ...draft, attachments: await attachmentsIn(this.account, draft.attachments) };
     const date = sentAt ?? (this.savedAt ??= new Date());
     const [before, second] = [this.history, Math.floor(date.getTime() / 1000)];
     // The server may act although no response arrives, and even after a later request.
@@ -264,7 +271,7 @@ export class Composition {
       this.history = { ...before, attempts: appended(before.attempts, second) };
     }
     this.keepCopy();
-    const email = { ...toEmail(this.owner.view, draft, sentAt), sentAt: localDate(date) };
+    const email = { ...toEmail(this.owner.view, stored, sentAt), sentAt: localDate(date) };
     const version = await createVersion(email, draft, before);
     const found = version.survey.own.map(({ id }) => id).filter((id) => !before.ids.includes(id));
     this.history = { ...before, ids: appended(before.ids, ...found, version.id) };
@@ -340,6 +347,29 @@ export class Composition {
     this.owner.onDone(this);
   }
 
+  /**
+   * Ends in favour of the composition that `replace` makes of its draft. The versions are destroyed
+   * only if the successor, which copies their files, could be saved.
+   */
+  async handOver(replace: (draft: Draft) => Promise<Composition>) {
+    if (this.phase !== 'editing') return;
+    this.set({ phase: 'closing', problem: undefined });
+    await this.inTurn(async () => {
+      let successor;
+      try {
+        await this.uploaded();
+        successor = await replace(this.draft);
+      } catch (error) {
+        return this.fail('save', error);
+      }
+      successor.keepCopy();
+      this.abandon();
+      await successor.save();
+      if (!successor.emailIds.length || !this.emailIds.length || !maySendFrom(this.account)) return;
+      await destroyVersions(await findVersions(this.draft, this.history), this.draft);
+    });
+  }
+
   /** Saves and ends. Returns false, and stays open, if the draft could not be saved. */
   async close(): Promise<boolean> {
     if (this.phase !== 'editing') return this.inTurn(async () => this.phase === 'done');
@@ -366,7 +396,8 @@ export class Composition {
     this.uploads.forEach(({ controller }) => controller.abort());
     await this.inTurn(async () => {
       try {
-        if (!this.isUntouched) {
+        // The versions in an account that is no longer shared are out of reach.
+        if (!this.isUntouched && maySendFrom(this.account)) {
           await destroyVersions(await findVersions(this.draft, this.history), this.draft);
         }
         this.abandon();
@@ -423,7 +454,9 @@ export class Composition {
       outcome = await retrying(() => submit(this.draft, sending));
     } catch (error) {
       if (this.phase === 'done') return;
-      return this.set({ phase: 'unconfirmed', problem: { step: 'send', error } });
+      // Once the right to send has gone, no repetition can succeed.
+      if (error instanceof JmapError && !maySendFrom(this.account)) outcome = error;
+      else return this.set({ phase: 'unconfirmed', problem: { step: 'send', error } });
     }
     this.sending = undefined;
     if (outcome instanceof JmapError) {

@@ -7,14 +7,15 @@ import { SIGNED_OUT } from '@/app';
 import { recordRecipients } from '@/features/contacts/recipients';
 import { inertWindow } from '@/features/mail/sanitize';
 import { translate, type Format } from '@/i18n';
-import { getSession, jmap } from '@/jmap';
+import { accountOf, getMailboxes, getSession, jmap, maySendFrom, sharedAccounts } from '@/jmap';
 import { createStore, forget } from '@/store';
 import { toast } from '@/ui';
 import { distinct } from './addresses';
 import { Composition, type Copy } from './composition';
-import { allRecipients, getIdentities, type Draft, type Identity } from './draft';
+import { allRecipients, getIdentities, withIdentity, type Draft, type Identity } from './draft';
 import { FIELDS, focusBefore } from './earlyText';
 import { localKeys, lock, newKey, readLocal } from './local';
+import { newMessageId } from './messageIds';
 import { prepare, readDraft } from './prepare';
 import { replySlot } from './ReplySlot';
 import { compose, type ComposeRequest, type Source } from './requests';
@@ -38,15 +39,28 @@ export const wantsFocus = createStore<Composition | undefined>(undefined);
 /** The composer that is a window. */
 export const active = createStore<Composition | undefined>(undefined);
 export const undoables = createStore<Undoable[]>([]);
+/** Those of all accounts that have been read, the user's own first. */
 export const identities = createStore<Identity[]>([]);
 /** The window in which HTML is parsed. It is set before the first composer opens. */
 export const parser = createStore<Window>(window);
 
 const openers = new WeakMap<Composition, Element | null>();
 
-export async function reloadIdentities() {
-  identities.set(await getIdentities());
-  return identities.get();
+const identitiesOf = (account: string) =>
+  identities.get().filter(({ id }) => accountOf(id) === account);
+
+export async function reloadIdentities(account: string) {
+  const list = maySendFrom(account) ? await getIdentities(account) : [];
+  const others = identities.get().filter(({ id }) => accountOf(id) !== account);
+  identities.set(account ? [...others, ...list] : [...list, ...others]);
+  return list;
+}
+
+/** Reads the further senders that a composer offers, which does not wait for them. */
+function loadOtherIdentities(first: string) {
+  for (const account of ['', ...(sharedAccounts.get()?.keys() ?? [])]) {
+    if (account !== first) void reloadIdentities(account).catch(() => undefined);
+  }
 }
 
 function mark(source: Source | undefined, value: true | null) {
@@ -111,7 +125,11 @@ export function show(composition: Composition) {
 }
 
 const read = (emailId: string) =>
-  readDraft(emailId, { view: parser.get(), identities: identities.get(), composeHtml: true });
+  readDraft(emailId, {
+    view: parser.get(),
+    identities: identitiesOf(accountOf(emailId)),
+    composeHtml: true,
+  });
 
 function add(key: string, copy: Copy, release: (() => void) | null) {
   const onDone = (done: Composition) => {
@@ -124,6 +142,30 @@ function add(key: string, copy: Copy, release: (() => void) | null) {
   compositions.set([...compositions.get(), composition]);
   composition.follow();
   return composition;
+}
+
+/** Changes the sender. For one of another account, the draft moves to that account. */
+export async function changeSender(composition: Composition, user: string, next: Identity) {
+  const changes = (draft: Draft) => {
+    const current = identities.get().find(({ id }) => id === draft.identityId);
+    return withIdentity(parser.get(), draft, current, next);
+  };
+  if (accountOf(next.id) === composition.account)
+    return composition.edit(changes(composition.draft));
+  await composition.handOver(async (old) => {
+    const key = newKey(user);
+    const draft = {
+      ...old,
+      ...changes(old),
+      messageId: newMessageId(next.email),
+      origin: undefined,
+    };
+    const copy = { draft, history: { ids: [], attempts: [] }, isDirty: true };
+    const successor = add(key, copy, await lock(key));
+    if (active.get() === composition) active.set(successor);
+    show(successor);
+    return successor;
+  });
 }
 
 /** The composer that already has the draft, or the same answer to the same message. */
@@ -146,11 +188,24 @@ function widenReply({ answers, to, cc }: Draft) {
 }
 
 /** Without a connection, a new message can still be written with the identities that are known. */
-const currentIdentities = () =>
-  reloadIdentities().catch((error: unknown) => {
-    if (identities.get().length === 0) throw error;
-    return identities.get();
+const currentIdentities = (account: string) =>
+  reloadIdentities(account).catch((error: unknown) => {
+    if (identitiesOf(account).length === 0) throw error;
+    return identitiesOf(account);
   });
+
+/** A message is written in the account that it concerns if the user may, and else in their own. */
+async function sendingAccount(request: ComposeRequest) {
+  if (request.mode === 'mailto') return '';
+  const account =
+    request.mode === 'new'
+      ? (request.account ?? '')
+      : accountOf('emailId' in request ? request.emailId : request.emailIds[0]);
+  if (account) await getMailboxes(account);
+  if (maySendFrom(account)) return account;
+  if (request.mode === 'draft') throw new Error(translate('compose-not-shared'));
+  return '';
+}
 
 export async function open(
   request: ComposeRequest,
@@ -169,12 +224,14 @@ export async function open(
   }
   if (present && present.phase !== 'editing') throw new Error(translate('compose-is-leaving'));
   if (present) return show(present);
+  const sender = await sendingAccount(request);
   const [view, own, { composeHtml }] = await Promise.all([
     inertWindow(),
-    currentIdentities(),
+    currentIdentities(sender),
     getMailSettings(),
   ]);
   parser.set(view);
+  loadOtherIdentities(sender);
   const draft = await prepare(request, { view, identities: own, composeHtml, format });
   const key = newKey(account);
   const release = await lock(key);
@@ -194,6 +251,10 @@ export async function open(
 async function stillOpen(copy: Copy): Promise<Copy | null> {
   const { draft, history, isDirty, sending } = copy;
   if (sending && Date.now() - sending.since < RESUME_MAX_MS) return copy;
+  const account = accountOf(draft.identityId);
+  if (account) await getSession();
+  // Words that the server lacks can still be sent from another address.
+  if (!maySendFrom(account)) return isDirty || sending ? copy : null;
   if (sending ? await isSubmitted(sending.emailId) : isDirty) return copy;
   const { own } = await findVersions(draft, history);
   return own.some(({ id }) => id === history.ids.at(-1)) ? { ...copy, sending: undefined } : null;
@@ -207,8 +268,9 @@ async function restoreOne(key: string) {
     const copy = stored?.history && (await retrying(() => stillOpen(stored)));
     if (copy) {
       const [view] = await retrying(() =>
-        Promise.all([inertWindow(), getSession(), reloadIdentities()]),
+        Promise.all([inertWindow(), getSession(), reloadIdentities('')]),
       );
+      loadOtherIdentities('');
       parser.set(view);
       const composition = add(key, copy, release);
       // It must not take the words that the user is typing somewhere else.

@@ -1,6 +1,7 @@
 // A draft, and the Email object that stores it (RFC 8621 §4.6).
 
-import { downloadUrl, jmap, type Address, type GetResponse } from '@/jmap';
+import { accountOf, bareId, blobIn, downloadUrl, jmap, JmapError } from '@/jmap';
+import type { Address, GetResponse } from '@/jmap';
 import { distinct, parseAddresses } from './addresses';
 import { cleanHtml, htmlToText, parseBody, SIGNATURE_CLASS, textToHtml } from './html';
 import { listSignatures } from './library';
@@ -56,6 +57,7 @@ export interface Draft extends Record<RecipientField, Address[]> {
   receiptTo?: Address[];
   /** The further header properties that another mail program has set. */
   fields?: Record<string, string[]>;
+  /** The versions and the sent message are kept in the account of this identity. */
   identityId: string;
   from: Address;
   replyTo: Address[];
@@ -75,10 +77,10 @@ export const SIGNATURE_CID = '@signature';
 export const isSignatureImage = ({ cid }: { cid?: string }) =>
   cid?.endsWith(SIGNATURE_CID) ?? false;
 
-export async function getIdentities(): Promise<Identity[]> {
+export async function getIdentities(accountId = ''): Promise<Identity[]> {
   const [{ list }, stored] = await Promise.all([
-    jmap<GetResponse<Identity>>('Identity/get'),
-    listSignatures(),
+    jmap<GetResponse<Identity>>('Identity/get', { accountId }),
+    listSignatures(accountId),
   ]);
   const images = new Map<string, Attachment>();
   for (const { cid, name, type, size, blobId } of stored.flatMap((one) => one.attachments)) {
@@ -114,9 +116,30 @@ export function storedParts({ attachments }: Content) {
   return [...ready.filter(({ cid }) => cid), ...ready.filter(({ cid }) => !cid)];
 }
 
+/**
+ * Copies the files that are in another account, so that an email of this one can have them. Throws
+ * `blobNotFound` as the server would.
+ */
+export async function attachmentsIn(account: string, attachments: Attachment[]) {
+  const copies: Attachment[] = [];
+  for (const one of attachments)
+    copies.push({ ...one, blobId: one.blobId && (await blobIn(account, one.blobId)) });
+  const notFound = attachments.flatMap(({ blobId }, at) =>
+    blobId && !copies[at].blobId ? blobId : [],
+  );
+  if (notFound.length > 0) throw new JmapError({ type: 'blobNotFound', notFound });
+  return copies;
+}
+
+/** Colleagues read the draft of a shared account too, so it names no email outside that account. */
+function sourceHeader({ source, identityId }: Draft) {
+  const account = accountOf(identityId);
+  if (!source || (account && accountOf(source.id) !== account)) return null;
+  return `${source.keyword} ${account ? bareId(source.id) : source.id}`;
+}
+
 /** The properties of a version. `sentAt` is given for the one that is sent. */
 export function toEmail(view: Window, draft: Draft, sentAt?: Date) {
-  const { source } = draft;
   const quoted = storedParts(draft).map(({ isQuoted }) => (isQuoted ? 1 : 0));
   const orNull = <T>(list: T[]) => (list.length > 0 ? list : null);
   // A header cannot hold every text that may have been typed.
@@ -134,7 +157,7 @@ export function toEmail(view: Window, draft: Draft, sentAt?: Date) {
     subject: draft.subject.replace(/\p{Cc}+/gu, ' '),
     ...draft.fields,
     [RECEIPT_TO]: draft.receiptTo ?? null,
-    [SOURCE_HEADER]: source && !sentAt ? `${source.keyword} ${source.id}` : null,
+    [SOURCE_HEADER]: sentAt ? null : sourceHeader(draft),
     [QUOTED_HEADER]: quoted.length > 0 && !sentAt ? quoted.join(' ') : null,
     ...toContent(view, draft),
   };

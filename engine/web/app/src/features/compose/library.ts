@@ -12,8 +12,8 @@ const LISTED_MAX = 500;
 
 type Kind = 'template' | 'signature';
 
-async function list<Key extends keyof Email>(kind: Kind, properties: Key[]) {
-  const folder = (await getMailboxes()).find((one) => purposeOf(one) === 'templates');
+async function list<Key extends keyof Email>(kind: Kind, properties: Key[], account = '') {
+  const folder = (await getMailboxes(account)).find((one) => purposeOf(one) === 'templates');
   if (!folder) return [];
   const filter = {
     inMailbox: folder.id,
@@ -28,7 +28,7 @@ async function list<Key extends keyof Email>(kind: Kind, properties: Key[]) {
 }
 
 export const listTemplates = () => list('template', ['subject']);
-export const listSignatures = () => list('signature', ['attachments']);
+export const listSignatures = (account = '') => list('signature', ['attachments'], account);
 
 /** Stores a message with the given properties. Without `$draft`, no composer takes it for its own. */
 export async function addToLibrary(kind: Kind, email: object) {

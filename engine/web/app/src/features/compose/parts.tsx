@@ -1,21 +1,34 @@
 // The header fields of a composer, and its list of attachments.
 
+import { useAccess } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import { downloadUrl } from '@/jmap';
-import { Button, IconButton } from '@/ui';
+import { accountOf, downloadUrl, maySendFrom, sharedAccounts } from '@/jmap';
+import { attempt, Button, IconButton } from '@/ui';
 import { CircleAlert, FileText, X } from 'lucide-react';
 import { useId, useState } from 'react';
 import { formatAddress, isSame } from './addresses';
 import { refusedRecipients } from './checks';
 import type { Composition } from './composition';
-import { identities, parser } from './desk';
-import { RECIPIENT_FIELDS, withIdentity, type RecipientField } from './draft';
+import { changeSender, identities } from './desk';
+import { RECIPIENT_FIELDS, type RecipientField } from './draft';
 import { Recipients } from './Recipients';
+
+/** The identities to choose from. An address that a shared account has is offered only as its. */
+function useSenders(chosenId: string) {
+  sharedAccounts.use();
+  const usable = identities.use().filter(({ id }) => maySendFrom(accountOf(id)));
+  const shared = usable.filter(({ id }) => accountOf(id));
+  return usable.filter(
+    (one) =>
+      one.id === chosenId || accountOf(one.id) || !shared.some((other) => isSame(one, other)),
+  );
+}
 
 export function Header(props: { composition: Composition; onSubjectDone: () => void }) {
   const { composition } = props;
-  const [t, id, own] = [useT(), useId(), identities.use()];
+  const [t, id, { account }] = [useT(), useId(), useAccess()];
   const { draft, problem } = composition.state.use();
+  const own = useSenders(draft.identityId);
   // A field that has been shown stays, also when it is emptied.
   const [shown, setShown] = useState<RecipientField[]>(['to']);
   const [asked, setAsked] = useState<RecipientField>();
@@ -27,7 +40,7 @@ export function Header(props: { composition: Composition; onSubjectDone: () => v
     current && isSame(current, draft.from) && current.name === (draft.from.name ?? '');
   const choose = (chosen: string) => {
     const next = own.find((one) => one.id === chosen);
-    if (next) composition.edit(withIdentity(parser.get(), draft, current, next));
+    if (next) void attempt(() => changeSender(composition, account, next));
   };
   const extras = RECIPIENT_FIELDS.filter((name) => !shown.includes(name)).map((name) => (
     <Button

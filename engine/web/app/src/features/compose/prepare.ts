@@ -2,7 +2,15 @@
 
 import { FORWARD_PREFIX } from '@/features/mail/message/text';
 import { translate, type Format } from '@/i18n';
-import { fetchBlob, jmap, JmapError, mailboxByRole, uploadBlob } from '@/jmap';
+import {
+  accountOf,
+  fetchBlob,
+  getMailboxes,
+  jmap,
+  JmapError,
+  qualifiedId,
+  uploadBlob,
+} from '@/jmap';
 import type { Address, Email, GetResponse } from '@/jmap';
 import { randomId } from '@/random';
 import { distinct, formatAddress, isValid, parseMailto } from './addresses';
@@ -40,6 +48,7 @@ type Original = Email & {
 
 export interface Surroundings {
   view: Window;
+  /** Those of the account in which the draft is kept. */
   identities: Identity[];
   composeHtml: boolean;
   format: Format;
@@ -181,7 +190,9 @@ function copy(around: Basics, email: Original, isSaved: boolean): Draft {
     inReplyTo: wellFormed(email.inReplyTo),
     references: wellFormed(email.references),
     source:
-      id && (keyword === '$answered' || keyword === '$forwarded') ? { id, keyword } : undefined,
+      id && (keyword === '$answered' || keyword === '$forwarded')
+        ? { id: qualifiedId(accountOf(email.id), id), keyword }
+        : undefined,
   };
 }
 
@@ -237,7 +248,8 @@ export async function prepare(request: ComposeRequest, around: Surroundings): Pr
     const draft = copy(around, email, true);
     return { ...draft, source: request.source ?? draft.source };
   }
-  const isInSent = (await mailboxByRole('sent')).id in email.mailboxIds;
+  const folders = await getMailboxes(accountOf(emailId));
+  const isInSent = folders.some(({ id, role }) => role === 'sent' && email.mailboxIds[id]);
   const draft = mode === 'forward' ? forward(around, email) : reply(around, email, mode, isInSent);
   return { ...draft, threadId: email.threadId, answers: { mode, emailId } };
 }

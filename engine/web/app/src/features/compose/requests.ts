@@ -10,7 +10,13 @@ export interface Source {
 }
 
 export type ComposeRequest =
-  | { mode: 'new'; to?: { name?: string | null; email: string }[]; subject?: string }
+  | {
+      mode: 'new';
+      to?: { name?: string | null; email: string }[];
+      subject?: string;
+      /** The shared account to write from, if the user may. */
+      account?: string;
+    }
   | { mode: 'mailto'; url: string }
   | {
       mode: 'reply' | 'reply-all' | 'reply-list' | 'forward' | 'edit-as-new' | 'draft';

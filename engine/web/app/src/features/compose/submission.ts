@@ -3,7 +3,7 @@
 
 import { ApiError } from '@/api';
 import { translate } from '@/i18n';
-import { checked, JmapError, mailboxByRole, request, type SetResponse } from '@/jmap';
+import { accountOf, checked, JmapError, mailboxByRole, request, type SetResponse } from '@/jmap';
 import { createStore } from '@/store';
 
 /** The pauses between attempts. Together they outlast the election of a new leader. */
@@ -54,7 +54,7 @@ const CANCELLED_MAX = 50;
 /** Stops a message that the server holds. It becomes a draft, and moves to Drafts unless it `stays`. */
 export function cancelSubmission(id: string, { stays = false } = {}) {
   return retrying(async () => {
-    const drafts = await mailboxByRole('drafts');
+    const drafts = await mailboxByRole('drafts', accountOf(id));
     const patch = { ...(!stays && { mailboxIds: { [drafts.id]: true } }), 'keywords/$draft': true };
     const update = { [id]: { undoStatus: 'canceled' } };
     const results = await request([

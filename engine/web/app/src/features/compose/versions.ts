@@ -7,7 +7,7 @@
 // - A save looks for other versions after it has created its own. Of two composers that save or send
 //   at the same moment, at least one therefore notices the other.
 
-import { checked, jmap, JmapError, mailboxByRole, ref, request } from '@/jmap';
+import { accountOf, checked, jmap, JmapError, mailboxByRole, ref, request } from '@/jmap';
 import type { BodyPart, Call, Email, GetResponse, SetResponse } from '@/jmap';
 import { allRecipients, type Draft } from './draft';
 import { draftIdOf } from './messageIds';
@@ -44,9 +44,13 @@ export interface Survey {
 /** Appends to a list of a history. */
 export const appended = <T>(list: T[], ...more: T[]) => [...list, ...more].slice(-VERSIONS_MAX);
 
+const folderOf = ({ identityId }: Draft, role: 'drafts' | 'sent') =>
+  mailboxByRole(role, accountOf(identityId));
+
 /** Runs `first`, and lists the versions in the same request. A new version is not listed. */
-async function surveyAfter(first: Call[], { messageId, origin }: Draft, history: History) {
-  const [drafts, sent] = await Promise.all([mailboxByRole('drafts'), mailboxByRole('sent')]);
+async function surveyAfter(first: Call[], draft: Draft, history: History) {
+  const { messageId, origin } = draft;
+  const [drafts, sent] = await Promise.all([folderOf(draft, 'drafts'), folderOf(draft, 'sent')]);
   const [draftId, properties] = [draftIdOf(messageId), PROPERTIES];
   const any = (...conditions: object[]) => ({ operator: 'OR', conditions });
   const named = (text: string) => ({ header: ['Message-ID', text] });
@@ -94,7 +98,7 @@ export const findVersions = async (draft: Draft, history: History) =>
 
 /** Creates a version. Returns its ID, its attachments, and all other versions. */
 export async function createVersion(email: object, draft: Draft, history: History) {
-  const drafts = await mailboxByRole('drafts');
+  const drafts = await folderOf(draft, 'drafts');
   const calls: Call[] = [
     ['Email/set', { create: { draft: { ...email, mailboxIds: { [drafts.id]: true } } } }],
     ['Email/get', { ids: ['#draft'], properties: ['attachments'] }],
@@ -143,7 +147,7 @@ export interface Sending {
  * After an error the outcome is unknown.
  */
 export async function submit(draft: Draft, { emailId, hold }: Sending) {
-  const sent = await mailboxByRole('sent');
+  const sent = await folderOf(draft, 'sent');
   const envelope = {
     mailFrom: { email: draft.from.email, parameters: hold },
     rcptTo: allRecipients(draft).map(({ email }) => ({ email })),

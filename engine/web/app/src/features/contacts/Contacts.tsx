@@ -1,6 +1,7 @@
 // The contacts screen. The book or group, the search and the open contact are in the URL.
 
 import { useSearchParams } from '@/app';
+import { placesFor } from '@/dav/client';
 import { Frame } from '@/dav/Frame';
 import { useT } from '@/i18n';
 import { Button, Empty, LoadError, Page, SearchBox, Skeleton } from '@/ui';
@@ -88,7 +89,7 @@ function Screen({ data, problem }: { data: Books; problem: ReactNode }) {
   }, [data, place, text, merges]);
   const current = data.contacts.find(({ href }) => idOf(href) === card);
   const isOpen = ({ id }: { id: string }) => Number(place === `book:${id}`);
-  const books = data.books.filter(({ writable }) => writable).sort((a, b) => isOpen(b) - isOpen(a));
+  const books = data.books.filter(({ mayAdd }) => mayAdd).sort((a, b) => isOpen(b) - isOpen(a));
   const onClose = () => show(undefined);
   const side = (
     <>
@@ -154,7 +155,10 @@ function Screen({ data, problem }: { data: Books; problem: ReactNode }) {
         shown && (
           <Editor
             {...shown}
-            books={books}
+            books={placesFor(
+              books,
+              data.books.find(({ id }) => id === shown.contact?.book),
+            )}
             onClose={onClose}
             onSaved={(href) => (onClose(), change({ card: idOf(href) }))}
           />

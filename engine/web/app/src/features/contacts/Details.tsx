@@ -1,5 +1,5 @@
 import { collectionOf } from '@/dav/client';
-import { nameOf } from '@/dav/names';
+import { labelOf } from '@/dav/names';
 import { compose } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { ref, request, type Email, type GetResponse } from '@/jmap';
@@ -137,6 +137,7 @@ export function Details({
   const book = data.books.find(({ id }) => id === contact.book);
   const joined = data.groups.filter(({ members }) => members.includes(contact));
   const memberships = data.groups
+    .filter(({ shared }) => shared?.id === (book?.owner && book.id))
     // Other programs look for the members of a group in the group's own book.
     .filter(
       (group) =>
@@ -169,7 +170,7 @@ export function Details({
             {t('contacts-write')}
           </Button>
         )}
-        {book?.writable && (
+        {book?.mayChange && (
           <Button icon={Pencil} onPress={onEdit}>
             {t('edit')}
           </Button>
@@ -179,7 +180,7 @@ export function Details({
             {t('contacts-keep')}
           </Button>
         )}
-        {book?.writable && <ActionMenu text={t('contacts-groups')} items={memberships} />}
+        {book?.mayChange && <ActionMenu text={t('contacts-groups')} items={memberships} />}
         <ActionMenu
           label={t('actions-for', { name: contact.name })}
           items={[
@@ -192,7 +193,7 @@ export function Details({
               label: t('delete'),
               icon: Trash2,
               danger: true,
-              hidden: !book?.writable,
+              hidden: !book?.mayDelete,
               onAction: () => A.remove(contact, data.groups),
             },
           ]}
@@ -203,7 +204,7 @@ export function Details({
         fields={fields}
         more={[
           [t('contacts-groups'), joined.map(({ name }) => name).join(', ')],
-          [t('contacts-book'), book ? nameOf(book) : ''],
+          [t('contacts-book'), book ? labelOf(book) : ''],
         ]}
       />
       {address && <RecentMail emails={contact.emails} />}

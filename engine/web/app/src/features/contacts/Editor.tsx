@@ -2,7 +2,7 @@
 
 import * as Dav from '@/dav/client';
 import { serialize } from '@/dav/lines';
-import { nameOf } from '@/dav/names';
+import { optionsOf } from '@/dav/names';
 import { useT, type Translate } from '@/i18n';
 import {
   Button,
@@ -147,7 +147,7 @@ function validate(t: Translate, values: Values, initial: Values) {
 
 interface Props {
   contact?: Contact;
-  /** Those that can be written. A new contact goes into the first. */
+  /** Those that the contact can be in. A new contact goes into the first. */
   books: Dav.Collection[];
   onSaved: (href: string) => void;
   onClose: () => void;
@@ -168,7 +168,7 @@ export function Editor({ contact, books, onSaved, onClose }: Props) {
         .before as Dav.Stored;
       return Dav.collectionOf(stored.href) === book || !base
         ? stored.href
-        : await Dav.move(stored, book);
+        : await Dav.move(stored.href, book);
     } catch (error) {
       // The conflict is reported. Saving again applies the changes to the newer version.
       if (base && Dav.hasCode(error, 'dav-conflict')) latest.current = await Dav.read(base.href);
@@ -217,11 +217,7 @@ export function Editor({ contact, books, onSaved, onClose }: Props) {
             {V.entries(V.LISTS).map(([list]) => (
               <Entries key={list} form={form} list={list} />
             ))}
-            <Select
-              {...form.field('book')}
-              label={t('contacts-book')}
-              options={books.map((each) => ({ value: each.href, label: nameOf(each) }))}
-            />
+            <Select {...form.field('book')} label={t('contacts-book')} options={optionsOf(books)} />
           </div>
         </div>
       </Form>

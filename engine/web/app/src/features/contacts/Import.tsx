@@ -20,7 +20,7 @@ const isVcard = (text: string) => /^BEGIN:VCARD/im.test(text);
 
 /** A card is known by its UID, or by its name together with all its addresses and numbers. */
 function itemsOf(cards: Component[], { contacts, groups }: Books): Item[] {
-  const own = [...contacts.filter(isPersonal), ...groups.flatMap(({ card }) => card ?? [])];
+  const own = [...contacts, ...groups.flatMap(({ card }) => card ?? [])].filter(isPersonal);
   const reach = (card: Component) =>
     [...V.readList(card, 'emails'), ...V.readList(card, 'phones')].map(({ parts }) => parts[0]);
   const keysOf = (card: Component) => [

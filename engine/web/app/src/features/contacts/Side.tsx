@@ -1,7 +1,7 @@
 import * as Dav from '@/dav/client';
-import { CollectionMenu, NameDialog, Section } from '@/dav/Frame';
+import { CollectionMenu, Entry, NameDialog, Owner, Section } from '@/dav/Frame';
 import { serialize } from '@/dav/lines';
-import { nameOf } from '@/dav/names';
+import { nameOf, withOwner } from '@/dav/names';
 import { compose } from '@/features/compose';
 import { useT } from '@/i18n';
 import { ActionMenu, Link } from '@/ui';
@@ -31,6 +31,8 @@ function Place(props: {
   current: string;
   icon: LucideIcon;
   name: string;
+  /** The book that it is or lies in. */
+  book?: Dav.Collection;
   children?: ReactNode;
 }) {
   const { id } = props;
@@ -41,7 +43,9 @@ function Place(props: {
         aria-current={id === props.current ? 'true' : undefined}
       >
         <props.icon aria-hidden />
-        <span>{props.name}</span>
+        <Entry name={props.name}>
+          <Owner collection={props.book} />
+        </Entry>
       </Link>
       {props.children}
     </li>
@@ -83,6 +87,7 @@ export function Side({ data, current, home }: { data: Books; current: string; ho
     {
       label: t('edit'),
       icon: Pencil,
+      hidden: group.shared?.mayChange === false,
       onAction: () =>
         setNaming({
           title: group.name,
@@ -90,8 +95,32 @@ export function Side({ data, current, home }: { data: Books; current: string; ho
           save: (name) => A.renameGroup(group, name),
         }),
     },
-    { label: t('delete'), icon: Trash2, danger: true, onAction: () => A.removeGroup(group) },
+    {
+      label: t('delete'),
+      icon: Trash2,
+      danger: true,
+      hidden: group.shared?.[group.card ? 'mayDelete' : 'mayChange'] === false,
+      onAction: () => A.removeGroup(group),
+    },
   ];
+  const placeOf = (book: Dav.Collection) => (
+    <Place
+      key={book.id}
+      id={`book:${book.id}`}
+      current={current}
+      icon={ICONS[book.id] ?? BookUser}
+      name={nameOf(book)}
+      book={book}
+    >
+      <CollectionMenu
+        kind="address-book"
+        collection={book}
+        onEdit={() => nameBook(book)}
+        exports={exports(book)}
+      />
+    </Place>
+  );
+  const shared = data.books.filter(({ owner }) => owner);
   return (
     <>
       <ul>
@@ -102,22 +131,9 @@ export function Side({ data, current, home }: { data: Books; current: string; ho
         title={t('contacts-books')}
         action={{ icon: Plus, label: t('contacts-new-book'), onPress: () => nameBook() }}
       >
-        {data.books.map((book) => (
-          <Place
-            key={book.id}
-            id={`book:${book.id}`}
-            current={current}
-            icon={ICONS[book.id] ?? BookUser}
-            name={nameOf(book)}
-          >
-            <CollectionMenu
-              collection={book}
-              onEdit={() => nameBook(book)}
-              exports={exports(book)}
-            />
-          </Place>
-        ))}
+        {data.books.filter(Dav.isOwn).map(placeOf)}
       </Section>
+      {shared.length > 0 && <Section title={t('dav-shared')}>{shared.map(placeOf)}</Section>}
       <Section
         title={t('contacts-groups')}
         action={{ icon: Plus, label: t('contacts-new-group'), onPress: addGroup }}
@@ -129,9 +145,10 @@ export function Side({ data, current, home }: { data: Books; current: string; ho
             current={current}
             icon={Tag}
             name={group.name}
+            book={group.shared}
           >
             <ActionMenu
-              label={t('actions-for', { name: group.name })}
+              label={t('actions-for', { name: withOwner(group.name, group.shared) })}
               items={groupActions(group)}
             />
           </Place>

@@ -1,7 +1,8 @@
 // The user's cards, kept in memory. After the first read only changes are fetched (RFC 6578).
 
 import { ApiError, queryClient } from '@/api';
-import { hasCode, escapeXml, listCollections, report, xml, type Collection } from '@/dav/client';
+import { hasCode, escapeXml, listCollections, report, unlessWithdrawn, xml } from '@/dav/client';
+import type { Collection } from '@/dav/client';
 import { organize, toContact, type Books, type Contact } from './model';
 
 const FRESH_MS = 30_000;
@@ -57,7 +58,17 @@ async function readBooks(): Promise<Books> {
     copies.set(book.href, copy);
     return [...copy.cards.values()];
   };
-  last = { state, books: organize(books, (await Promise.all(books.map(read))).flat()) };
+  const cards = await Promise.all(books.map((book) => unlessWithdrawn(book, read(book))));
+  for (const href of copies.keys()) {
+    if (!books.some((book) => book.href === href)) copies.delete(href);
+  }
+  last = {
+    state,
+    books: organize(
+      books,
+      cards.flatMap((some) => some ?? []),
+    ),
+  };
   return last.books;
 }
 

@@ -1,7 +1,9 @@
+import type { Collection } from '@/dav/client';
 import { serialize } from '@/dav/lines';
 import { textOf } from '@/ui/download';
 import { expect, test } from 'vitest';
 import { cardsOf, parseCsv, toRows } from './csv';
+import { duplicates, organize, toContact, type Contact } from './model';
 import * as V from './vcard';
 
 const readCards = (text: string) => cardsOf(parseCsv(text));
@@ -123,4 +125,21 @@ test('UTF-16 is read in both byte orders, with or without a mark', async () => {
       expect(await textOf(new File([new Uint8Array(bytes)], 'a.vcf'))).toBe(text);
     }
   }
+});
+
+test('a shared book has groups of its own, and its contacts are no duplicates', () => {
+  const books = [
+    { id: 'default' },
+    { id: 'shared~7~default', owner: ['ann@example.org'] },
+  ] as Collection[];
+  const text = serialize(card('3.0', 'UID:a', 'FN:Bo', 'CATEGORIES:Club'));
+  const cards = books.map(({ id }) => toContact({ href: id, etag: '', text }, id) as Contact);
+  const { contacts, groups } = organize(books, cards);
+  expect(
+    groups.map(({ shared, members }) => [shared?.id, members.map(({ book }) => book)]),
+  ).toEqual([
+    [undefined, ['default']],
+    [books[1].id, [books[1].id]],
+  ]);
+  expect(duplicates(contacts)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 // Contacts and groups, as the list, the search and the completion of recipients need them.
 
-import type { Collection, Stored } from '@/dav/client';
+import { sharerOf, type Collection, type Stored } from '@/dav/client';
 import { textOf, type Component } from '@/dav/lines';
 import * as V from './vcard';
 
@@ -15,11 +15,16 @@ export interface Contact extends Stored {
   words: string;
 }
 
-/** A card that lists its members, or else a category that its members name. */
+/**
+ * A card that lists its members, or else a category that its members name. A group lies either in
+ * the user's books or in one shared book, so a change to it never needs the rights on another.
+ */
 export interface Group {
   key: string;
   name: string;
   card?: Contact;
+  /** The shared book that it lies in. */
+  shared?: Collection;
   members: Contact[];
 }
 
@@ -54,12 +59,16 @@ export function toContact(stored: Stored, book: string): Contact | undefined {
 }
 
 /** Whether a contact is in one of the user's own books. */
-export const isPersonal = ({ book }: Contact) => book !== 'collected' && book !== 'directory';
+export const isPersonal = ({ book }: Contact) =>
+  book !== 'collected' && book !== 'directory' && !sharerOf(book);
 export const hasEmail = ({ emails }: Contact, email: string) =>
   emails.some((own) => own.toLowerCase() === email.toLowerCase());
 
-export function organize(books: Collection[], cards: Contact[]): Books {
-  const contacts = cards.filter(({ card }) => !V.isGroup(card)).sort(byName);
+const contactsAmong = (cards: Contact[]) =>
+  cards.filter(({ card }) => !V.isGroup(card)).sort(byName);
+
+function groupsAmong(cards: Contact[]): Group[] {
+  const contacts = contactsAmong(cards);
   const byUid = new Map(contacts.map((contact) => [contact.uid, contact]));
   const member = (uid: string) =>
     byUid.get(uid) ??
@@ -79,7 +88,18 @@ export function organize(books: Collection[], cards: Contact[]): Books {
       group.members.push(contact);
     }
   }
-  return { books, contacts, groups: [...groups, ...categories.values()].sort(byName) };
+  return [...groups, ...categories.values()].sort(byName);
+}
+
+export function organize(books: Collection[], cards: Contact[]): Books {
+  const inShared = (shared: Collection) =>
+    groupsAmong(cards.filter(({ book }) => book === shared.id)).map((group) => ({
+      ...{ ...group, shared },
+      key: `${shared.id}/${group.key}`,
+    }));
+  const own = groupsAmong(cards.filter(({ book }) => !sharerOf(book)));
+  const groups = [...own, ...books.filter(({ owner }) => owner).flatMap(inShared)];
+  return { books, contacts: contactsAmong(cards), groups };
 }
 
 export function search(contacts: Contact[], text: string) {

@@ -50,7 +50,7 @@ mail-import-tested = The login works: { $count ->
        *[other] { $count } messages
     }.
 mail-import-start = Start
-mail-files = Import
+mail-files = Import mail
 mail-files-help = Adds mail from files, such as those of Thunderbird or Google Takeout. Importing a file into the same folder again adds nothing twice.
 mail-files-files = mbox or EML files
 mail-files-files-help = Unpack archives first. Each file has ten minutes, so split a very large one.
@@ -70,6 +70,35 @@ mail-files-lost-labels = Some labels could not be kept.
 mail-files-stopped = The import has stopped here, and part of this file may have been stored. Import the same files again for the rest.
 error-not-a-mail-file = This is neither an mbox nor an EML file.
 error-mail-file-too-long = The file has too many messages. Split it.
+dav-copy = Copy calendars and contacts
+dav-copy-help = Copies all your calendars and address books from another CalDAV or CardDAV server. Nobody is invited again. You can repeat it; what you have changed here stays.
+dav-copy-url = Address of the old server
+dav-copy-url-help = For example https://dav.example.org/
+dav-copy-login = Login on the old server
+dav-copy-password = Password on the old server
+dav-copy-password-help = It is not stored. Some providers need an app password.
+dav-copy-keep-deleted = Keep the entries that were deleted on the old server since the last copy
+dav-copy-start = Copy
+dav-copy-running = Copying. Keep this page open.
+dav-copy-done = The copy has ended
+dav-copy-added = Entries added: { $count }
+dav-copy-updated = Updated: { $count }
+dav-copy-deleted = Deleted, as on the old server: { $count }
+dav-copy-unchanged = Already here: { $count }
+dav-copy-kept = Changed or deleted here, and left so: { $count }
+dav-copy-skipped = Left out: { $count }
+dav-copy-invalid = “{ $what }” is damaged.
+dav-copy-too-large = “{ $what }” is too large.
+dav-copy-conflict = “{ $what }” was also changed or deleted here, and was left as it is.
+dav-copy-duplicate = “{ $what }” has the same identifier as another entry.
+dav-copy-refused = “{ $what }” cannot be stored in this calendar or account.
+dav-copy-unreadable = “{ $what }” could not be read from the old server.
+dav-copy-not-owned = “{ $what }” belongs to somebody else or is read-only, and was not copied.
+dav-copy-no-service =
+    { $what ->
+        [contacts] The old server has no address books at this address.
+       *[calendars] The old server has no calendars at this address.
+    }
 mail-export = Export
 mail-export-help = Downloads all mail, contacts, calendars and settings as one tar archive. Your own export also has the deleted mail that can still be restored. Most mail programs read mbox files; Maildir suits another server.
 mail-export-mbox = mbox files

@@ -50,7 +50,7 @@ mail-import-tested = La connexion fonctionne : { $count ->
        *[other] { $count } messages
     }.
 mail-import-start = Démarrer
-mail-files = Importation
+mail-files = Importer du courrier
 mail-files-help = Ajoute du courrier à partir de fichiers, par exemple ceux de Thunderbird ou de Google Takeout. Réimporter un fichier dans le même dossier ne crée aucun doublon.
 mail-files-files = Fichiers mbox ou EML
 mail-files-files-help = Décompressez d’abord les archives. Chaque fichier dispose de dix minutes ; scindez donc un fichier très volumineux.
@@ -70,6 +70,35 @@ mail-files-lost-labels = Certains libellés n’ont pas pu être conservés.
 mail-files-stopped = L’importation s’est arrêtée ici, et une partie de ce fichier a pu être enregistrée. Réimportez les mêmes fichiers pour obtenir le reste.
 error-not-a-mail-file = Ce n’est ni un fichier mbox ni un fichier EML.
 error-mail-file-too-long = Le fichier contient trop de messages. Scindez-le.
+dav-copy = Copier des agendas et des contacts
+dav-copy-help = Copie tous vos agendas et carnets d’adresses depuis un autre serveur CalDAV ou CardDAV. Personne n’est réinvité. Vous pouvez recommencer : ce que vous avez modifié ici est conservé.
+dav-copy-url = Adresse de l’ancien serveur
+dav-copy-url-help = Par exemple https://dav.example.org/
+dav-copy-login = Identifiant sur l’ancien serveur
+dav-copy-password = Mot de passe sur l’ancien serveur
+dav-copy-password-help = Il n’est pas enregistré. Certains fournisseurs exigent un mot de passe d’application.
+dav-copy-keep-deleted = Conserver les entrées supprimées de l’ancien serveur depuis la dernière copie
+dav-copy-start = Copier
+dav-copy-running = Copie en cours. Gardez cette page ouverte.
+dav-copy-done = La copie est terminée
+dav-copy-added = Entrées ajoutées : { $count }
+dav-copy-updated = Mises à jour : { $count }
+dav-copy-deleted = Supprimées, comme sur l’ancien serveur : { $count }
+dav-copy-unchanged = Déjà présentes : { $count }
+dav-copy-kept = Modifiées ou supprimées ici, et laissées ainsi : { $count }
+dav-copy-skipped = Éléments omis : { $count }
+dav-copy-invalid = « { $what } » est endommagé.
+dav-copy-too-large = « { $what } » est trop volumineux.
+dav-copy-conflict = « { $what } » a aussi été modifié ou supprimé ici, et reste tel quel.
+dav-copy-duplicate = « { $what } » a le même identifiant qu’une autre entrée.
+dav-copy-refused = « { $what } » ne peut pas être enregistré dans cet agenda ou ce compte.
+dav-copy-unreadable = « { $what } » n’a pas pu être lu sur l’ancien serveur.
+dav-copy-not-owned = « { $what } » appartient à quelqu’un d’autre ou est en lecture seule, et n’a pas été copié.
+dav-copy-no-service =
+    { $what ->
+        [contacts] L’ancien serveur n’a pas de carnets d’adresses à cette adresse.
+       *[calendars] L’ancien serveur n’a pas d’agendas à cette adresse.
+    }
 mail-export = Exporter
 mail-export-help = Télécharge tout le courrier, les contacts, les agendas et les réglages dans une archive tar. Votre propre export contient aussi le courrier supprimé qui peut encore être restauré. La plupart des logiciels de messagerie lisent les fichiers mbox ; Maildir convient à un autre serveur.
 mail-export-mbox = Fichiers mbox

@@ -1,10 +1,11 @@
 // What goes on behind every screen of the webmail: the composer, and the notification of new mail.
 
 import { useNavigate } from '@/app';
-import { ComposeHost, useMailSettings } from '@/features/compose';
+import { ComposeHost, useMailSettingsQuery } from '@/features/compose';
 import { translate } from '@/i18n';
 import { mailboxByRole, onChange, ref, request, type Email, type GetResponse } from '@/jmap';
 import { useEffect } from 'react';
+import { pushState, syncPush } from './push';
 
 /** The most notifications for one change. */
 const NEWEST = 5;
@@ -19,6 +20,27 @@ async function newest() {
   return results.get<GetResponse<Email>>(1).list;
 }
 
+/** Keeps the push subscription in step with the setting, which is undefined until it is read. */
+function usePush(isOn: boolean | undefined) {
+  const navigate = useNavigate();
+  useEffect(() => {
+    if (isOn === undefined) return;
+    syncPush(isOn);
+    if (!isOn) return;
+    // The worker asks for this after a click on a notification.
+    const open = ({ data }: MessageEvent<{ open?: string }>) =>
+      void (data.open && navigate(data.open));
+    navigator.serviceWorker?.addEventListener('message', open);
+    // Without types, the listener runs whenever the stream opens: hourly, and with a new session.
+    const stop = onChange([], () => syncPush(true));
+    return () => {
+      navigator.serviceWorker?.removeEventListener('message', open);
+      stop();
+    };
+  }, [isOn]);
+}
+
+/** Announces new mail from the page itself, for a browser without a push subscription. */
 function useNotifications(isOn: boolean) {
   const navigate = useNavigate();
   useEffect(() => {
@@ -49,6 +71,8 @@ function useNotifications(isOn: boolean) {
 }
 
 export default function Host() {
-  useNotifications(useMailSettings().notifications);
+  const [isOn, push] = [useMailSettingsQuery().data?.notifications, pushState.use()];
+  usePush(isOn);
+  useNotifications(isOn === true && push !== 'on');
   return <ComposeHost />;
 }

@@ -3,18 +3,20 @@
 import { painted } from '@/api';
 import { compose, Scheduled } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
+import { maySendFrom } from '@/jmap';
 import { Alert, Button, Empty, IconButton, LoadError, Menu, MenuItem, MenuSection } from '@/ui';
 import { Skeleton } from '@/ui';
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { AlarmClock, ArrowDownUp, BookmarkPlus, MenuIcon, RefreshCw } from 'lucide-react';
-import { LoaderCircle, Search, SquarePen, X } from 'lucide-react';
+import { LoaderCircle, Search, SquarePen, Users, X } from 'lucide-react';
 import { useCallback, useEffect, useLayoutEffect, useRef, useState, type RefObject } from 'react';
 import { ActionBar } from './ActionBar';
 import { start } from './actions';
 import { emailOf, generation, loadEmails, version } from './cache';
 import { emptyFolder } from './folderActions';
-import { iconOf, nameOf } from './folders';
+import { addressOf, iconOf, nameOf } from './folders';
 import { SORTS, type List } from './list';
+import { mayIn } from './rights';
 import { Row } from './Row';
 import { OPERATORS } from './search';
 import { clearSelection, cursor, cursorIndex, followCursor, isSelected } from './selection';
@@ -165,10 +167,11 @@ interface Props {
 
 function Bar({ isWide, onFolders }: Props) {
   const [t, f, view] = [useT(), useFormat(), useView()];
-  const { list, folder, search, settings, params } = view;
+  const { account, list, folder, search, settings, params } = view;
+  const isBin = folder?.role === 'trash' || folder?.role === 'junk';
   const { steps } = selection.use();
   const count = selectedCount(list);
-  const saved = settings.savedSearches.find(({ query }) => query === params.q);
+  const saved = settings.savedSearches.find(({ query }) => !account && query === params.q);
   const isWhole = count > 0 && count === list.count;
   // On a phone the checkbox appears only with a selection, so it must be able to extend one.
   const clears = onFolders ? isWhole || steps[0]?.kind === 'all' : count > 0;
@@ -210,12 +213,12 @@ function Bar({ isWide, onFolders }: Props) {
         />
       ) : (
         <>
-          {(folder?.role === 'trash' || folder?.role === 'junk') && list.count > 0 && (
+          {isBin && mayIn(folder, 'mayRemoveItems') && list.count > 0 && (
             <Button small variant="ghost" onPress={() => emptyFolder(folder, list.queryState)}>
               {t('wm-empty')}
             </Button>
           )}
-          {search && !saved && (
+          {search && !saved && !account && (
             <IconButton
               small={false}
               icon={BookmarkPlus}
@@ -240,7 +243,7 @@ function Bar({ isWide, onFolders }: Props) {
               variant="primary"
               icon={SquarePen}
               label={t('wm-compose')}
-              onPress={() => compose({ mode: 'new' })}
+              onPress={() => compose({ mode: 'new', account })}
             />
           )}
         </>
@@ -277,11 +280,28 @@ function Returned() {
   });
 }
 
+/** Says whose mail the screen shows. */
+export function Owner() {
+  const [t, { account, folder }] = [useT(), useView()];
+  const changes = ['mayAddItems', 'mayRemoveItems', 'maySetSeen', 'maySetKeywords'] as const;
+  const isReadOnly = folder && !changes.some((right) => mayIn(folder, right));
+  return (
+    <p className="wm-owner">
+      <Users aria-hidden />
+      <span>
+        {t(isReadOnly ? 'wm-shared-read-only' : 'wm-shared-by', { address: addressOf(account) })}
+      </span>
+    </p>
+  );
+}
+
 function Nothing() {
   const [t, { folder }] = [useT(), useView()];
   return folder ? (
     <Empty icon={iconOf(folder)} title={t('wm-folder-empty')}>
-      {t(folder.role === 'inbox' ? 'wm-inbox-empty-help' : 'wm-folder-empty-help')}
+      {folder.role === 'inbox'
+        ? t('wm-inbox-empty-help')
+        : mayIn(folder, 'mayAddItems') && t('wm-folder-empty-help')}
     </Empty>
   ) : (
     <Empty icon={Search} title={t('no-match')}>
@@ -291,7 +311,7 @@ function Nothing() {
 }
 
 export function ListPane({ isWide, onFolders }: Props) {
-  const [t, { list, folder, search }, at] = [useT(), useView(), generation.use()];
+  const [t, { account, list, folder, search }, at] = [useT(), useView(), generation.use()];
   version.use();
   const invalid = search?.invalid;
   useEffect(() => void (invalid || list.update()), [list, at, Boolean(invalid)]);
@@ -310,8 +330,11 @@ export function ListPane({ isWide, onFolders }: Props) {
   return (
     <>
       <Bar isWide={isWide} onFolders={onFolders} />
-      {folder?.role === 'inbox' && <Returned />}
-      {(folder?.role === 'sent' || folder?.role === 'trash') && <Scheduled />}
+      {account && <Owner />}
+      {folder?.role === 'inbox' && !account && <Returned />}
+      {(folder?.role === 'sent' || folder?.role === 'trash') && maySendFrom(account) && (
+        <Scheduled key={account} account={account} />
+      )}
       {Boolean(list.error) && <LoadError error={list.error} retry={() => list.update()} />}
       {!list.isLoaded && !list.error && <Skeleton />}
       {list.isLoaded && list.count === 0 && <Nothing />}

@@ -11,16 +11,18 @@ import {
   useMailSettingsQuery,
 } from '@/features/compose';
 import { useT } from '@/i18n';
-import { getMailboxes, jmap, onChange, useMailboxes, type GetResponse, type Mailbox } from '@/jmap';
-import { Empty, IconButton, Loaded, useAria } from '@/ui';
+import { accountOf, bareId, getMailboxes, jmap, knownSession, onChange } from '@/jmap';
+import { sharedAccounts, useMailboxes, type GetResponse, type Mailbox } from '@/jmap';
+import { Empty, IconButton, Loaded, toast, useAria } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
 import { MailOpen, Menu, Search, SlidersHorizontal, SquarePen, X } from 'lucide-react';
 import { Suspense, useEffect, useLayoutEffect, useMemo, useState } from 'react';
 import { invalidate } from './cache';
-import { nameOf, purposeOf, treeOf } from './folders';
+import { addressOf, placeOf, purposeOf, treeOf } from './folders';
 import { listFor, SORTS } from './list';
 import { ListPane } from './ListPane';
 import './mail.css';
+import { mayIn } from './rights';
 import { fold, parseSearch, type Context } from './search';
 import { clearSelection, placeCursor } from './selection';
 import { useShortcuts } from './shortcuts';
@@ -49,6 +51,15 @@ function searchOf(text: string, folders: Mailbox[], { labels }: View['settings']
   });
 }
 
+/** The account that the URL names. A search stays in that of the folder in which it began. */
+const accountIn = ({ email, folder }: View['params']) => accountOf(email || folder);
+
+/** The folder that the URL names, or else the first one, which is the inbox if there is one. */
+function folderIn(params: View['params'], folders: Mailbox[]) {
+  const readable = folders.filter((one) => mayIn(one, 'mayReadItems'));
+  return readable.find(({ id }) => id === params.folder) ?? treeOf(readable).at(0)?.folder;
+}
+
 /** The list that the query of the URL asks for. */
 function queryOf(
   params: View['params'],
@@ -57,12 +68,12 @@ function queryOf(
   facts?: Facts,
 ) {
   const search = params.q?.trim() ? searchOf(params.q, folders, settings, facts) : undefined;
-  const named = folders.find(({ id }) => id === params.folder);
-  const folder = search ? undefined : (named ?? folders.find(({ role }) => role === 'inbox'));
+  const folder = search ? undefined : folderIn(params, folders);
   const by = SORTS.find((name) => name === params.sort?.replace('-', ''));
   const isOutgoing = folder?.role === 'sent' || folder?.role === 'drafts';
   const property = by === 'from' && isOutgoing ? 'to' : (by ?? 'receivedAt');
   const query = {
+    accountId: accountIn(params),
     filter: search?.filter ?? { inMailbox: folder?.id },
     sort: [{ property, isAscending: by !== undefined && by === params.sort }],
     // A search lists the matching messages, and each draft is continued by itself.
@@ -87,10 +98,13 @@ function useViewOf(folders: Mailbox[], isPhone: boolean): View {
   const own = useOwnAddresses(false).data;
   return useMemo(() => {
     const { query, folder, search } = queryOf(params, folders, settings, { now, own });
+    const account = query.accountId;
+    // A link may name only an email, and the account must outlast its closing.
+    const place = account && { folder: folderIn(params, folders)?.id ?? '' };
     const go: View['go'] = (changes, replace) =>
-      change(changes.email === '' ? { ...changes, alone: '' } : changes, replace);
+      change({ ...place, ...changes, ...(changes.email === '' && { alone: '' }) }, replace);
     return {
-      ...{ folders, folder, search, settings, params, go },
+      ...{ account, folders, folder, search, settings, params, go },
       list: listFor(query, folder?.id),
       openId: params.email ?? '',
       isSinglePane: isPhone || settings.layout === 'off' || Boolean(params.alone && params.email),
@@ -106,7 +120,8 @@ interface SearchBarProps {
 
 function SearchBar({ onFolders, phone }: SearchBarProps) {
   const isShown = phone?.isShown ?? true;
-  const [t, { params, go }] = [useT(), useView()];
+  const [t, { account, params, go }] = [useT(), useView()];
+  const label = account ? t('wm-search-in', { address: addressOf(account) }) : t('wm-search');
   const [text, setText] = useState(params.q ?? '');
   useEffect(() => setText(params.q ?? ''), [params.q, params.folder]);
   const leave = (input: Element | null) => (input as HTMLElement | null)?.blur();
@@ -127,8 +142,8 @@ function SearchBar({ onFolders, phone }: SearchBarProps) {
       <div className="input">
         <Search aria-hidden />
         <input
-          aria-label={t('wm-search')}
-          placeholder={t('wm-search')}
+          aria-label={label}
+          placeholder={label}
           enterKeyHint="search"
           autoCapitalize="none"
           value={text}
@@ -159,7 +174,7 @@ function SearchBar({ onFolders, phone }: SearchBarProps) {
           variant="primary"
           icon={SquarePen}
           label={t('wm-compose')}
-          onPress={() => compose({ mode: 'new' })}
+          onPress={() => compose({ mode: 'new', account })}
         />
       )}
     </form>
@@ -196,7 +211,10 @@ function useUpdates() {
   const [{ compose: url }, go] = useSearchParams();
   useEffect(() => {
     const readSnoozes = () => void reloadSnoozes().catch(() => undefined);
-    const stops = [onChange(['Email', 'Thread'], invalidate), onChange(['Snooze'], readSnoozes)];
+    const stops = [
+      onChange(['Email', 'Thread'], invalidate, { shared: true }),
+      onChange(['Snooze'], readSnoozes),
+    ];
     readSnoozes();
     // Changes go unnoticed while another screen is shown.
     return () => [...stops, closeDialog, invalidate].forEach((stop) => stop());
@@ -243,7 +261,7 @@ function Panes({ folders }: { folders: Mailbox[] }) {
     />
   );
   const unread = folder?.unreadEmails ? `(${folder.unreadEmails}) ` : '';
-  const title = `${unread}${folder ? nameOf(folder) : t('wm-results')} · Estafette`;
+  const title = `${unread}${folder ? placeOf(folder) : t('wm-results')} · Estafette`;
   useEffect(() => void (document.title = title), [title]);
   return (
     <ViewContext value={view}>
@@ -286,14 +304,50 @@ function Panes({ folders }: { folders: Mailbox[] }) {
 export async function prepare() {
   const params = Object.fromEntries(new URLSearchParams(location.search));
   const reader = params.email && Reader.preload();
-  const [folders, settings] = await Promise.all([getMailboxes(), getMailSettings(), reader]);
+  const [folders, settings] = await Promise.all([
+    getMailboxes(accountIn(params)),
+    getMailSettings(),
+    reader,
+  ]);
   const { query, folder } = queryOf(params, folders, settings);
   if (folder) await listFor(query, folder.id).readWindow();
 }
 
+/** The folders of the account that the URL names. If it is not shared, the user's own take over. */
+function useFolders() {
+  const [t, [params, change], shared] = [useT(), useSearchParams(), sharedAccounts.use()];
+  const account = accountIn(params);
+  const folders = useMailboxes()[account];
+  const isClosed = (shared && !shared.has(account)) || (folders && !folderIn({}, folders));
+  const isGone = Boolean(account && isClosed);
+  const query = useQuery({
+    queryKey: ['Mailbox/get', account],
+    queryFn: () => getMailboxes(account),
+    enabled: !isGone,
+    gcTime: 0,
+  });
+  useEffect(() => {
+    if (!isGone) return;
+    // A colleague's link leads the owner to the same place.
+    if (account === knownSession()?.accountId) {
+      return change(
+        { folder: bareId(params.folder ?? ''), email: bareId(params.email ?? '') },
+        true,
+      );
+    }
+    closeDialog();
+    toast(t('wm-not-shared'), { tone: 'warning' });
+    change({ folder: '', email: '', q: '', alone: '' }, true);
+  }, [isGone]);
+  return {
+    ...query,
+    data: isGone ? undefined : folders,
+    error: !isGone && !folders && query.error,
+  };
+}
+
 export default function Mail() {
-  const [folders, { isPending }] = [useMailboxes(), useMailSettingsQuery()];
-  const query = useQuery({ queryKey: ['Mailbox/get'], queryFn: getMailboxes });
+  const [query, { isPending }] = [useFolders(), useMailSettingsQuery()];
   useUpdates();
   useEffect(
     () =>
@@ -303,9 +357,7 @@ export default function Mail() {
     [],
   );
   return (
-    <Loaded
-      query={{ ...query, data: isPending ? undefined : folders, error: !folders && query.error }}
-    >
+    <Loaded query={{ ...query, data: isPending ? undefined : query.data }}>
       {(all) => <Panes folders={all} />}
     </Loaded>
   );

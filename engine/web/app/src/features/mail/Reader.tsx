@@ -20,6 +20,7 @@ import { emailOf, generation, hasWholeThread, loadEmails, membersOf, pinned } fr
 import { version, type Summary } from './cache';
 import { openedMembers, shownMembers, UNREAD_OPEN_MAX } from './conversation';
 import { Labels } from './Labels';
+import { Owner } from './ListPane';
 import { FoldedMessage, OpenMessage } from './message/Message';
 import { offerPrinting } from './message/print';
 import { ReadAhead } from './ReadAhead';
@@ -153,7 +154,11 @@ function Conversation({ email }: { email: Summary }) {
 }
 
 export function Reader({ isPhone }: { isPhone: boolean }) {
-  const [t, { openId, settings, isSinglePane }, at] = [useT(), useView(), generation.use()];
+  const [t, { account, openId, settings, isSinglePane }, at] = [
+    useT(),
+    useView(),
+    generation.use(),
+  ];
   const [error, setError] = useState<unknown>();
   const scroller = useRef<HTMLDivElement>(null);
   version.use();
@@ -177,6 +182,7 @@ export function Reader({ isPhone }: { isPhone: boolean }) {
   return (
     <section className="wm-reader" aria-label={t('wm-reader')}>
       <Toolbar email={email} isPhone={isPhone} />
+      {account && isSinglePane && <Owner />}
       <div ref={scroller} className="wm-conversation" tabIndex={-1}>
         {email === null && <Empty title={t('wm-gone')} />}
         {email !== null &&

@@ -11,6 +11,7 @@ import { commandsFor } from './commands';
 import { displayName, shortTime, shownMembers } from './conversation';
 import { nameOf } from './folders';
 import { Labels } from './Labels';
+import { may } from './rights';
 import { clearSelection, extendTo, toggleRow } from './selection';
 import { openRow } from './shortcuts';
 import { snoozes } from './snoozes';
@@ -36,14 +37,15 @@ function Marked({ html }: { html: string }) {
 }
 
 function People({ email, members }: { email: Summary; members: Summary[] }) {
-  const [t, { folders }] = [useT(), useView()];
+  const [t, { account, folders }] = [useT(), useView()];
   const own = folders.filter(({ role }) => role === 'sent' || role === 'drafts');
   const isOwn = (one: Summary) => own.some(({ id }) => one.mailboxIds[id]);
   if (isOwn(email)) {
     const names = email.to?.map(displayName).join(', ');
     return names ? t('wm-to-names', { names }) : t('wm-no-recipient');
   }
-  const isMe = (one: Summary) => isOwn(one) || one.from?.[0]?.email === knownSession()?.username;
+  const isMe = (one: Summary) =>
+    (!account && isOwn(one)) || one.from?.[0]?.email === knownSession()?.username;
   const name = (one: Summary) =>
     members.length > 1 && isMe(one) ? t('wm-me') : displayName(one.from?.[0]) || t('wm-no-sender');
   const names = [...new Set(members.map(name))];
@@ -119,8 +121,11 @@ function press(view: View, index: number, event: MouseEvent) {
   openRow(view, index);
 }
 
-const swipeCommand = (view: View, offset: number) =>
-  dragged.target && commandsFor(view, dragged.target)[offset > 0 ? 'archive' : 'remove'];
+function swipeCommand(view: View, offset: number) {
+  const name = offset > 0 ? 'archive' : 'remove';
+  const command = dragged.target && commandsFor(view, dragged.target)[name];
+  return command?.hidden ? undefined : command;
+}
 
 /** Names the action in the space that a swipe has uncovered. */
 function SwipeHint({ offset }: { offset: number }) {
@@ -167,6 +172,7 @@ export const Row = memo(function Row({ id, index, top, isSelected, isOpen, isCur
   const members = view.list.query.collapseThreads ? shownMembers(view, email) : [email];
   const isUnread = own.some(({ keywords }) => !keywords.$seen && !keywords.$draft);
   const isFlagged = own.some(({ keywords }) => keywords.$flagged);
+  const mayFlag = may(view, 'maySetKeywords', own);
   const states = Object.entries({ unread: isUnread, open: isOpen, cursor: isCursor });
   const grab = ({ isPrimary, pointerType }: PointerEvent) => {
     const isOfSelection = isSelected && pointerType !== 'touch';
@@ -217,6 +223,7 @@ export const Row = memo(function Row({ id, index, top, isSelected, isOpen, isCur
           tabIndex={-1}
           aria-label={t('wm-flagged')}
           aria-pressed={isFlagged}
+          disabled={!mayFlag}
           onClick={flag}
         >
           <Flag aria-hidden />

@@ -2,11 +2,12 @@
 
 import { cancelBeforeDeleting, isAnyPending } from '@/features/compose';
 import { translate } from '@/i18n';
-import { ensureMailbox, JmapError, mailboxByRole, type Mailbox } from '@/jmap';
+import { accountOf, ensureMailbox, JmapError, mailboxByRole, type Mailbox } from '@/jmap';
 import { attempt, confirm, toast, toasts } from '@/ui';
 import { emailOf, keywordPath, type Meta, type Patch } from './cache';
 import { change, moved, type Edit } from './change';
 import { nameOf, SNOOZED } from './folders';
+import { mayFileIn } from './rights';
 import { setSnoozes } from './snoozes';
 import { openNow, type Target, type View } from './view';
 
@@ -63,17 +64,20 @@ async function file(view: View, target: Target, ids: string[], to: Mailbox, more
   await announce(ids, edit, text);
 }
 
-export const moveTo = async (view: View, target: Target, to: Mailbox, more?: Patch) =>
-  file(view, target, await target.ids(), to, more);
+export async function moveTo(view: View, target: Target, to: Mailbox, more?: Patch) {
+  if (accountOf(to.id) === view.account) return file(view, target, await target.ids(), to, more);
+  await (await import('./transfer')).transfer(target, to, { fromId: view.folder?.id });
+}
 
-export async function copyTo(target: Target, to: Mailbox) {
+export async function copyTo(view: View, target: Target, to: Mailbox) {
+  if (accountOf(to.id) !== view.account) return (await import('./transfer')).transfer(target, to);
   const ids = await target.ids();
   const text = translate('wm-copied', { count: ids.length, folder: nameOf(to) });
   await announce(ids, () => ({ [`mailboxIds/${to.id}`]: true }), text);
 }
 
 export const archive = async (view: View, target: Target) =>
-  moveTo(view, target, await mailboxByRole('archive'));
+  moveTo(view, target, await mailboxByRole('archive', view.account));
 
 /** Removes emails from a folder. Those that are in no other folder are destroyed. */
 export const expunge =
@@ -85,9 +89,10 @@ export const expunge =
   };
 
 async function destroy(target: Target, ids: string[], folderId?: string, isFull = false) {
+  const own = translate(isFull ? 'wm-destroy-full' : 'wm-destroy-body');
   const agreed = await confirm({
     title: translate('wm-destroy-title', { count: ids.length }),
-    body: translate(isFull ? 'wm-destroy-full' : 'wm-destroy-body'),
+    body: accountOf(ids[0]) ? translate('wm-destroy-shared') : own,
     action: translate('wm-destroy'),
     danger: true,
   });
@@ -97,10 +102,16 @@ async function destroy(target: Target, ids: string[], folderId?: string, isFull 
   toast(translate('deleted'));
 }
 
-/** Moves to the Trash, or deletes for good what is there already. */
+/** Moves to the Trash. Deletes for good what is there already, or if the Trash is not shared. */
 export async function remove(view: View, target: Target) {
-  const [trash, ids] = await Promise.all([mailboxByRole('trash'), target.ids()]);
+  const [trash, ids] = await Promise.all([
+    mayFileIn(view, 'trash') && mailboxByRole('trash', view.account),
+    target.ids(),
+  ]);
   if (ids.length === 0) return;
+  const isInFolder = target.known.every((one) => view.folder && one.mailboxIds[view.folder.id]);
+  const folderId = isInFolder ? view.folder?.id : undefined;
+  if (!trash) return destroy(target, ids, folderId);
   const isTrashed = (email: Meta) => Object.keys(email.mailboxIds).join() === trash.id;
   const areTrashed = target.known.length === ids.length && target.known.every(isTrashed);
   const isInTrash =
@@ -108,8 +119,7 @@ export async function remove(view: View, target: Target) {
   if (isInTrash || areTrashed) return destroy(target, ids, trash.id);
   await file(view, target, ids, trash).catch((error: unknown) => {
     if (!(error instanceof JmapError && error.type === 'overQuota')) throw error;
-    const isInFolder = target.known.every((one) => view.folder && one.mailboxIds[view.folder.id]);
-    return destroy(target, ids, isInFolder ? view.folder?.id : undefined, true);
+    return destroy(target, ids, folderId, true);
   });
 }
 

@@ -6,7 +6,7 @@ import { change } from './change';
 vi.mock('@/jmap', async () => ({
   ...(await import('@/jmap/client')),
   jmap: vi.fn(() => Promise.resolve({ notUpdated: { e0: { type: 'overQuota' } } })),
-  mailboxes: { get: vi.fn(), set: vi.fn() },
+  mailboxes: { get: () => ({}), set: vi.fn() },
   reloadMailboxes: () => Promise.resolve(),
 }));
 

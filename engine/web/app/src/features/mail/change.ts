@@ -1,6 +1,6 @@
 // Changes emails: on the screen at once, and then on the server. What it refuses is rolled back.
 
-import { checked, jmap, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
+import { accountOf, checked, jmap, limiter, mailboxes, reloadMailboxes, request } from '@/jmap';
 import type { GetResponse, SetResponse } from '@/jmap';
 import { batches, changed, confirm, emailOf, generation, invalidate } from './cache';
 import { isKnownSince, memberOf, META, patched, unconfirmed } from './cache';
@@ -32,7 +32,7 @@ function inverseOf(email: Meta, patch: Patch): Patch {
   return Object.fromEntries(differing.map(([path, value]) => [path, value ? null : true]));
 }
 
-function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
+function adjustCounts(account: string, pairs: [before: Meta, after: Meta | null][]) {
   const unread = new Map<string, number>();
   const count = (email: Meta | null, step: number) => {
     if (!email || email.keywords.$seen || email.keywords.$draft) return;
@@ -42,11 +42,11 @@ function adjustCounts(pairs: [before: Meta, after: Meta | null][]) {
     count(before, -1);
     count(after, 1);
   }
-  const adjusted = mailboxes.get()?.map((one) => ({
+  const adjusted = mailboxes.get()[account]?.map((one) => ({
     ...one,
     unreadEmails: Math.max(0, one.unreadEmails + (unread.get(one.id) ?? 0)),
   }));
-  mailboxes.set(adjusted);
+  if (adjusted) mailboxes.set({ ...mailboxes.get(), [account]: adjusted });
 }
 
 /** Records the changes that the server has made, and returns the response with its refusals. */
@@ -86,9 +86,9 @@ export async function readMeta(all: string[]) {
   return emails;
 }
 
-/** Applies an edit. Returns the function that undoes it, or throws the first refusal. */
+/** Edits emails of one account. Returns the function that undoes it, or throws the first refusal. */
 export async function change(ids: string[], edit: Edit, options: Options = {}): Promise<Undo> {
-  const { assumed, onPartial } = options;
+  const [{ assumed, onPartial }, account] = [options, accountOf(ids[0])];
   const [changes, inverses] = [new Map<string, Change>(), new Map<string, Patch>()];
   const made: string[] = [];
   const undoOf = (some: string[]) => () => change(some, ({ id }) => inverses.get(id) ?? {});
@@ -102,7 +102,10 @@ export async function change(ids: string[], edit: Edit, options: Options = {}): 
   };
   const unknown = ids.filter((id) => emailOf(id) === undefined);
   const known = ids.flatMap((id) => emailOf(id) ?? []);
-  adjustCounts(known.map((email) => plan(email, isKnownSince(email.id, generation.get()))));
+  adjustCounts(
+    account,
+    known.map((email) => plan(email, isKnownSince(email.id, generation.get()))),
+  );
   unconfirmed.add(changes);
   changed();
   try {
@@ -119,6 +122,7 @@ export async function change(ids: string[], edit: Edit, options: Options = {}): 
     });
   } catch (error) {
     adjustCounts(
+      account,
       known.flatMap((before): [Meta, Meta][] => {
         const after = emailOf(before.id);
         return after ? [[after, before]] : [];
@@ -132,7 +136,7 @@ export async function change(ids: string[], edit: Edit, options: Options = {}): 
   } finally {
     unconfirmed.delete(changes);
     changed();
-    if (changes.size > 0) void reloadMailboxes().catch(() => undefined);
+    if (changes.size > 0) void reloadMailboxes(account).catch(() => undefined);
   }
   return undoOf([...inverses.keys()]);
 }

@@ -8,12 +8,17 @@ import { AlarmClock, Archive, Copy, Eraser, Flag, FolderInput, Inbox, Mail } fro
 import { MailOpen, Paperclip, ShieldAlert, ShieldCheck, Tag, Trash2 } from 'lucide-react';
 import { archive, forgetReport, mark, markRead, moveTo, remove, report } from './actions';
 import { purposeOf } from './folders';
+import { may, mayFileIn } from './rights';
 import { dialog, type Target, type View } from './view';
 
 export type Command = MenuAction & Required<Pick<MenuAction, 'icon'>>;
 
 export function commandsFor(view: View, target: Target) {
-  const { known } = target;
+  const [{ known }, isShared] = [target, Boolean(view.account)];
+  const [stays, keepsSeen, keepsKeywords] = (
+    ['mayRemoveItems', 'maySetSeen', 'maySetKeywords'] as const
+  ).map((right) => !may(view, right, known));
+  const isFinal = purposeOf(view.folder) === 'trash' || !mayFileIn(view, 'trash');
   const has = (keyword: string) => known.some(({ keywords }) => keywords[keyword]);
   const junk = view.folders.find(({ role }) => role === 'junk');
   const isJunk = known.length > 0 && known.every((one) => junk && one.mailboxIds[junk.id]);
@@ -22,35 +27,47 @@ export function commandsFor(view: View, target: Target) {
   const ask = (kind: 'move' | 'copy' | 'labels' | 'snooze') => () => dialog.set({ kind, target });
   const command = (label: string, icon: Command['icon'], onAction: () => unknown, hidden = false) =>
     ({ label, icon, onAction, hidden }) satisfies Command;
-  const toInbox = async () => moveTo(view, target, await mailboxByRole('inbox'));
+  const toInbox = async () => moveTo(view, target, await mailboxByRole('inbox', view.account));
   const forward = async () => compose({ mode: 'forward-attached', emailIds: await target.ids() });
   return {
     archive:
       place === 'archive' || place === 'trash' || place === 'snoozed'
-        ? command(translate('wm-to-inbox'), Inbox, toInbox)
-        : command(translate('wm-archive'), Archive, () => archive(view, target)),
-    remove: command(translate(place === 'trash' ? 'wm-destroy' : 'delete'), Trash2, () =>
-      remove(view, target),
+        ? command(translate('wm-to-inbox'), Inbox, toInbox, stays || !mayFileIn(view, 'inbox'))
+        : command(
+            translate('wm-archive'),
+            Archive,
+            () => archive(view, target),
+            stays || !mayFileIn(view, 'archive'),
+          ),
+    remove: command(
+      translate(isFinal ? 'wm-destroy' : 'delete'),
+      Trash2,
+      () => remove(view, target),
+      stays,
     ),
+    // Only the owner trains the filter, and snoozes.
     spam: isJunk
-      ? command(translate('wm-not-spam'), ShieldCheck, () => report(view, target, false))
-      : command(translate('wm-spam'), ShieldAlert, () => report(view, target, true)),
+      ? command(translate('wm-not-spam'), ShieldCheck, () => report(view, target, false), isShared)
+      : command(translate('wm-spam'), ShieldAlert, () => report(view, target, true), isShared),
     read: isUnread
-      ? command(translate('wm-mark-read'), MailOpen, () => markRead(view, target, true))
-      : command(translate('wm-mark-unread'), Mail, () => markRead(view, target, false)),
-    move: command(translate('wm-move'), FolderInput, ask('move')),
-    snooze: command(translate('wm-snooze'), AlarmClock, ask('snooze'), isJunk),
-    flag: command(translate(isFlagged ? 'wm-unflag' : 'wm-flag'), Flag, () =>
-      mark(target, '$flagged', !isFlagged),
+      ? command(translate('wm-mark-read'), MailOpen, () => markRead(view, target, true), keepsSeen)
+      : command(translate('wm-mark-unread'), Mail, () => markRead(view, target, false), keepsSeen),
+    move: command(translate('wm-move'), FolderInput, ask('move'), stays),
+    snooze: command(translate('wm-snooze'), AlarmClock, ask('snooze'), isJunk || isShared),
+    flag: command(
+      translate(isFlagged ? 'wm-unflag' : 'wm-flag'),
+      Flag,
+      () => mark(target, '$flagged', !isFlagged),
+      keepsKeywords,
     ),
-    labels: command(translate('wm-labels'), Tag, ask('labels')),
+    labels: command(translate('wm-labels'), Tag, ask('labels'), keepsKeywords),
     copy: command(translate('wm-copy'), Copy, ask('copy')),
     forward: command(translate('wm-forward-attached'), Paperclip, forward),
     forget: command(
       translate('wm-forget'),
       Eraser,
       () => forgetReport(target),
-      !has('$junk') && !has('$notjunk'),
+      isShared || (!has('$junk') && !has('$notjunk')),
     ),
   };
 }

@@ -22,6 +22,12 @@ wm-hide-folder = Hide (unsubscribe)
 wm-subscribe = Show (subscribe)
 wm-show-others = Hidden folders ({ $count })
 wm-hide-others = Subscribed folders only
+wm-share = Share
+wm-share-all = Share the whole mailbox
+wm-shared-by = Shared by { $address }
+wm-shared-read-only = Shared by { $address }, for reading only
+wm-not-shared = That mailbox is not shared with you, or no longer is.
+wm-search-in = Search { $address }
 wm-mark-all-read = Mark all as read
 wm-marked-read = { $count ->
     [one] { $count } message marked as read.
@@ -125,6 +131,7 @@ wm-destroy-title = { $count ->
    *[other] Delete { $count } messages for good?
 }
 wm-destroy-body = While the server keeps deleted mail, you can bring it back or erase it under “Restore mail” in your account.
+wm-destroy-shared = This deletes for everybody who uses the folder. Only its owner or an administrator can restore deleted mail, while the server keeps it.
 wm-destroy-full = The Trash has no room. While the server keeps deleted mail, you can bring it back or erase it under “Restore mail” in your account.
 wm-spam = Report as spam
 wm-not-spam = Not spam

@@ -2,17 +2,17 @@
 
 import { cancelBeforeDeleting } from '@/features/compose';
 import { translate } from '@/i18n';
-import { checked, jmap, reloadMailboxes, type Mailbox, type SetResponse } from '@/jmap';
+import { accountOf, checked, jmap, reloadMailboxes, type Mailbox, type SetResponse } from '@/jmap';
 import { confirm, toast } from '@/ui';
 import { expunge, offerPartialUndo } from './actions';
 import { change } from './change';
-import { nameOf } from './folders';
+import { placeOf } from './folders';
 import { resultsAt } from './snapshot';
 
 /** Calls `Mailbox/set`, and reads the folders again. */
-export async function setFolders(changes: object) {
-  const response = checked(await jmap<SetResponse>('Mailbox/set', changes));
-  await reloadMailboxes();
+export async function setFolders(accountId: string, changes: object) {
+  const response = checked(await jmap<SetResponse>('Mailbox/set', { accountId, ...changes }));
+  await reloadMailboxes(accountId);
   return response;
 }
 
@@ -29,7 +29,7 @@ export async function markAllRead(folder: Mailbox, state: string) {
 export async function emptyFolder(folder: Mailbox, state: string) {
   const ids = await resultsAt(state, { filter: { inMailbox: folder.id } });
   const agreed = await confirm({
-    title: translate('wm-empty-title', { folder: nameOf(folder) }),
+    title: translate('wm-empty-title', { folder: placeOf(folder) }),
     body: translate('wm-loses', { count: ids.length }),
     action: translate('wm-empty'),
     danger: true,
@@ -40,17 +40,17 @@ export async function emptyFolder(folder: Mailbox, state: string) {
 }
 
 export async function deleteFolder(folder: Mailbox): Promise<void> {
-  const count = folder.totalEmails;
+  const [count, account] = [folder.totalEmails, accountOf(folder.id)];
   const agreed = await confirm({
-    title: translate('wm-delete-folder-title', { folder: nameOf(folder) }),
+    title: translate('wm-delete-folder-title', { folder: placeOf(folder) }),
     body: translate('wm-loses', { count }),
     action: translate('delete'),
     danger: true,
   });
   if (!agreed || (count > 0 && !(await cancelBeforeDeleting(folder)))) return;
   // The user has not agreed to lose mail that arrived while the question was open.
-  const current = (await reloadMailboxes()).find(({ id }) => id === folder.id);
+  const current = (await reloadMailboxes(account)).find(({ id }) => id === folder.id);
   if (current && current.totalEmails > count) return deleteFolder(current);
-  await setFolders({ destroy: [folder.id], onDestroyRemoveEmails: count > 0 });
+  await setFolders(account, { destroy: [folder.id], onDestroyRemoveEmails: count > 0 });
   toast(translate('deleted'));
 }

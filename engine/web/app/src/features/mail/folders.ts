@@ -1,7 +1,7 @@
 // The folders as a tree, under their translated names.
 
 import { translate } from '@/i18n';
-import type { Mailbox } from '@/jmap';
+import { accountOf, knownSession, sharedAccounts, type Mailbox } from '@/jmap';
 import { AlarmClock, Archive, File, Folder, Inbox, Send, ShieldAlert, Trash2 } from 'lucide-react';
 import { NotepadText } from 'lucide-react';
 
@@ -41,6 +41,22 @@ export function nameOf(folder: Mailbox) {
   return purpose ? translate(`wm-folder-${purpose}`) : folder.name;
 }
 
+/** The address of an account. */
+export const addressOf = (account: string) =>
+  (account ? sharedAccounts.get()?.get(account)?.name : knownSession()?.username) ?? '';
+
+/** The name of a folder, and that of its account if it is a shared one. */
+export function placeOf(folder: Mailbox) {
+  const account = accountOf(folder.id);
+  return account ? `${nameOf(folder)} (${addressOf(account)})` : nameOf(folder);
+}
+
+/** The full name of a folder, as IMAP and the API have it. */
+export function storedPath(folders: Mailbox[], { role, name, parentId }: Mailbox): string {
+  const parent = folders.find(({ id }) => id === parentId);
+  return parent ? `${storedPath(folders, parent)}/${name}` : role === 'inbox' ? 'INBOX' : name;
+}
+
 export interface Branch {
   folder: Mailbox;
   /** The names from the top level down, separated by slashes. */
@@ -57,8 +73,12 @@ export function treeOf(folders: Mailbox[]): Branch[] {
   const sorted = folders.toSorted(
     (a, b) => rank(a) - rank(b) || a.sortOrder - b.sortOrder || collator.compare(a.name, b.name),
   );
-  for (const one of sorted)
-    children.set(one.parentId, [...(children.get(one.parentId) ?? []), one]);
+  const ids = new Set<string | null>(folders.map(({ id }) => id));
+  for (const one of sorted) {
+    // A folder can be shared without the one that contains it.
+    const parentId = ids.has(one.parentId) ? one.parentId : null;
+    children.set(parentId, [...(children.get(parentId) ?? []), one]);
+  }
   const below = (id: string | null, prefix: string, above: string[]): Branch[] =>
     (children.get(id) ?? []).flatMap((folder) => {
       const path = prefix + nameOf(folder);

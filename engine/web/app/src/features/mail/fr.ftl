@@ -22,6 +22,12 @@ wm-hide-folder = Masquer (se désabonner)
 wm-subscribe = Afficher (s’abonner)
 wm-show-others = Dossiers masqués ({ $count })
 wm-hide-others = Dossiers abonnés seulement
+wm-share = Partager
+wm-share-all = Partager toute la boîte
+wm-shared-by = Partagé par { $address }
+wm-shared-read-only = Partagé par { $address }, en lecture seule
+wm-not-shared = Cette boîte n’est pas, ou plus, partagée avec vous.
+wm-search-in = Rechercher dans { $address }
 wm-mark-all-read = Tout marquer comme lu
 wm-marked-read = { $count ->
     [one] { $count } message marqué comme lu.
@@ -125,6 +131,7 @@ wm-destroy-title = { $count ->
    *[other] Supprimer définitivement { $count } messages ?
 }
 wm-destroy-body = Tant que le serveur conserve le courrier supprimé, vous pouvez le récupérer ou l’effacer dans « Restaurer du courrier », dans votre compte.
+wm-destroy-shared = La suppression vaut pour tous ceux qui utilisent ce dossier. Seul son propriétaire ou un administrateur peut restaurer le courrier supprimé, tant que le serveur le conserve.
 wm-destroy-full = La corbeille n’a plus de place. Tant que le serveur conserve le courrier supprimé, vous pouvez le récupérer ou l’effacer dans « Restaurer du courrier », dans votre compte.
 wm-spam = Signaler comme spam
 wm-not-spam = Pas un spam

@@ -17,6 +17,8 @@ export const SORTS = ['receivedAt', 'from', 'subject', 'size'] as const;
 export type Filter = Record<string, unknown>;
 
 export interface Query {
+  /** As `accountOf` names it. */
+  accountId: string;
   filter: Filter;
   sort: { property: string; isAscending: boolean }[];
   collapseThreads: boolean;

@@ -1,24 +1,25 @@
 // The keyboard. Shortcuts of one character can be switched off (WCAG 2.2 §2.1.4).
 
 import { compose } from '@/features/compose';
-import { reloadMailboxes } from '@/jmap';
+import { maySendFrom, reloadMailboxes } from '@/jmap';
 import { questions } from '@/ui';
 import { useEffect, useLayoutEffect, useRef } from 'react';
 import { markRead, start, undoLast } from './actions';
 import { emailOf, invalidate } from './cache';
 import { commandsFor } from './commands';
 import { shownMembers } from './conversation';
+import { may } from './rights';
 import { clearSelection, cursorId, cursorIndex, extendTo, indexFromCursor } from './selection';
 import { placeCursor, selectAll, selectedCount, toggleRow } from './selection';
 import { currentTarget } from './targets';
 import { ignoreTyping, typeAhead } from './typeAhead';
-import { closeDialog, dialog, openNow, type View } from './view';
+import { closeDialog, dialog, onScreen, openNow, type View } from './view';
 
 const PAGE_ROWS = 10;
 
 export function refresh() {
   invalidate();
-  return reloadMailboxes();
+  return reloadMailboxes(onScreen.view?.account);
 }
 
 /** Opens a row, or continues its draft. With `isAlone`, the message takes the place of the list. */
@@ -28,7 +29,8 @@ export function openRow(view: View, index: number, isAlone = false) {
   placeCursor(view.list, index);
   // The next key would act on the open message, which the cursor has left.
   if (!id) return view.go({ email: '' }, true);
-  if (view.folder?.role === 'drafts') compose({ mode: 'draft', emailId: id });
+  const isContinued = view.folder?.role === 'drafts' && maySendFrom(view.account);
+  if (isContinued) compose({ mode: 'draft', emailId: id });
   else view.go({ email: id, ...(isAlone && { alone: '1' }) }, Boolean(openNow()));
 }
 
@@ -51,7 +53,7 @@ const on = (name: keyof ReturnType<typeof commandsFor>) => (view: View) => {
 
 const seen = (isRead: boolean) => (view: View) => {
   const target = currentTarget(view);
-  return target && markRead(view, target, isRead);
+  return target && may(view, 'maySetSeen', target.known) && markRead(view, target, isRead);
 };
 
 const answer = (mode: 'reply' | 'reply-all' | 'forward') => (view: View) => {
@@ -93,7 +95,7 @@ export const SHORTCUTS: [keys: string[], name: string, run: (view: View) => unkn
   [['g'], 'go', () => dialog.set({ kind: 'go' })],
   [['/'], 'search', search],
   [['.'], 'refresh', refresh],
-  [['c'], 'compose', () => compose({ mode: 'new' })],
+  [['c'], 'compose', ({ account }) => compose({ mode: 'new', account })],
   [['r'], 'reply', answer('reply')],
   [['a'], 'reply-all', answer('reply-all')],
   [['f'], 'forward', answer('forward')],

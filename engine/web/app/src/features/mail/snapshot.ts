@@ -3,7 +3,15 @@
 // The screen knows only some of them. The server is asked for the rest, and its change log tells
 // which emails have been created since the state that the screen showed. Those are left out.
 
-import { jmap, JmapError, ref, request, type GetResponse, type QueryResponse } from '@/jmap';
+import {
+  accountOf,
+  jmap,
+  JmapError,
+  ref,
+  request,
+  type GetResponse,
+  type QueryResponse,
+} from '@/jmap';
 import { batches, emailOf, threadOf } from './cache';
 import { readMeta } from './change';
 import type { List, Query } from './list';
@@ -14,9 +22,9 @@ const QUERY_IDS_MAX = 10_000;
 /** Returns the IDs of emails that were chosen earlier. */
 export type Snapshot = () => Promise<string[]>;
 
-/** The state of the emails on the server (RFC 8620 §5.1). */
-export const readState = async () =>
-  (await jmap<{ state: string }>('Email/get', { ids: [] })).state;
+/** The state of an account's emails on the server (RFC 8620 §5.1). */
+export const readState = async (accountId: string) =>
+  (await jmap<{ state: string }>('Email/get', { accountId, ids: [] })).state;
 
 async function existingAt(state: string, ids: string[]) {
   type Changes = { created: string[]; newState: string; hasMoreChanges: boolean };
@@ -35,9 +43,9 @@ export async function resultsAt(
   query: Partial<Query>,
   isEnough?: (ids: string[]) => boolean,
 ) {
-  const all: string[] = [];
+  const [all, accountId] = [[] as string[], accountOf(state)];
   const read = (window: object) =>
-    jmap<QueryResponse>('Email/query', { ...query, ...window, limit: QUERY_IDS_MAX });
+    jmap<QueryResponse>('Email/query', { accountId, ...query, ...window, limit: QUERY_IDS_MAX });
   for (let isLast = false; !isLast && !isEnough?.(all);) {
     // A position would skip results if earlier ones have left meanwhile.
     const window = all.length > 0 ? { anchor: all.at(-1), anchorOffset: 1 } : {};

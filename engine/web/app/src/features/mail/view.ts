@@ -1,6 +1,7 @@
 // What the parts of the mail screen share: the state in the URL and the open dialog.
 
 import type { MailSettings, SavedSearch } from '@/features/compose';
+import type { Subject } from '@/features/sharing/rights';
 import type { Mailbox } from '@/jmap';
 import { createStore } from '@/store';
 import { createContext, useContext, useSyncExternalStore } from 'react';
@@ -9,6 +10,8 @@ import type { List } from './list';
 import type { Search } from './search';
 
 export interface View {
+  /** The shared account that is shown, or '' for the user's own. All else here belongs to it. */
+  account: string;
   folders: Mailbox[];
   /** Undefined during a search. */
   folder?: Mailbox;
@@ -57,7 +60,8 @@ export type DialogRequest =
   | { kind: 'move' | 'copy' | 'labels' | 'snooze'; target: Target }
   | { kind: 'source' | 'why' | 'redirect'; emailId: string }
   | { kind: 'saved-search'; saved?: SavedSearch }
-  | { kind: 'folder'; folder?: Mailbox; parentId?: string }
+  | { kind: 'folder'; account: string; folder?: Mailbox; parentId?: string }
+  | { kind: 'share'; subject: Subject; title: string }
   | { kind: 'search' | 'shortcuts' | 'go' };
 
 export const dialog = createStore<DialogRequest | undefined>(undefined);

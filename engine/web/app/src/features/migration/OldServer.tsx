@@ -99,6 +99,7 @@ function Facts({ server, checks }: { server: Server; checks: Schemas['OldServerC
         [t('migration-host'), server.host],
         ...SERVICES.map((name) => line(name, describe(server[name]))),
         line('smtp', `${server.smtp_host}, ${server.smtp_port}`),
+        [t('migration-service-dav'), server.dav_url ?? t('none')],
         [t('mail-import-master'), server.master ?? t('none')],
         exclude.length > 0 && [t('migration-exclude'), exclude.join(', ')],
         map.length > 0 && [
@@ -129,6 +130,7 @@ function valuesOf(server?: Server | null) {
     submission_port: port('submission'),
     smtp_host: server && server.smtp_host !== server.host ? server.smtp_host : '',
     smtp_port: server?.smtp_port ?? null,
+    dav_url: server?.dav_url ?? '',
     master: server?.master ?? '',
     password: '',
     exclude: server?.folders.exclude?.join('\n') ?? '',
@@ -156,6 +158,7 @@ function bodyOf(
     submission: service('submission'),
     smtp_host: values.smtp_host || host,
     smtp_port: values.smtp_port ?? SMTP_PORT,
+    dav_url: values.dav_url.trim() || null,
     ...(keepsMaster ? {} : master ? { master, password } : { master: null }),
     folders: {
       ...server?.folders,
@@ -243,6 +246,12 @@ function Editor({
           />
           {port('smtp', SMTP_PORT)}
         </Grid>
+        <TextField
+          {...form.field('dav_url')}
+          label={t('migration-service-dav')}
+          help={t('migration-dav-help')}
+          mono
+        />
         <TextField
           {...form.field('master')}
           label={t('mail-import-master')}

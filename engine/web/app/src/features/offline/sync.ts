@@ -8,6 +8,7 @@ import { getSession, jmap, onChange, ref, request } from '@/jmap';
 import type { Email, GetResponse, Mailbox } from '@/jmap';
 import { bodyEntry, INDEX_ENTRY, type Index } from '@/jmap/copy';
 import { createStore } from '@/store';
+import { installWorker } from './worker';
 
 /** The newest emails that are kept of the inbox, and again of the other folders together. */
 export const RECENT = 100;
@@ -64,17 +65,6 @@ async function saveMail(username: string) {
   }
 }
 
-/** Installs the service worker of the server's release, and waits until it has the pages. */
-async function savePages() {
-  const registration = await navigator.serviceWorker.register('/worker.js');
-  if (!registration.installing) await registration.update();
-  const worker = registration.installing ?? registration.waiting ?? registration.active;
-  while (worker?.state !== 'activated') {
-    if (!worker || worker.state === 'redundant') throw new Error('The pages could not be stored.');
-    await new Promise((resolve) => worker.addEventListener('statechange', resolve, { once: true }));
-  }
-}
-
 /** Keeps the copy of a user current. Returns the function that ends this. */
 export function keepCopy(username: string) {
   let [isWaiting, hasPages, isStopped] = [false, false, false];
@@ -82,7 +72,7 @@ export function keepCopy(username: string) {
     isWaiting = false;
     if (isStopped || isOffline.get()) return;
     await saveMail(username);
-    if (!hasPages && !isStopped) await savePages();
+    if (!hasPages && !isStopped) await installWorker();
     hasPages = true;
     // The end of a session has erased the copy if the user had to sign in again meanwhile.
     if (!(await readStart('session'))) schedule();

@@ -1,6 +1,7 @@
 import { useGet } from '@/api';
 import { useAccount } from '@/app';
 import { ExportCard } from '@/features/import/cards';
+import { DavImportCard } from '@/features/import/DavImport';
 import { FileImportCard } from '@/features/import/FileImport';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, DataTable, Empty, Loaded, Page, Row, toast } from '@/ui';
@@ -80,6 +81,7 @@ export default function Storage() {
         </Loaded>
       </Card>
       <FileImportCard />
+      <DavImportCard />
       <ExportCard />
     </Page>
   );

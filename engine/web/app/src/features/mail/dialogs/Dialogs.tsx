@@ -1,6 +1,7 @@
 // The dialogs of the mail screen, which are loaded when the first one opens.
 
 import { saveMailSettings, useMailSettings } from '@/features/compose';
+import { ShareDialog } from '@/features/sharing/ShareDialog';
 import { loadAllMessages, useT } from '@/i18n';
 import { downloadUrl, fetchOrFail } from '@/jmap';
 import { Alert, attempt, Button, Checkbox, Dialog, Loaded, Pre, Switch } from '@/ui';
@@ -20,7 +21,9 @@ import { SnoozeDialog } from './Snooze';
 
 // It shows parts of the message log, in the words of the filter's screens.
 const Why = lazy(async () => (await Promise.all([import('./Why'), loadAllMessages()]))[0]);
-const Redirect = lazy(() => import('./Redirect'));
+const Redirect = lazy(
+  async () => (await Promise.all([import('./Redirect'), loadAllMessages()]))[0],
+);
 
 const SOURCE_MAX_BYTES = 512 * 1024;
 
@@ -125,7 +128,9 @@ export default function Dialogs({ request }: { request: DialogRequest }) {
     case 'go':
       return <FolderPicker kind="go" />;
     case 'folder':
-      return <FolderForm folder={request.folder} parentId={request.parentId} />;
+      return <FolderForm {...request} />;
+    case 'share':
+      return <ShareDialog subject={request.subject} title={request.title} onClose={closeDialog} />;
     case 'labels':
       return <LabelsDialog target={request.target} />;
     case 'snooze':

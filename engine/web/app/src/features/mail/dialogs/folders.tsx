@@ -2,13 +2,14 @@
 
 import { useNavigate } from '@/app';
 import { useT } from '@/i18n';
-import { ensureMailbox, type Mailbox } from '@/jmap';
+import { ensureMailbox, mailboxes, sharedAccounts, type Mailbox } from '@/jmap';
 import { Dialog, Form, Muted, Select, TextField, useForm } from '@/ui';
 import { FolderPlus } from 'lucide-react';
 import { useState, type KeyboardEvent } from 'react';
 import { copyTo, moveTo, start } from '../actions';
 import { setFolders } from '../folderActions';
-import { iconOf, purposeOf, treeOf } from '../folders';
+import { addressOf, iconOf, treeOf } from '../folders';
+import { mayCreateTopLevel, mayIn, takesMail } from '../rights';
 import { fold } from '../search';
 import { folderUrl } from '../Sidebar';
 import { closeDialog, useView, type Target } from '../view';
@@ -21,14 +22,25 @@ function moveFocus(event: KeyboardEvent) {
   all[all.indexOf(event.target as HTMLElement) + step]?.focus();
 }
 
+/** The folders of an account, and then those of the others under their addresses. */
+function useAllFolders(first: string) {
+  const [all, shared] = [mailboxes.use(), sharedAccounts.use()];
+  return [...new Set([first, '', ...(shared?.keys() ?? [])])].flatMap((account) =>
+    treeOf(all[account] ?? []).map(({ folder, path }) => ({
+      folder,
+      path: account === first ? path : `${addressOf(account)}/${path}`,
+    })),
+  );
+}
+
 /** Enter takes the first folder that matches what was typed. */
 export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; target?: Target }) {
   const [t, view, navigate] = [useT(), useView(), useNavigate()];
   const [text, setText] = useState('');
   const name = text.trim();
   const isOffered = (folder: Mailbox) =>
-    !target || (folder.id !== view.folder?.id && purposeOf(folder) !== 'snoozed');
-  const tree = treeOf(view.folders);
+    target ? folder.id !== view.folder?.id && takesMail(folder) : mayIn(folder, 'mayReadItems');
+  const tree = useAllFolders(view.account);
   const matches = tree.filter(
     ({ folder, path }) => isOffered(folder) && fold(path).includes(fold(name)),
   );
@@ -37,11 +49,15 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
     start(async () => {
       const folder = await find();
       if (!target) return navigate(folderUrl(folder));
-      return kind === 'copy' ? copyTo(target, folder) : moveTo(view, target, folder);
+      return kind === 'copy' ? copyTo(view, target, folder) : moveTo(view, target, folder);
     });
   };
   const mayCreate =
-    target && name && !name.includes('/') && !tree.some(({ path }) => fold(path) === fold(name));
+    target &&
+    mayCreateTopLevel(view.account) &&
+    name &&
+    !name.includes('/') &&
+    !tree.some(({ path }) => fold(path) === fold(name));
   return (
     <Dialog title={t(`wm-pick-${kind}`)} onClose={closeDialog}>
       <form
@@ -77,7 +93,10 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
             );
           })}
           {mayCreate && (
-            <button type="button" onClick={() => choose(() => ensureMailbox(name, null))}>
+            <button
+              type="button"
+              onClick={() => choose(() => ensureMailbox(name, null, view.account))}
+            >
               <FolderPlus aria-hidden />
               {t('wm-pick-create', { name })}
             </button>
@@ -89,21 +108,29 @@ export function FolderPicker({ kind, target }: { kind: 'move' | 'copy' | 'go'; t
   );
 }
 
-export function FolderForm({ folder, parentId }: { folder?: Mailbox; parentId?: string }) {
-  const [t, { folders }] = [useT(), useView()];
+export function FolderForm(props: { account: string; folder?: Mailbox; parentId?: string }) {
+  const { account, folder, parentId } = props;
+  const [t, folders] = [useT(), mailboxes.use()[account] ?? []];
+  const present = folder?.parentId ?? parentId ?? '';
   const form = useForm({
-    initial: { name: folder?.name ?? '', parent: folder?.parentId ?? parentId ?? '' },
+    initial: { name: folder?.name ?? '', parent: present },
     fields: { 'jmap-alreadyExists': 'name' },
     validate: ({ name }) => ({ name: name.includes('/') && t('wm-folder-slash') }),
     submit({ name, parent }) {
       const wanted = { name: name.trim(), parentId: parent || null };
-      return setFolders(folder ? { update: { [folder.id]: wanted } } : { create: { new: wanted } });
+      return setFolders(
+        account,
+        folder ? { update: { [folder.id]: wanted } } : { create: { new: wanted } },
+      );
     },
     onDone: closeDialog,
   });
   const parents = treeOf(folders)
     .filter((one) => !folder || ![...one.above, one.folder.id].includes(folder.id))
+    .filter((one) => one.folder.id === present || mayIn(one.folder, 'mayCreateChild'))
     .map((one) => ({ value: one.folder.id, label: one.path }));
+  const top =
+    !present || mayCreateTopLevel(account) ? [{ value: '', label: t('wm-top-level') }] : [];
   return (
     <Dialog title={t(folder ? 'wm-rename' : 'wm-new-folder')} onClose={closeDialog}>
       <Form form={form} submit={t(folder ? 'save' : 'create')} onCancel={closeDialog}>
@@ -114,11 +141,7 @@ export function FolderForm({ folder, parentId }: { folder?: Mailbox; parentId?: 
           autoFocus
           autoComplete="off"
         />
-        <Select
-          {...form.field('parent')}
-          label={t('wm-parent')}
-          options={[{ value: '', label: t('wm-top-level') }, ...parents]}
-        />
+        <Select {...form.field('parent')} label={t('wm-parent')} options={[...top, ...parents]} />
       </Form>
     </Dialog>
   );

@@ -1,11 +1,11 @@
 // The body of a message and its attachments. An attached message has the same again.
 
 import { loadAllMessages, useFormat, useT } from '@/i18n';
-import { downloadUrl, fetchBlob, type BodyPart } from '@/jmap';
+import { downloadUrl, type BodyPart } from '@/jmap';
 import { Alert, Details, Loaded } from '@/ui';
-import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useState, type ComponentType } from 'react';
 import { contentTypeOf, useParsed, type Body } from '../body';
+import { verificationOf } from '../sender';
 import { useView } from '../view';
 import { Addresses } from './Addresses';
 import { Attachments, isImage } from './Attachments';
@@ -16,7 +16,7 @@ import { isReceiptPart, Receipt } from './Receipts';
 import { RemoteNotice } from './RemoteNotice';
 import { FORWARD_PREFIX } from './text';
 
-type Card = { default: ComponentType<{ text: string; from: string }> };
+type Card = { default: ComponentType<{ parts: BodyPart[]; origin: ReturnType<typeof originOf> }> };
 /** The card that a feature offers for an invitation, found by its name as the routes are. */
 const [Invitation] = Object.values(import.meta.glob<Card>('../../*/Invitation.tsx')).map((load) =>
   lazy(async () => (await Promise.all([load(), loadAllMessages()]))[0]),
@@ -24,18 +24,19 @@ const [Invitation] = Object.values(import.meta.glob<Card>('../../*/Invitation.ts
 
 /** Each part of HTML costs a frame. Further parts are listed as attachments. */
 const INLINE_PARTS_MAX = 20;
-const CALENDAR_MAX_BYTES = 1 << 20;
 
-const isCalendar = ({ type, name, size }: BodyPart) =>
-  (type === 'text/calendar' || /\.ics$/i.test(name ?? '')) && size <= CALENDAR_MAX_BYTES;
+const isCalendar = ({ type, name }: BodyPart) =>
+  type === 'text/calendar' || /\.ics$/i.test(name ?? '');
 
-function Calendar({ part, from }: { part: BodyPart; from: string }) {
-  const { data } = useQuery({
-    queryKey: ['blob', part.blobId],
-    queryFn: async () => (await fetchBlob(part)).text(),
-    staleTime: 'static',
-  });
-  return <Suspense>{data && <Invitation text={data} from={from} />}</Suspense>;
+/** Who has sent an invitation, and to whom. An attached message was not sent to the user. */
+function originOf(body: Body, isBelieved: boolean, isAttached: boolean) {
+  const addressed = isAttached ? [] : [...(body.to ?? []), ...(body.cc ?? [])];
+  return {
+    from: body.from?.[0]?.email.toLowerCase() ?? '',
+    isVerified: isBelieved && body.from?.length === 1 && verificationOf(body) === 'verified',
+    deliveredTo: isAttached ? '' : (body.envelopeTo ?? '').replace(/[<>\s]/g, '').toLowerCase(),
+    recipients: addressed.map(({ email }) => email.toLowerCase()),
+  };
 }
 
 /** The server gives this address to a person of Exchange who has only a name. */
@@ -58,7 +59,7 @@ function Attached({ part }: { part: BodyPart }) {
                   body.sentAt !== null && [t('date'), f.dateTime(body.sentAt)],
                 ]}
               />
-              <Content key={part.blobId} body={body} />
+              <Content key={part.blobId} body={body} isAttached />
             </>
           ) : (
             <Alert tone="warning">{t('wm-not-parsable')}</Alert>
@@ -95,13 +96,15 @@ function partsOf({ htmlBody, attachments, bodyValues }: Body) {
 }
 
 /** `sender` is given only if the address can be believed. */
-export function Content({ body, sender }: { body: Body; sender?: string }) {
-  const [t, { settings }] = [useT(), useView()];
+export function Content(props: { body: Body; sender?: string; isAttached?: boolean }) {
+  const { body, sender, isAttached = false } = props;
+  const [t, { account, settings }] = [useT(), useView()];
   const [[hasRemote, setHasRemote], [isAsked, setAsked]] = [useState(false), useState(false)];
   const loadsRemote =
     isAsked || (sender !== undefined && settings.remoteContentSenders.includes(sender));
   const { all, inline, files } = partsOf(body);
-  const calendar = all.find(isCalendar);
+  // An invitation in a shared account is not the user's to answer.
+  const calendars = account ? [] : all.filter(isCalendar);
   const embedded = (name: string) => {
     const part = all.find(({ cid, location }) => name && (cid === name || location === name));
     return part && downloadUrl(part);
@@ -119,9 +122,13 @@ export function Content({ body, sender }: { body: Body; sender?: string }) {
   return (
     <>
       {hasRemote && !loadsRemote && <RemoteNotice sender={sender} onLoad={() => setAsked(true)} />}
-      <ContentNotices body={body} hasCard={Boolean(calendar)} />
+      <ContentNotices body={body} hasCard={calendars.length > 0} />
       {all.some(isReceiptPart) && <Receipt body={body} />}
-      {calendar && <Calendar part={calendar} from={body.from?.[0]?.email ?? ''} />}
+      {calendars.length > 0 && (
+        <Suspense>
+          <Invitation parts={calendars} origin={originOf(body, sender !== undefined, isAttached)} />
+        </Suspense>
+      )}
       <div className="wm-body">
         {body.deliveryReport ? (
           <DeliveryReport recipients={body.deliveryReport}>{inline.map(show)}</DeliveryReport>

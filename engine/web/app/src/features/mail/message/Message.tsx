@@ -4,7 +4,7 @@ import { isOffline } from '@/api';
 import { path, useAccess, useNavigate } from '@/app';
 import { compose, DeliveryStatus, saveMailSettings } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
-import { downloadUrl, type Address } from '@/jmap';
+import { downloadUrl, maySendFrom, type Address } from '@/jmap';
 import { ActionMenu, Badge, Button, Details, IconButton, Loaded, type MenuAction } from '@/ui';
 import { Ban, CircleHelp, Code, Download, FilePen, Flag, Forward, ListFilter } from 'lucide-react';
 import { CornerUpRight, Paperclip, Printer, Reply, ReplyAll, Type, UserPlus } from 'lucide-react';
@@ -15,6 +15,7 @@ import { emailOf, type Summary } from '../cache';
 import { commandsFor } from '../commands';
 import { displayName, shortTime } from '../conversation';
 import { nameOf } from '../folders';
+import { may } from '../rights';
 import { verificationOf } from '../sender';
 import { messageTarget } from '../targets';
 import { dialog, useView } from '../view';
@@ -51,7 +52,7 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
   const address = from?.email ?? '';
   const add = async () => from && (await import('@/features/contacts/sender')).addSender(from);
   const rules = `${path`/accounts/${access.account}/rules`}?sender=${encodeURIComponent(address)}`;
-  const { fixedWidth } = view.settings;
+  const [{ fixedWidth }, isShared] = [view.settings, Boolean(view.account)];
   const items = [
     item(t('wm-reply-all'), ReplyAll, write('reply-all')),
     item(t('wm-reply-list'), ReplyAll, write('reply-list'), !body.listPost),
@@ -61,7 +62,7 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
       t('wm-redirect'),
       CornerUpRight,
       () => dialog.set({ kind: 'redirect', emailId }),
-      email.keywords.$draft,
+      email.keywords.$draft || isShared,
     ),
     item(t('wm-edit-as-new'), FilePen, write('edit-as-new')),
     ...[commands.read, commands.flag, commands.move, commands.remove],
@@ -70,10 +71,10 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
       t('wm-block'),
       Ban,
       () => blockSender(access.account, address),
-      !from || !access.permissions.change_filter,
+      !from || isShared || !access.permissions.change_filter,
     ),
-    item(t('wm-rule'), ListFilter, () => navigate(rules), !from),
-    item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId })),
+    item(t('wm-rule'), ListFilter, () => navigate(rules), !from || isShared),
+    item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId }), isShared),
     item(
       t(fixedWidth ? 'wm-font-normal' : 'wm-font-fixed'),
       Type,
@@ -121,12 +122,16 @@ function JunkNotice({ emailId }: { emailId: string }) {
   return (
     <div className="wm-notice">
       <span className="wm-wide">{t('wm-in-junk')}</span>
-      <Button small onPress={() => dialog.set({ kind: 'why', emailId })}>
-        {t('wm-why')}
-      </Button>
-      <Button small variant="ghost" onPress={() => start(spam.onAction)}>
-        {t('wm-keep')}
-      </Button>
+      {!view.account && (
+        <>
+          <Button small onPress={() => dialog.set({ kind: 'why', emailId })}>
+            {t('wm-why')}
+          </Button>
+          <Button small variant="ghost" onPress={() => start(spam.onAction)}>
+            {t('wm-keep')}
+          </Button>
+        </>
+      )}
     </div>
   );
 }
@@ -149,6 +154,7 @@ function useMarkRead(id: string, isShown: boolean) {
   const { markReadSeconds } = view.settings;
   useEffect(() => {
     if (!isShown || markReadSeconds === null || emailOf(id)?.keywords.$seen) return;
+    if (!may(view, 'maySetSeen', messageTarget(view, id).known)) return;
     const read = () => start(() => mark(messageTarget(view, id), '$seen', true));
     const timer = setTimeout(read, markReadSeconds * 1000);
     return () => clearTimeout(timer);
@@ -162,7 +168,7 @@ interface Props {
 }
 
 export function OpenMessage({ email, onToggle }: Props) {
-  const [t, f, { folders }, query] = [useT(), useFormat(), useView(), useBody(email.id)];
+  const [t, f, { account, folders }, query] = [useT(), useFormat(), useView(), useBody(email.id)];
   const isIn = (wanted: string) =>
     folders.some(({ id, role }) => role === wanted && email.mailboxIds[id]);
   const [emailId, from, body, isDraft] = [
@@ -205,7 +211,7 @@ export function OpenMessage({ email, onToggle }: Props) {
             <span>{shortTime(f, email.receivedAt)}</span>
             <span>{f.dateTime(email.receivedAt)}</span>
           </time>
-          {isDraft ? (
+          {isDraft && maySendFrom(account) ? (
             <Button small onPress={() => compose({ mode: 'draft', emailId })}>
               {t('wm-continue')}
             </Button>
@@ -219,15 +225,15 @@ export function OpenMessage({ email, onToggle }: Props) {
           {body && <MessageMenu email={email} body={body} />}
         </div>
         {body && <Recipients email={email} body={body} />}
-        {body && !isIn('junk') && <Unsubscribe emailId={emailId} body={body} />}
+        {body && !isIn('junk') && !account && <Unsubscribe emailId={emailId} body={body} />}
       </div>
-      {isIn('sent') && <DeliveryStatus emailId={emailId} />}
+      {isIn('sent') && maySendFrom(account) && <DeliveryStatus emailId={emailId} />}
       <Loaded query={query}>
         {(loaded) => (
           <>
             <Warnings body={loaded} />
             {isIn('junk') && <JunkNotice emailId={emailId} />}
-            {!isDraft && !isIn('junk') && !isIn('sent') && (
+            {!isDraft && !isIn('junk') && !isIn('sent') && !account && (
               <ReceiptRequest key={emailId} email={email} body={loaded} />
             )}
             <Content body={loaded} sender={isBelieved ? from?.email.toLowerCase() : undefined} />

@@ -3,6 +3,7 @@
 import { useGet } from '@/api';
 import { useAccess } from '@/app';
 import { useT } from '@/i18n';
+import { accountOf } from '@/jmap';
 import { Alert, Button } from '@/ui';
 import type { Body } from '../body';
 import { isUnverified, verificationOf } from '../sender';
@@ -25,7 +26,10 @@ function Impersonation({ body, header }: { body: Body; header: string }) {
   const address = body.from?.[0]?.email.toLowerCase() ?? '';
   // An address with a wildcard, or without a local part, would stand for others too.
   const enabled =
-    kind !== 'other' && verificationOf(body) === 'verified' && /^[^*]+@[^*]+$/.test(address);
+    !accountOf(body.blobId) &&
+    kind !== 'other' &&
+    verificationOf(body) === 'verified' &&
+    /^[^*]+@[^*]+$/.test(address);
   const params = { path: { account } };
   const policy = useGet('/accounts/{account}/filter', { params }, { enabled });
   if (enabled && policy.data?.no_warning.includes(address)) return null;

@@ -1,0 +1,95 @@
+domains-general = General
+domains-created-label = Created
+domains-created-on = Created on { $created }
+domains-when-by = { $date } { $name ->
+    [console] on the command line
+   *[other] by { $name }
+}
+domains-administrator-change = A username or an address. The default addresses, such as postmaster, follow a change.
+domains-contact = Contact address
+domains-contact-help = Where the operator can reach you, preferably outside this domain.
+domains-default-quota = Default quota
+domains-default-quota-help = New accounts get this quota. Existing ones keep theirs.
+domains-address-book = Shared directory
+domains-address-book-help = Users see the name and main address of every account of the domain among their contacts.
+domains-parent = Subdomain of
+domains-removal = Suspend or delete
+domains-delete = Delete the domain
+domains-plan-is = Plan “{ $plan }”
+domains-plan-shared = All domains of the customer share these limits. Its administrator does not count as a mailbox.
+domains-storage-used = Storage in use
+domains-storage-promised = Sum of the quotas
+domains-warn-dns-hosts = The records of the server’s own names are faulty. Tell the operator.
+domains-show-aliases = Show the aliases
+domains-show-accounts = Show the accounts
+domains-show-log = Open the log
+domains-aliases = Domain aliases
+domains-aliases-help = Every address of { $domain } also works with these names.
+domains-aliases-none = This domain has no other name.
+domains-aliases-ask = The operator adds and removes domain aliases.
+domains-alias-new = New domain alias
+domains-alias-remove = Remove { $name }?
+domains-alias-remove-body = Mail to this name is refused from now on, and its DKIM keys are lost.
+domains-alias-still-named = These addresses still pass mail to { $name }, which is no longer hosted here: { $lists }
+domains-subdomains-help = A subdomain has accounts and aliases of its own, and shares this domain’s plan.
+domains-subdomain-new = New subdomain
+domains-left = { $count ->
+    [0] The plan allows no more.
+   *[other] The plan allows { $count } more.
+}
+limits-title = Sending limits
+limits-domain-help = They apply to the domain and its subdomains together, within the limits of the customer. An empty field keeps the inherited limit.
+limits-account-help = They apply to mail that leaves this server. An empty field keeps the inherited limit.
+limits-not-enforced = Limits on the amount of mail are switched off on this server.
+limits-held = This account’s outgoing mail is held
+limits-now = In force: { $limit }. Used: { $used }.
+limits-shared = In force: { $limit }, shared with other domains. Used here: { $used }.
+limits-idle = Once switched on: { $limit }.
+limits-max-message-size = Largest message
+limits-size-help = In force: { $size }, for incoming and outgoing mail. The operator sets it.
+limits-messages-per-hour = Messages per hour
+limits-messages-per-day = Messages per day
+limits-recipients-per-hour = Recipients per hour
+limits-recipients-per-day = Recipients per day
+limits-new-recipients-per-hour = New recipients per hour
+limits-new-recipients-per-day = New recipients per day
+limits-forwarded-recipients-per-hour = Forwarded recipients per hour
+limits-forwarded-recipients-per-day = Forwarded recipients per day
+limits-customer-help = They apply to all domains of the customer together. An empty field keeps the inherited limit.
+limits-restored = held after a restore
+limits-scheduled = Messages scheduled for later: { $count }
+deleted-accounts = Deleted accounts
+deleted-domains = Deleted domains
+deleted-domain = Deleted domain
+deleted-no-accounts = No deleted accounts
+deleted-no-domains = No deleted domains
+deleted-empty-help = What you delete appears here for as long as it can be restored.
+deleted-when = Deleted
+deleted-until = Kept until
+deleted-ask = Ask an administrator or the operator to restore it.
+deleted-restore = Restore
+deleted-other-plan = Restore on another plan
+deleted-restored = { $name } is restored.
+deleted-purge = Delete for good
+deleted-purge-title = { $count ->
+    [one] Delete this for good?
+   *[other] Delete these { $count } for good?
+}
+deleted-purge-body = All mail and settings of { $names } will be lost. This cannot be undone.
+deleted-keep = Days for which a deletion can be undone
+deleted-keep-help = Whatever was deleted longer ago is removed for good, with all its mail.
+deleted-shorten = Shorten the time?
+domains-hosts = Host names and language
+domains-hosts-own = The domain’s own host names
+domains-hosts-help = Optional. Publish the records that the DNS screen then shows. Until a name works, mail apps and links use the server’s name.
+domains-host-imap = Host name for IMAP
+domains-host-pop = Host name for POP3
+domains-host-smtp = Host name for sending (SMTP)
+domains-host-webmail = Host name for these pages
+domains-host-works = { $name } is in use.
+domains-host-waits = { $name } is not in use yet. It must lead to this server and have a certificate.
+domains-language-help = The language of invitations, warnings and delivery reports for accounts that have chosen none.
+dns-purpose-mail-host = Mail host
+dns-purpose-mail-host-help = Leads mail apps to this server under the domain’s own name.
+dns-purpose-manager = Manager
+dns-purpose-manager-help = Leads to these pages under the domain’s own name.
