@@ -1,5 +1,6 @@
 """Tests the import of calendars and contacts from files, from other servers, and in a migration."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import json
@@ -12,11 +13,12 @@ import types
 import pytest
 
 import mail
+from clustered import group_of, leader
 from conftest import needs
 from dav import NAMESPACES, Dav, calendar, card, component, event, unfolded
-from jmap import basic
+from jmap import CONFIG, basic
 from moving import DOMAIN, config
-from nodes import free_port
+from nodes import Cluster, free_port
 from old_provider import PROGRAMS as PROVIDER_PROGRAMS
 from tenants import Tenant, call, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
@@ -303,3 +305,23 @@ def test_a_file_may_have_ten_thousand_events(server, tenant, ann, tmp_path):
     print(f"{time.monotonic() - began:.1f} s")
     assert len(ann.sync(ann.calendar)[0]) == 10_000
     assert counts(cli(server, "import", "calendar", path, "--account", tenant.ann["address"])) == {"unchanged": 10_000}
+
+
+def test_an_import_that_loses_its_node_is_completed_by_a_repetition(tmp_path):
+    cluster, count = Cluster(tmp_path, nodes=3, accounts=2, shards=1, config=CONFIG).start(), 15_000
+    try:
+        account = cluster.accounts[1]
+        path = write(tmp_path / "all.ics", calendar(*(line for number in range(count) for line in component(f"e{number}"))))
+        doomed, arguments = leader(cluster, group_of(cluster, account)), ("import", "calendar", str(path), "--account", account["address"])
+        survivor = next(node for node in cluster.nodes if node is not doomed)
+        client = Dav(survivor, account)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            first = pool.submit(doomed.command, *arguments, check=False)
+            mail.wait_for(client.used, "the first events", 60)
+            doomed.kill()
+            assert first.result().returncode != 0
+        mail.wait_for(lambda: client("PROPFIND", client.calendar, depth="0").status == 207, "a new leader", 60)
+        totals = counts(cli(survivor, *arguments))
+        assert set(totals) == {"added", "unchanged"} and sum(totals.values()) == len(client.sync(client.calendar)[0]) == count
+    finally:
+        cluster.stop()

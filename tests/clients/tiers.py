@@ -93,6 +93,7 @@ TESTS = {
     "test_dav_import.py::test_a_repetition_takes_over_changes_and_spares_those_of_the_user": "default three_nodes any_driver",
     "test_dav_import.py::test_an_account_is_copied_from_another_estafette": "default three_nodes any_driver",
     "test_dav_import.py::test_a_move_copies_calendars_and_the_end_of_a_migration_their_changes": "full any_driver",
+    "test_dav_import.py::test_an_import_that_loses_its_node_is_completed_by_a_repetition": "full cluster",
     "test_dav_subscriptions.py": "full any_driver",
     "test_dav_subscriptions.py::test_a_feed_is_a_read_only_calendar": "default any_driver",
     "test_dav_subscriptions.py::test_a_subscription_survives_a_move_and_the_leader": "full cluster",
