@@ -109,6 +109,7 @@ impl Fill {
                 default_quota_bytes: None,
                 administrator: Administrator::New(account(number)?),
                 state: estafette_directory::DomainState::Live,
+                language: None,
             };
             if let Reply::Domain { id, .. } = writer.apply(Change::CreateDomain(new))? {
                 domains.push(id);

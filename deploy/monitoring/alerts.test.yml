@@ -493,6 +493,24 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_health_check{job="estafette", instance="a", check="jobs", severity="warning", status="failed"}'
+        values: 1x90
+      - series: 'estafette_health_check{job="estafette", instance="a", check="tickets", severity="notice", status="failed"}'
+        values: 1x90
+      - series: 'estafette_health_check{job="estafette", instance="a", check="nodes", severity="warning", status="passed"}'
+        values: 1x90
+    alert_rule_test:
+      - {alertname: EstafetteHealthCheckFailing, eval_time: 59m, exp_alerts: []}
+      - alertname: EstafetteHealthCheckFailing
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, check: jobs}
+            exp_annotations:
+              summary: The health check jobs has been failing for an hour.
+              runbook_url: docs/guides/monitoring.md#estafettehealthcheckfailing
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_filter_stage_results_total{job="estafette", instance="a", stage="antivirus", effect="error"}'
         values: 0+5x20 200+100x40
       - series: 'estafette_filter_scan_duration_seconds_count{job="estafette", instance="a"}'

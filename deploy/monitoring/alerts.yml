@@ -295,6 +295,15 @@ groups:
           summary: 'The DNS blocklist {{ $labels.list }} refuses queries.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteblocklistrefusing'
 
+      - alert: EstafetteHealthCheckFailing
+        expr: max by (job, check) (estafette_health_check{status="failed", severity!="notice"}) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The health check {{ $labels.check }} has been failing for an hour.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettehealthcheckfailing'
+
       - alert: EstafetteFilterStageFailing
         expr: |
           sum by (job, stage) (rate(estafette_filter_stage_results_total{effect="error"}[10m]))

@@ -28,7 +28,7 @@ use crate::store::{Behind, FolderLock, Settings, make_dir};
 use crate::watermark::{Watermark, WatermarkFile};
 
 /// The format version of a data directory that this build supports. An older directory is refused.
-pub const FORMAT: u32 = 11;
+pub const FORMAT: u32 = 12;
 
 pub(crate) struct Opened {
     pub(crate) database: Database,

@@ -4,7 +4,8 @@ import time
 from collections import Counter
 
 import mail
-from isolation_model import CUSTOMERS, DOMAINS, Account
+from isolation_model import CUSTOMERS, DOMAINS, RESOLD, Account
+from isolation_site import RESELLER, SUPPORT
 
 DELIVERY = "mail reaches exactly the intended accounts"
 ENFORCEMENT = "no quota, hold or scan is evaded"
@@ -74,6 +75,20 @@ def check_visibility(model, dice, site):
         expect(site.refusal(administrator, "GET", path), SEPARATION, f"{customer} can read {other.address}")
 
 
+def check_provider_roles(model, dice, site):
+    """The reseller sees exactly its customer's accounts. Support sees the settings of any account, but no mail."""
+    listed = {item["addresses"][0]["address"] for item in site.request(RESELLER, "GET", "/accounts")["items"] if item["domain"]}
+    wanted = {one.address for one in model.existing(Account) if one.customer == RESOLD}
+    expect(listed == wanted, SEPARATION, f"the reseller lists {listed} instead of {wanted}")
+    account = dice.choice(model.existing(Account))
+    path = site.home(account)
+    expect(bool(site.refusal(RESELLER, "GET", path)) == (account.customer != RESOLD), SEPARATION,
+           f"the reseller has the wrong access to {account.address}")
+    expect(not site.refusal(SUPPORT, "GET", path), SEPARATION, f"support cannot view {account.address}")
+    way = dice.choice([("GET", f"{path}/messages/export"), ("PUT", f"{path}/forward", {"to": ["spy@elsewhere.test"]})])
+    expect(site.refusal(SUPPORT, *way) == "not-allowed", SEPARATION, f"support can {way}")
+
+
 def check_grants(model, dice, site):
     """One present or former guest has in JMAP, DAV and submission exactly what is shared with it."""
     guests = [one for one in model.active() if one.was_guest]
@@ -112,4 +127,4 @@ def check_postmaster(model, dice, site):
         expect(code == (550 if model.is_remote(address) else 250), POSTMASTER, f"{address} gets {code}")
 
 
-INVARIANTS = [check_postmaster, check_mail, check_visibility, check_grants, check_senders]
+INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders]

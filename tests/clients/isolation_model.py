@@ -13,6 +13,8 @@ import typing
 DOMAINS = {"alder.test": "alder.test", "aspen.test": "alder.test",
            "birch.test": "birch.test", "shop.birch.test": "birch.test"}
 CUSTOMERS = sorted(set(DOMAINS.values()))
+# The customer that belongs to a reseller.
+RESOLD = "birch.test"
 ACCEPTED, DEFERRED, REFUSED = "accepted", "deferred", "refused"
 PREPARING, MIGRATING, LIVE = "preparing", "migrating", "live"
 # Precedes an address in the place of a copy that an old server gets.
@@ -52,6 +54,8 @@ class Recipient:
         self.address, self.exists, self.lists = address, True, {}
         # Whether this is an account that the old server serves while its domain migrates.
         self.is_unmoved = False
+        # Who may write to an alias or a group, and the accounts that "listed" refers to.
+        self.writers, self.allowed = "anyone", []
 
     @property
     def customer(self):
@@ -119,6 +123,8 @@ class Model:
         self.waiting = []
         # The subjects of infected messages, and the places and subjects of the copies from strangers.
         self.viruses, self.filtered = set(), set()
+        # The author of the message that is being resolved; `None` for the outside.
+        self.author = None
         for customer in CUSTOMERS:
             self.administrators[customer] = self.add_account(f"admin@{customer}")
         for domain, customer in DOMAINS.items():
@@ -216,12 +222,32 @@ class Model:
         return any(one.is_held or not one.exists for one in accounts) \
             or any(one.customer in self.suspended for one in (*accounts, *copy.route[-1:]))
 
+    def is_member(self, account, recipient):
+        """Membership goes through the aliases and groups of one customer. Text counts only as an address."""
+        return account is recipient or any(
+            to.target == account.address if isinstance(to.target, str) else to.target.exists and self.is_member(account, to.target)
+            for kind in ("alias", "group") for to in recipient.lists.get(kind, []))
+
+    def admits(self, recipient):
+        """Every list judges the original author. The outsider proves nothing."""
+        author = self.author
+        if recipient.writers == "anyone" or not author:
+            return recipient.writers == "anyone"
+        if recipient.writers == "domain":
+            return domain_of(author.address) == domain_of(recipient.address)
+        lists = [recipient] if recipient.writers == "members" else recipient.allowed
+        return any(one.exists and one.customer == recipient.customer and self.is_member(author, one) for one in lists)
+
     def expand(self, destination, visits, route=(), kinds=()):
         """Returns the copies of a destination before Sieve. `visits` collects how Bcc lists were reached."""
         address, recipient = destination.address, self.find(destination)
         is_text = isinstance(destination.target, str)
         if self.is_remote(address):
             return [Copy(address, route, kinds)] if recipient or is_text else []
+        if recipient and not self.admits(recipient):
+            # A suspension may defer the message before its sender is judged.
+            require(not self.suspended)
+            return []
         if recipient and self.is_on_old_server(recipient):
             return [Copy(OLD + address, (*route, recipient), kinds)]
         if is_text and not recipient and self.state(address) == MIGRATING and customer_of(address) not in self.suspended:
@@ -273,7 +299,9 @@ class Model:
         """Records a message, whose `author` is `None` if it comes from outside. Returns the right replies."""
         if self.is_remote(address) and not author:
             return {REFUSED}
+        self.author = author
         reply, copies = self.resolve(address)
+        self.author = None
         if is_virus:
             self.viruses.add(subject)
             if reply != ACCEPTED:

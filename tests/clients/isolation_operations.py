@@ -12,7 +12,7 @@ import random
 
 from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
 from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, LIVE, MIGRATING, PREPARING, REFUSED, SHARED, Account,
-                             Alias, Destination, Model, Skip, customer_of, domain_of, is_postmaster, require)
+                             Alias, Destination, Model, Recipient, Skip, customer_of, domain_of, is_postmaster, require)
 
 NAMES = ["ann", "bob", "carl", "dora", "emil", "fay"]
 ACCOUNTS_MAX = 10
@@ -119,6 +119,29 @@ def group(model, dice, site):
 
 
 @operation(weight=2)
+def limit_senders(model, dice, site):
+    """Also lets the members of a limited alias send from it, and checks that for one of them."""
+    lists = [one for one in model.active(Recipient) if one.lists.get("alias") or one.lists.get("group")]
+    holder = pick(dice, [one for one in lists if not is_postmaster(one.address)])
+    # Saving an alias makes its successors ordinary destinations, and needs one that exists.
+    entries = holder.lists.get("alias", [])
+    require(not any(to.replaces or to.is_deleted_account for to in entries))
+    holder.writers = dice.choice(["domain", "members", "listed"] if holder.writers == "anyone" else ["anyone", "members"])
+    allowed = [pick(dice, [one for one in model.existing(Account) if one.customer == holder.customer])] * (holder.writers == "listed")
+    holder.allowed = allowed
+    yield f"let {holder.writers} {[one.address for one in allowed]} write to {holder.address}"
+    body = {"writers": holder.writers, "allowed_senders": [one.address for one in allowed]}
+    if isinstance(holder, Account):
+        site.administer(holder, "PATCH", f"{site.home(holder)}/group-policy", body)
+        return
+    site.administer(holder, "PATCH", f"/aliases/{holder.address}", body | {"members_send_as": holder.writers != "anyone"})
+    members = [one for one in map(model.find, entries) if one in model.active()] if holder.writers != "anyone" else []
+    for member in members[:1]:
+        is_allowed = site.allowed_senders(member, [holder.address]) == [holder.address]
+        expect(is_allowed == (member.customer == holder.customer), SEPARATION, f"{member.address} sends as the alias: {is_allowed}")
+
+
+@operation(weight=2)
 def forward(model, dice, site):
     account = pick(dice, owners(model))
     to = replace_list(model, dice, account, "forward", [0, 1] if account.lists.get("forward") else [1, 2])
@@ -215,7 +238,7 @@ def delete(model, dice, site, with_successor):
         if not heir and isinstance(holder, Alias) and all(to.is_deleted_account for to in entries):
             if is_postmaster(holder.address):
                 heir = model.administrators[holder.customer]
-            else:
+            elif holder.writers == "anyone":
                 holder.exists = False
                 model.emptied.append(holder)
         if heir and any(to.target is account for to in entries):
@@ -275,7 +298,7 @@ def suspend(model, dice, site):
     customer = dice.choice(CUSTOMERS)
     model.suspended.add(customer)
     yield f"suspend {customer}"
-    site.operate("PATCH", f"/customers/{customer}", {"suspended": True})
+    site.set_suspended(customer, True)
 
 
 @operation(weight=3)
@@ -283,7 +306,7 @@ def resume(model, dice, site):
     customer = pick(dice, sorted(model.suspended))
     model.suspended.remove(customer)
     yield f"resume {customer}"
-    site.operate("PATCH", f"/customers/{customer}", {"suspended": False})
+    site.set_suspended(customer, False)
 
 
 @operation(weight=2, is_full=True)

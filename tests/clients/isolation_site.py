@@ -6,11 +6,12 @@ import email.utils
 import re
 import smtplib
 import time
+import types
 
 import mail
 from api import network
 from dav import Dav
-from isolation_model import ACCEPTED, DEFERRED, DOMAINS, OLD, REFUSED
+from isolation_model import ACCEPTED, DEFERRED, DOMAINS, OLD, REFUSED, RESOLD
 from jmap import Jmap
 from tenants import console, home
 from test_filter import await_directory
@@ -19,6 +20,8 @@ OUTSIDER, HELO = "visitor@sender.test", "mail.sender.test"
 REPLIES = {2: ACCEPTED, 4: DEFERRED, 5: REFUSED}
 # So long that the queue retries only when it is told to.
 BACKOFF_SECONDS = 3600
+# These stand for accounts of the model wherever only a login is needed.
+RESELLER, SUPPORT = types.SimpleNamespace(key="agency"), types.SimpleNamespace(key="desk")
 
 
 def subject_of(message):
@@ -34,6 +37,7 @@ class Site:
         """`old` is the old server of every domain. It has all addresses but `postmaster@`."""
         self.server, self.relay, self.old = server, relay, old
         old.answers = {f"postmaster@{domain}": ["550 5.1.1 User unknown"] * 1000 for domain in DOMAINS}
+        self.staff, self.turn = {}, 0
         self.logins, self.administrators, self.sessions, self.inboxes = {}, {}, {}, {}
 
     def create_customers(self, model):
@@ -49,6 +53,15 @@ class Site:
                 self.operate("POST", "/domains", {"name": domain, "subdomain_of": customer, "administrator": administrator.address})
             else:
                 self.operate("POST", "/domains", {"name": domain, "customer": customer})
+        for one, path in ((RESELLER, "/resellers"), (SUPPORT, "/support-accounts")):
+            self.staff[one.key] = {"username": one.key, "password": self.operate("POST", path, {"username": one.key})["password"]}
+        # The model has no DNS, so no MX record could prove the reseller's domains.
+        self.operate("PUT", f"/resellers/{RESELLER.key}/allowance", {"any_domain": True})
+        self.operate("PUT", f"/customers/{RESOLD}/reseller", {"reseller": RESELLER.key})
+
+    def set_suspended(self, customer, suspended):
+        request = "PATCH", f"/customers/{customer}", {"suspended": suspended}
+        return self.request(RESELLER, *request) if customer == RESOLD else self.operate(*request)
 
     def home(self, account):
         return home(self.logins[account.key])
@@ -60,7 +73,7 @@ class Site:
         return response
 
     def call(self, account, method, path, *content):
-        login = self.logins[account.key]
+        login = self.staff.get(account.key) or self.logins[account.key]
         status, response = network(self.server, (login["username"], login["password"]), method, f"/api/v1{path}", *content)
         assert status < 500 and status not in (401, 429), (method, path, response)
         if method != "GET":
@@ -74,8 +87,11 @@ class Site:
         return response
 
     def administer(self, recipient, *request):
-        """Makes a request as the administrator of an account or alias, which must succeed."""
-        return self.request(self.administrators[recipient.customer], *request)
+        """Makes a request as the administrator of an account or alias, which must succeed. A reseller takes turns
+        with its customer's administrator."""
+        self.turn += 1
+        by_reseller = recipient.customer == RESOLD and self.turn % 2
+        return self.request(RESELLER if by_reseller else self.administrators[recipient.customer], *request)
 
     def refusal(self, account, *request):
         """Returns the error code of a request, or `None` if it succeeds."""

@@ -8,6 +8,9 @@ administrators those that are not for `operator`, unless the row says `self` or 
   staff     every delegate                   console   only the control socket
   a right   a delegate who has it            hidden    those who may not get 404 instead of 403
 
+The reseller of the target may do what its administrator may, and what a row gives to `reseller`. Support may
+do only what every user may, and the requests in `SUPPORT`.
+
 `{account}`, `{domain}` and the other names stand for objects of the target; see `Target`. `{=x}` is the
 text x in the place of a parameter. Rows run in order, so those that do damage come last.
 """
@@ -18,6 +21,29 @@ RULE = {"name": "r", "conditions": [], "actions": {}}
 REPLY = {"text": "away"}
 MESSAGE = ("message/rfc822", b"Subject: s\r\n\r\ntext\r\n")
 PHRASE = "a long enough passphrase"
+
+
+def requests(method, start, ends):
+    return {f"{method} {start}/{end}" for end in ends.split()}
+
+
+# Without their queries. Nothing here may show a part of a message or a secret, or change a setting.
+SUPPORT = {
+    f"GET {A}", f"GET {D}", f"POST {D}/dns/check", "POST /tickets/{ticket}/comments", "POST /api-tokens",
+    *requests("GET", A, """access app-passwords auto-replies client-settings credentials delivery disposable-aliases filter
+        folder-naming group-policy history imap-import links login-names mailboxes/acl migration oidc passkeys permissions
+        preferences rules send-as sieve sieve-scripts sieve-scripts/{=mine} sign-in-settings sign-ins tickets"""),
+    *requests("GET", D, """address-test administrators alias-export delegates dkim dns filter migration migration/accounts
+        permissions reports/summary sending tickets usage warnings"""),
+    *requests("GET", "", """accounts aliases aliases/{alias} audit audit/export certificates cluster cluster/activity customers
+        customers/{domain} customers/{domain}/sending deleted/accounts deleted/domains deleted/settings domains filter
+        filter/status imap-imports login-blocks plans plans/{=large} queue queue/destinations queue/summary queue/{=1-1}
+        search senders senders/{account} sending/rates sessions statistics status status/checks status/jobs tickets tickets/{ticket}
+        traces status/checks"""),
+    *requests("GET", "/customers/{domain}", "branding ldap ldap/runs/{=1} oidc"),
+}
+# Support reads the audit log only for one domain at a time.
+NOT_FOR_SUPPORT = {"GET /audit", "GET /audit/export"}
 
 TABLE = [
     ("GET /openapi.json", "public"),
@@ -40,12 +66,19 @@ TABLE = [
     ("DELETE /session", "public"),
     ("POST /session/account", "cookie", {"account": "nobody"}),
     ("POST /session/confirmation", "cookie", {"password": PHRASE}),
+    ("POST /session/passkey/options", "public"),
+    ("POST /session/passkey", "public", {"passkey": {"state": "", "credential": {}}}),
+    ("POST /session/link", "public", {"token": "x"}),
+    ("POST /session/oidc/provider", "public", {}),
+    ("POST /session/oidc/start", "public", {}),
+    ("POST /session/oidc/finish", "public", {"path": "/", "code": "x", "state": "x"}),
     ("POST /session/second-factor", "cookie", {"code": "000000"}),
 
     # These answer with the caller's own part.
     ("GET /me", "user"),
     ("GET /me/access", "user"),
     ("GET /limits", "user"),
+    ("GET /address-suggestions?search=zzz", "user"),
     ("GET /support", "user"),
     ("GET /api-tokens", "user"),
     ("DELETE /sessions/{=1.sffffff}", "user"),
@@ -88,6 +121,8 @@ TABLE = [
     (f"PUT {A}/mailboxes/acl/{{=anyone}}", "owner", {"mailbox": "INBOX", "rights": "l"}),
     (f"DELETE {A}/mailboxes/acl/{{=anyone}}", OWN),
     (f"PATCH {A}/members", OWN, {}),
+    (f"GET {A}/group-policy", OWN),
+    (f"PATCH {A}/group-policy", OWN, {}),
     (f"POST {A}/messages?id=1", OWN, MESSAGE),
     (f"POST {A}/messages/batch", OWN, ("application/octet-stream", b"")),
     (f"POST {A}/messages/file", OWN, ("application/octet-stream", b"")),
@@ -171,6 +206,11 @@ TABLE = [
     (f"POST {A}/second-factor/reset", OWN, {}),
     (f"PUT {A}/recovery-address", "self", {"address": "x@elsewhere.test"}),
     (f"PUT {A}/recovery-address", OWN, {"address": None}),
+    (f"GET {A}/passkeys", OWN),
+    (f"POST {A}/passkeys/options", "self", {}),
+    (f"POST {A}/passkeys", "self", {"name": "n", "passkey": {"state": "", "credential": {}}}),
+    (f"DELETE {A}/passkeys/{{=999}}", OWN),
+    (f"POST {A}/sign-in-link", "accounts"),
     (f"POST {A}/invitation", "accounts", {}),
     (f"DELETE {A}/invitation", OWN),
     (f"POST {A}/welcome", OWN, {}),
@@ -212,16 +252,19 @@ TABLE = [
     ("DELETE /aliases/{alias}", "aliases"),
 
     ("GET /domains", "staff"),
-    ("POST /domains", "operator", {"name": "{new}.test", "plan": "large"}),
+    ("POST /domains", "operator reseller", {"name": "{new}.test", "plan": "large"}),
     ("POST /domains", "administrator", {"name": "{new}.{domain}", "subdomain_of": "{domain}"}),
     (f"GET {D}", "staff"),
     (f"PATCH {D}", "administrator", {"description": "d"}),
-    (f"PATCH {D}", "operator", {"plan": "large"}),
-    (f"DELETE {D}?confirm=wrong", "operator"),
+    (f"PATCH {D}", "operator reseller", {"plan": "large"}),
+    (f"DELETE {D}?confirm=wrong", "operator reseller"),
     (f"GET {D}/usage", "staff"),
     (f"GET {D}/warnings", "staff"),
     (f"POST {D}/account-imports", "accounts", {"csv": "address\n{new}\n"}),
     (f"POST {D}/account-imports/preview", "accounts", {"csv": "address\n{new}\n"}),
+    (f"POST {D}/alias-imports", "aliases", {"csv": "address,destinations\n{new},x@elsewhere.test\n"}),
+    (f"POST {D}/alias-imports/preview", "aliases", {"csv": "address,destinations\n{new},x@elsewhere.test\n"}),
+    (f"GET {D}/alias-export", "aliases"),
     (f"GET {D}/address-test?address={{alias}}", "aliases"),
     (f"PUT {D}/catch-all", "aliases", {"to": "{alias}"}),
     (f"DELETE {D}/catch-all", "aliases"),
@@ -278,11 +321,20 @@ TABLE = [
     # The customer of a target has the name of its domain.
     ("GET /customers", "administrator"),
     ("GET /customers/{domain}", "administrator"),
+    ("GET /customers/{domain}/ldap", "administrator"),
+    ("PUT /customers/{domain}/ldap", "administrator", {"settings": {}}),
+    ("POST /customers/{domain}/ldap/test", "administrator", {"settings": {}}),
+    ("POST /customers/{domain}/ldap/sync", "administrator", {}),
+    ("GET /customers/{domain}/ldap/runs/{=1}", "administrator"),
+    ("DELETE /customers/{domain}/ldap", "administrator"),
+    (f"DELETE {A}/ldap", "administrator"),
+    ("GET /customers/{domain}/branding", "administrator"),
+    ("PATCH /customers/{domain}/branding", "administrator", {}),
     ("GET /customers/{domain}/sending", "administrator"),
     ("PATCH /customers/{domain}/sending", "operator", {}),
-    ("POST /customers", "operator", {"name": "{new}", "plan": "large"}),
-    ("PATCH /customers/{domain}", "operator", {}),
-    ("DELETE /customers/{domain}", "operator"),
+    ("POST /customers", "operator reseller", {"name": "{new}", "plan": "large"}),
+    ("PATCH /customers/{domain}", "operator reseller", {}),
+    ("DELETE /customers/{domain}", "operator reseller"),
     ("GET /plans", "administrator"),
     ("GET /plans/{=large}", "administrator"),
     ("POST /plans", "operator", {"name": "{new}"}),
@@ -290,10 +342,39 @@ TABLE = [
     ("DELETE /plans/{=large}", "operator"),
     ("GET /operators", "operator"),
     ("POST /operators", "operator", {"username": "second", "password": None}),
+    ("GET /resellers", "operator"),
+    ("POST /resellers", "operator", {"username": "rival", "password": None}),
+    ("GET /resellers/{=agency}", "operator reseller"),
+    ("GET /resellers/{=rival}", "operator"),
+    ("PUT /resellers/{=rival}/allowance", "operator", {}),
+    ("PUT /customers/{domain}/reseller", "operator", {"reseller": None}),
+    ("GET /webhooks", "operator reseller"),
+    ("POST /webhooks", "operator reseller", {"url": "none"}),
+    # test_webhooks.py has the webhooks of resellers.
+    ("GET /webhooks/{=none}", "operator"),
+    ("PATCH /webhooks/{=none}", "operator", {}),
+    ("POST /webhooks/{=none}/secret", "operator", {}),
+    ("POST /webhooks/{=none}/test", "operator"),
+    ("DELETE /webhooks/{=none}", "operator"),
+    ("GET /support-accounts", "operator"),
+    ("POST /support-accounts", "operator", {"username": "helpdesk", "password": None}),
     ("GET /second-factor-policy", "operator"),
     ("PUT /second-factor-policy", "operator", {"roles": []}),
     ("DELETE /password-verifiers", "operator"),
     ("PUT /support", "operator", {}),
+    ("GET /branding", "operator"),
+    ("PATCH /branding", "operator", {}),
+    ("GET /oidc", "operator"),
+    ("PATCH /oidc", "operator", {}),
+    ("POST /oidc/test", "operator", {}),
+    ("DELETE /oidc", "operator"),
+    ("PATCH /customers/{domain}/oidc", "administrator", {"issuer": "https://127.0.0.1", "client_id": "a"}),
+    ("GET /customers/{domain}/oidc", "administrator"),
+    ("POST /customers/{domain}/oidc/test", "administrator", {}),
+    (f"PUT {A}/oidc", "administrator", {"subject": "7"}),
+    (f"GET {A}/oidc", OWN),
+    (f"DELETE {A}/oidc", "administrator"),
+    ("DELETE /customers/{domain}/oidc", "administrator"),
     ("GET /service-mail", "operator"),
     ("PATCH /service-mail", "operator", {}),
     ("GET /tickets", "operator"),
@@ -321,6 +402,7 @@ TABLE = [
     ("POST /backups/import", "console", {}),
     ("GET /store/dump?account={account}", "console"),
     ("GET /backups/jobs/{=1-0}", "operator"),
+    ("GET /status/checks", "operator"),
     ("GET /status/jobs", "operator"),
     ("GET /search-index", "operator"),
     ("POST /search-index/rebuild", "operator"),

@@ -114,7 +114,8 @@ def test_the_warnings_of_a_domain_name_its_faulty_records(internet, site, zone):
     with published(internet, zone):
         internet.set(f"_dmarc.{DOMAIN}", "TXT")
         internet.set(f"_smtp._tls.{DOMAIN}", "TXT")
-    assert wait_for(warnings, "the check in the background") == ("missing", ["dmarc"])
+    check(node)
+    assert wait_for(warnings, "the result of the check") == ("missing", ["dmarc"])
     internet.zone(DOMAIN, zone)
     assert warnings() == ("missing", ["dmarc"]), "the result is remembered"
     assert check(node) == (0, {})

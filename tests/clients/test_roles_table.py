@@ -10,13 +10,13 @@ import re
 import pytest
 
 from nodes import Server
-from roles_table import PHRASE, TABLE
+from roles_table import NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
 from tenants import Tenant, call, console
 
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
-CREDENTIALS = re.compile("password|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
+CREDENTIALS = re.compile("password|passkey|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
 CONTENT = re.compile(r"/(mailboxes|messages|files|storage|mail-history|dav-import|quarantine/\{)")
 MAIL = re.compile("/(mailboxes|messages|files|storage|dav-import|mail-history/restore|rules/preview|rules/apply)")
 # An answer with one of these codes says nothing about the caller's rights.
@@ -113,7 +113,13 @@ class World:
         self.app_password = basic({**phone, "password": made["password"]})
         self.token = "Bearer " + self.open.as_administrator("POST", "/api-tokens", {"name": "n", "read_only": True})["secret"]
         console(server, "POST", "/operators", {"username": "chief", "password": PHRASE})
-        self.operator = basic({"username": "chief", "password": PHRASE})
+        allowance = {"plans": ["large"], "any_domain": True}
+        console(server, "POST", "/resellers", {"username": "agency", "password": PHRASE, "allowance": allowance})
+        console(server, "PUT", f"/customers/{self.ours.name}/reseller", {"reseller": "agency"})
+        console(server, "POST", "/support-accounts", {"username": "desk", "password": PHRASE})
+        self.operator, self.reseller, self.support = (
+            basic({"username": name, "password": PHRASE}) for name in ("chief", "agency", "desk")
+        )
 
     @functools.cache
     def delegate(self, *rights):
@@ -156,6 +162,7 @@ class World:
         yield "anonymous", None, self.open, False
         if is_targeted:
             yield "administrator elsewhere", administrator, self.foreign, False
+            yield "reseller elsewhere", self.reseller, self.foreign, False
             yield "delegate elsewhere", self.delegate(*RIGHTS), self.foreign, False
             yield "token elsewhere", self.token, self.foreign, False
             yield "owner elsewhere", owner, self.foreign, False
@@ -171,6 +178,9 @@ class World:
         for right in rights[:1] if who & {"staff", "user"} else rights:
             yield f"delegate with {right}", self.delegate(right), self.open, True
         yield "administrator", administrator, self.open, by_administrator
+        yield "reseller", self.reseller, self.open, by_administrator or "reseller" in who
+        is_for_support = request.split("?")[0] in SUPPORT and request not in NOT_FOR_SUPPORT
+        yield "support", self.support, self.open, is_for_support or "user" in who
         yield "operator", self.operator, self.foreign, not who & {"self", "console"}
 
 
@@ -183,6 +193,10 @@ def test_the_table_lists_every_operation(server):
     methods = ("get", "put", "post", "patch", "delete")
     documented = {operation(method, path) for path, item in paths.items() for method in methods if method in item}
     assert {operation(*row[0].split()) for row in TABLE} == documented
+
+
+def test_the_requests_of_support_are_in_the_table():
+    assert SUPPORT <= {row[0].split("?")[0] for row in TABLE}
 
 
 def test_every_role_gets_what_the_table_says(server):

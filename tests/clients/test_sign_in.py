@@ -119,8 +119,8 @@ def test_each_refusal_of_a_sign_in_has_its_code(server, tenant):
     assert wrong[0] == 401 and "Basic" not in browser.headers["www-authenticate"]
     for name in ("nobody@nowhere.test", f"{tenant.ann['username']}+all"):
         assert browser.ask("POST", "/session", login(tenant.ann, username=name)) == wrong
-    console(server, "PATCH", path_of(tenant.ann, "/permissions"), {"manager": False})
-    assert browser.refusal("POST", "/session", login(tenant.ann)) == (403, "not-permitted")
+    console(server, "PATCH", path_of(tenant.ann, "/permissions"), {"manager": False, "webmail": False})
+    assert browser.refusal("POST", "/session", login(tenant.ann)) == (403, "no-web-access")
     console(server, "PATCH", path_of(tenant.ann), {"disabled": True})
     assert browser.refusal("POST", "/session", login(tenant.ann)) == (403, "account-disabled")
     console(server, "PATCH", f"/domains/{tenant.name}", {"suspended": True})

@@ -23,6 +23,13 @@ TRANSIENT = {"directory/ShardMove", "directory/AwaitsData", "directory/DeletedAc
              "directory/Detached", "mailbox/Purging"}
 # A migration excludes renames and moves, so test_domain_states.py covers its tables.
 TRANSIENT |= {"directory/OldServer", "directory/Migration", "directory/OldPassword", "directory/RetiredLogin"}
+# Only a nearly full mailbox has a row, while a webhook asks for it; see test_webhooks.py.
+TRANSIENT |= {"directory/QuotaState"}
+# No image brings a customer back to a reseller, which has no mailbox. test_resellers.py covers these tables.
+TRANSIENT |= {"directory/Resale", "directory/Allowance"}
+# An LDAP account has no password, and cannot leave its customer. test_ldap.py undeletes, restores,
+# imports and erases these tables.
+TRANSIENT |= {"directory/LdapSource", "directory/LdapLink", "directory/LdapAlias"}
 # Longer than the intervals at which sign-ins are recorded and notices are sent.
 QUIET_SECONDS = 1.5
 # The keys of the rows that belong to the account, and not to its domain or customer.

@@ -55,6 +55,7 @@ def fill(tenant, marker="marker"):
 def fill_domain(server, tenant, marker, folder):
     name = tenant.name
     cli(server, "customer", "sending", name, "--messages-per-day", 900)
+    cli(server, "branding", "--customer", name, "--color", "#0a7d55", "--sender-address", f"service@{name}")
     cli(server, "domain", "sending", name, "--messages-per-day", 800)
     cli(server, "domain", "permissions", name, "--aliases", 7)
     cli(server, "domain", "alias", "add", name, f"alias-{name}")
@@ -76,10 +77,14 @@ def fill_settings(server, tenant, marker, folder):
     for action in ("add", "disable"):
         cli(server, "account", "address", action, ann, f"closed@{tenant.name}")
     cli(server, "sender", "limit", ann, "--messages-per-day", 700)
+    provider = ["--customer", tenant.name, "--issuer", "https://id.elsewhere.test", "--client-id", "mail"]
+    cli(server, "oidc", "set", *provider, "--secret-stdin", input="client-secret\n")
+    cli(server, "oidc", "bind", ann, f"{marker}-subject")
     cli(server, "account", "login-name", "add", ann, f"web12p3@{tenant.name}")
     cli(server, "account", "send-as", "add", ann, f"sales@{tenant.name}")
     for rights, *options in (["lrp"], ["lr", "--calendar", "default"], ["lrw", "--address-book", "default"]):
         cli(server, "account", "acl", "set", ann, bob, rights, *options)
+    cli(server, "account", "group-policy", ann, "--allow", f"{bob},@elsewhere.test", "--members-send-as", "yes")
     cli(server, "account", "disposable", "create", ann, "--note", f"{marker}-note")
     (folder / "file.txt").write_text(f"{marker}-file")
     cli(server, "account", "file", "add", ann, folder / "file.txt")

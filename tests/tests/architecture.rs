@@ -64,10 +64,11 @@ const EDGES: &[(&str, &str)] = &[
     ("controller", "api-types directory mailbox mailstore mesh node raft reactor record storage types"),
     // engine/hosting
     ("acme", "api-types directory egress node reactor types"),
-    ("auth", "directory egress mailbox mailstore node raft reactor record sasl storage types"),
+    ("auth", "directory egress mailbox mailstore model node raft reactor record sasl storage types"),
     ("backup", "api-types directory egress mailbox mailstore message node queue raft record storage types"),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
+    ("webhooks", "directory egress node storage"),
     // engine/mail
     ("spam-checks", "message mime model record"),
     (
@@ -121,9 +122,9 @@ const EDGES: &[(&str, &str)] = &[
     (
         "api",
         "acme api-types auth backup controller dav-server delivery directory directory-index dmarc-tlsrpt \
-        domain-setup egress http-proxy import-export jmap-server mailbox mailfile mailstore message-log model \
-        node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
-        storage tickets types web",
+        domain-setup egress http-proxy import-export jmap-server mailbox mailfile mailstore message-log mime \
+        model node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
+        storage tickets types web webhooks",
     ),
     ("cli", "api-types mailfile sieve types"),
     // engine/main
@@ -131,7 +132,7 @@ const EDGES: &[(&str, &str)] = &[
         "main",
         "acme api api-types auth backup cli controller dav-server delivery directory dmarc-tlsrpt \
         domain-setup egress imap-pop3 import-export jmap-server mailstore message-log node outbound raft \
-        reactor sending-limits smtp-server spam-checks spam-filter storage types",
+        reactor sending-limits smtp-server spam-checks spam-filter storage types webhooks",
     ),
 ];
 

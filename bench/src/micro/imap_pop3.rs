@@ -136,7 +136,7 @@ fn maildrop(ask: Request) -> Response {
             let at = |place: u64| usize::try_from(place).unwrap_or(usize::MAX).min(message.len());
             Response::Data(vec![message.slice(at(range.start)..at(range.end))])
         }
-        Request::Scram(_) | Request::Delete { .. } | Request::MarkSeen { .. } => {
+        Request::Sasl(_) | Request::Delete { .. } | Request::MarkSeen { .. } => {
             Response::Failed(Failure::Permanent)
         }
     }

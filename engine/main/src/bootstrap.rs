@@ -178,6 +178,7 @@ async fn create_demo_domain(
         default_quota_bytes: None,
         administrator,
         state: estafette_directory::DomainState::Live,
+        language: None,
     };
     match services.peers.system_change(Change::CreateDomain(domain)).await? {
         Reply::Domain { id, .. } => Ok(id),

@@ -139,6 +139,7 @@ pub(crate) async fn open(
     let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
     let net = estafette_egress::Net::new(&config.dns, &config.egress)?;
     auth.reach_old_servers(net.clone(), Arc::clone(&hostname));
+    auth.reach_identity_providers(net.clone());
     let public =
         estafette_domain_setup::autoconfig::Public::new(&config.public, &hostname, peers.directory().clone());
     let names = public.configured_names();

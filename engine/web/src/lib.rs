@@ -7,9 +7,17 @@
 //! answers for every URL of the application, and is never cached. The service worker, the manifest
 //! and its icons keep their names from one release to the next, so browsers must ask for them again.
 //!
+//! The start page and the manifest get the [`Look`] of the brand that the request sees.
+//!
 //! The webmail puts the HTML of a message into an empty page that has a policy of its own, because a
 //! frame without a URL would inherit the application's, which allows no inline style.
 #![forbid(unsafe_code)]
+
+mod brand;
+mod palette;
+
+pub use brand::{BRANDING_PATH, Look};
+pub use palette::{Color, Palette};
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
@@ -19,17 +27,19 @@ use std::borrow::Cow;
 /// The path of JMAP's downloads, from which the HTML of a message loads its parts.
 pub const PARTS_PATH: &str = "/jmap/download/";
 const START_PAGE: &str = "index.html";
+const MANIFEST: &str = "manifest.webmanifest";
+const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 /// The files with fixed names, and their media types. A service worker's path bounds its scope.
 const ROOT_FILES: [(&str, &str); 5] = [
     ("worker.js", "text/javascript; charset=utf-8"),
-    ("manifest.webmanifest", "application/manifest+json"),
+    (MANIFEST, "application/manifest+json"),
     ("icon-192.png", "image/png"),
     ("icon-512.png", "image/png"),
     ("icon-maskable.png", "image/png"),
 ];
 /// The first segments of the paths that belong to the server, whether or not they exist.
-const RESERVED: [&str; 8] =
-    ["api", "assets", ".well-known", "autodiscover", "health", "mail", "metrics", "release"];
+const RESERVED: [&str; 9] =
+    ["api", "assets", ".well-known", "autodiscover", "branding", "health", "mail", "metrics", "release"];
 const NOT_BUILT: &str = "The web pages are not built into this program. Build it with deploy/run, or \
                          run deploy/pages before cargo build. The API is at /api/v1.\n";
 
@@ -79,14 +89,24 @@ fn read(name: &str) -> Option<Content> {
 }
 
 /// Answers a request that no route has matched. Returns `None` if it is not for the application.
-pub fn page(method: &Method, uri: &Uri, headers: &HeaderMap) -> Option<Response> {
-    respond(method, uri.path(), headers, read)
+/// `look` is called only for the files that depend on it.
+pub fn page(method: &Method, uri: &Uri, headers: &HeaderMap, look: &dyn Fn() -> Look) -> Option<Response> {
+    respond(method, uri.path(), headers, look, read)
+}
+
+/// Serves a logo, whose path changes with its content. A customer has supplied the bytes, so the
+/// browser must treat them as nothing but an image.
+pub fn logo(bytes: Vec<u8>, media_type: &'static str) -> Response {
+    let headers =
+        [("content-security-policy", "default-src 'none'; sandbox"), ("x-content-type-options", "nosniff")];
+    (headers, file(Cow::Owned(bytes), media_type, IMMUTABLE)).into_response()
 }
 
 fn respond(
     method: &Method,
     path: &str,
     headers: &HeaderMap,
+    look: &dyn Fn() -> Look,
     read: impl Fn(&str) -> Option<Content>,
 ) -> Option<Response> {
     if method != Method::GET && method != Method::HEAD {
@@ -99,11 +119,16 @@ fn respond(
     let mut response = if let Some(name) = path.strip_prefix("assets/") {
         asset(name, accepts_gzip(headers), read)?
     } else if let Some((name, media_type)) = ROOT_FILES.into_iter().find(|(name, _)| *name == path) {
-        file(read(name)?, media_type, "no-cache")
+        let content = read(name)?;
+        let branded = (name == MANIFEST).then(|| look().manifest(&content)).flatten();
+        file(branded.map_or(content, Cow::Owned), media_type, "no-cache")
+    } else if let Some(color) = color_of_sheet(path) {
+        file(Cow::Owned(color.style_sheet().into_bytes()), "text/css; charset=utf-8", IMMUTABLE)
     } else if RESERVED.contains(&path.split('/').next()?) {
         return None;
     } else if let Some(content) = read(START_PAGE) {
-        file(content, "text/html; charset=utf-8", "no-store")
+        let html = look().start_page(&String::from_utf8_lossy(&content));
+        file(Cow::Owned(html.into_bytes()), "text/html; charset=utf-8", "no-store")
     } else {
         (StatusCode::NOT_FOUND, NOT_BUILT).into_response()
     };
@@ -111,6 +136,11 @@ fn respond(
         response.headers_mut().insert(HeaderName::from_static(name), HeaderValue::from_static(value));
     }
     Some(response)
+}
+
+/// The colour in a path such as `branding/0a7d55.css`.
+fn color_of_sheet(path: &str) -> Option<Color> {
+    Color::parse(path.strip_prefix("branding/")?.strip_suffix(".css")?)
 }
 
 /// The page for a message, which cannot run a script, send a form or load from another site.
@@ -141,7 +171,7 @@ fn asset(name: &str, gzip: bool, read: impl Fn(&str) -> Option<Content>) -> Opti
     let packed = if gzip { read(&format!("assets/{name}.gz")) } else { None };
     let is_packed = packed.is_some();
     let content = packed.or_else(|| read(&format!("assets/{name}")))?;
-    let mut response = file(content, media_type, "public, max-age=31536000, immutable");
+    let mut response = file(content, media_type, IMMUTABLE);
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept-encoding"));
     if is_packed {
         response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
@@ -169,7 +199,9 @@ mod tests {
 
     fn get(path: &str, encodings: &'static str) -> Option<Response> {
         let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static(encodings))]);
-        respond(&Method::GET, path, &headers, |name| (!name.contains("gone")).then_some(Cow::Borrowed(b"x")))
+        respond(&Method::GET, path, &headers, &Look::default, |name| {
+            (!name.contains("gone")).then_some(Cow::Borrowed(b"x"))
+        })
     }
 
     #[test]
@@ -183,7 +215,7 @@ mod tests {
         {
             assert!(get(path, "gzip").is_none(), "{path}");
         }
-        assert!(respond(&Method::POST, "/", &HeaderMap::new(), |_| None).is_none());
+        assert!(respond(&Method::POST, "/", &HeaderMap::new(), &Look::default, |_| None).is_none());
     }
 
     #[test]
@@ -198,7 +230,7 @@ mod tests {
 
     #[test]
     fn a_program_without_pages_says_so() {
-        let response = respond(&Method::GET, "/", &HeaderMap::new(), |_| None).unwrap();
+        let response = respond(&Method::GET, "/", &HeaderMap::new(), &Look::default, |_| None).unwrap();
         assert_eq!(response.status(), StatusCode::NOT_FOUND);
     }
 }

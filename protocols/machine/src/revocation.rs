@@ -19,6 +19,8 @@ pub enum Revocation {
     Requested,
     /// Another server has become responsible for the mailbox.
     Moving,
+    /// The protocol was switched off for the account, its domain or its plan.
+    ServiceDisabled,
 }
 
 impl Revocation {
@@ -32,6 +34,7 @@ impl Revocation {
             Revocation::PasswordChanged => "password_changed",
             Revocation::Requested => "requested",
             Revocation::Moving => "moving",
+            Revocation::ServiceDisabled => "service_disabled",
         }
     }
 }
@@ -46,6 +49,7 @@ impl fmt::Display for Revocation {
             Revocation::PasswordChanged => "Password changed",
             Revocation::Requested => "Session terminated on request",
             Revocation::Moving => "Mailbox is moving, please reconnect",
+            Revocation::ServiceDisabled => "Service disabled for this account",
         })
     }
 }

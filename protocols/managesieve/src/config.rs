@@ -32,6 +32,8 @@ pub struct Config {
     pub offer_scram: bool,
     /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
     pub hide_scram: bool,
+    /// Whether OAUTHBEARER and XOAUTH2 are offered.
+    pub offer_bearer: bool,
     /// The total time allowed for logging in.
     pub login_timeout: Duration,
     /// The inactivity timeout after login. RFC 5804 §1.2 requires at least 30 minutes.
@@ -54,6 +56,7 @@ impl Default for Config {
             require_tls_for_auth: true,
             offer_scram: false,
             hide_scram: false,
+            offer_bearer: false,
             login_timeout: Duration::from_secs(60),
             idle_timeout: Duration::from_secs(30 * 60),
             auth_failures_max: 3,

@@ -1,6 +1,6 @@
 //! What a session asks of its backend, and the answers.
 
-use estafette_sasl::{Credentials, scram};
+use estafette_sasl::Credentials;
 
 /// A request to the backend. All but the first two concern the account that has logged in. Names
 /// are valid UTF-8, and otherwise unchecked.
@@ -8,9 +8,9 @@ use estafette_sasl::{Credentials, scram};
 pub enum Request {
     /// AUTHENTICATE (RFC 5804 §2.1). Success is [`Response::LoggedIn`].
     Authenticate(Credentials),
-    /// Takes a step of SCRAM. Returns [`Response::Challenge`], or the result of the login as for
+    /// Takes a step of SCRAM or OAuth. Returns [`Response::Challenge`], or the result of the login as for
     /// [`Request::Authenticate`].
-    Scram(scram::Request),
+    Sasl(estafette_sasl::Request),
     /// HAVESPACE (§2.5).
     HaveSpace {
         /// The name of the script.
@@ -51,8 +51,8 @@ pub enum Response {
     LoggedIn(String),
     /// The credentials were not accepted. This counts towards the session's limit.
     LoginFailed,
-    /// The SCRAM exchange continues with this challenge.
-    Challenge(scram::Challenge),
+    /// The SASL exchange continues with this challenge.
+    Challenge(estafette_sasl::Challenge),
     /// The stored scripts.
     Scripts {
         /// All names.

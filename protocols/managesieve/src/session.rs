@@ -3,7 +3,7 @@
 //! Invariants:
 //! - At most one backend request is pending, and no command runs meanwhile, so responses are in
 //!   command order.
-//! - Only [`Request::Authenticate`] and [`Request::Scram`] are sent before login.
+//! - Only [`Request::Authenticate`] and [`Request::Sasl`] are sent before login.
 //! - Commands that are not executed yet stay in the driver's buffer.
 
 #[cfg(test)]
@@ -83,6 +83,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::offer_bearer`] for this session.
+    pub fn offer_bearer(&mut self, is_offered: bool) {
+        if self.config.offer_bearer != is_offered {
+            Arc::make_mut(&mut self.config).offer_bearer = is_offered;
+        }
+    }
+
     fn is_authenticated(&self) -> bool {
         matches!(self.state, State::Authenticated(_))
     }
@@ -155,9 +162,9 @@ impl Session {
         let line = |name: &str, value: &str| format!("\"{name}\" {}\r\n", string(value));
         let config = &self.config;
         let mechanisms = if self.passwords_allowed() {
-            Mechanism::names(config.offer_scram && !config.hide_scram)
+            Mechanism::names(config.offer_scram && !config.hide_scram, config.offer_bearer)
         } else {
-            &[]
+            Vec::new()
         };
         let mut lines = vec![
             line("IMPLEMENTATION", &config.implementation),
@@ -239,7 +246,7 @@ impl Session {
                 self.no(Some(Code::EncryptNeeded), text, out);
             }
             Command::Authenticate(name, initial) => {
-                match Mechanism::from_name(&name, self.config.offer_scram) {
+                match Mechanism::from_name(&name, self.config.offer_scram, self.config.offer_bearer) {
                     Some(mechanism) => {
                         self.advance(Exchange::start(mechanism, initial.as_deref().map(str::as_bytes)), out);
                     }
@@ -256,7 +263,8 @@ impl Session {
                 self.state = State::Exchange(exchange);
             }
             Ok(Step::Verify(_, credentials)) => self.request(Request::Authenticate(credentials), out),
-            Ok(Step::Scram(request)) => self.request(Request::Scram(request), out),
+            Ok(Step::Scram(step)) => self.request(Request::Sasl(sasl::Request::Scram(step)), out),
+            Ok(Step::Bearer(step)) => self.request(Request::Sasl(sasl::Request::Bearer(step)), out),
             Err(sasl::Error::Cancelled) => self.no(None, "Authentication aborted by client", out),
             Err(_) => self.error(Error::SaslResponse, out),
         }

@@ -30,6 +30,8 @@ pub struct Config {
     pub offer_scram: bool,
     /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
     pub hide_scram: bool,
+    /// Whether OAUTHBEARER and XOAUTH2 are offered.
+    pub offer_bearer: bool,
     /// The total time allowed for logging in.
     pub login_timeout: Duration,
     /// The inactivity timeout after login. RFC 1939 §3 requires at least 10 minutes.
@@ -51,6 +53,7 @@ impl Default for Config {
             require_tls_for_auth: true,
             offer_scram: false,
             hide_scram: false,
+            offer_bearer: false,
             login_timeout: Duration::from_secs(60),
             idle_timeout: Duration::from_secs(600),
             auth_failures_max: 3,

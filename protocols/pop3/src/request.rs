@@ -1,7 +1,7 @@
 //! The requests that a session sends to its backend, and the responses.
 
 use bytes::Bytes;
-use estafette_sasl::{Secret, scram};
+use estafette_sasl::Secret;
 use estafette_types::{AccountId, Uid, UidSet, UidValidity};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -33,9 +33,9 @@ pub enum Request {
         /// The password.
         password: Secret,
     },
-    /// Takes a step of SCRAM. Returns [`Response::Challenge`], or the result of the login as for
+    /// Takes a step of SCRAM or OAuth. Returns [`Response::Challenge`], or the result of the login as for
     /// [`Request::Authenticate`].
-    Scram(scram::Request),
+    Sasl(estafette_sasl::Request),
     /// Takes a snapshot of INBOX. Returns [`Response::Opened`] or [`Response::Refused`].
     Open {
         /// The authenticated account.
@@ -70,8 +70,8 @@ pub enum Response {
     LoggedIn(AccountId),
     /// The login succeeded at another server, which takes over the session.
     LoggedInElsewhere,
-    /// The SCRAM exchange continues with this challenge.
-    Challenge(scram::Challenge),
+    /// The SASL exchange continues with this challenge.
+    Challenge(estafette_sasl::Challenge),
     /// The login was rejected.
     Refused(Refusal),
     /// The maildrop.
@@ -95,6 +95,9 @@ pub enum Refusal {
     Credentials,
     /// The maildrop is locked by another session: `[IN-USE]` (RFC 2449 §8.1.2).
     InUse,
+    /// The account may not use POP3: `[SYS/PERM]` (RFC 3206 §4), so that the client does not ask for
+    /// another password.
+    ServiceDisabled,
     /// Too many logins have failed: `[SYS/TEMP]` (RFC 3206 §4). `[LOGIN-DELAY]` would tell the client
     /// that its password is right and that it polls too often (RFC 2449 §8.1.1).
     TooManyAttempts,

@@ -121,6 +121,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::offer_bearer`] for this session.
+    pub fn offer_bearer(&mut self, is_offered: bool) {
+        if self.config.offer_bearer != is_offered {
+            Arc::make_mut(&mut self.config).offer_bearer = is_offered;
+        }
+    }
+
     /// Creates a proxied session that another node has authenticated. It opens the maildrop and
     /// sends the login response, and closes if that fails.
     pub fn proxied(config: Arc<Config>, account: AccountId) -> Session {
@@ -277,7 +284,13 @@ impl Session {
         );
         if self.passwords_allowed() {
             text.push_str("USER\r\nSASL ");
-            text.push_str(&Mechanism::names(self.config.offer_scram && !self.config.hide_scram).join(" "));
+            text.push_str(
+                &Mechanism::names(
+                    self.config.offer_scram && !self.config.hide_scram,
+                    self.config.offer_bearer,
+                )
+                .join(" "),
+            );
             text.push_str("\r\n");
         }
         if self.stls_allowed() {

@@ -3,9 +3,10 @@
 //! Each response consumes the [`Exchange`], so an exchange cannot continue after it has ended.
 //! PLAIN ends after one response and LOGIN after at most two. SCRAM takes three, and each of them
 //! goes to the backend, whose [`scram::Challenge`] continues the exchange.
+//! A token takes one response, and a second one if it is refused.
 
-use crate::scram;
-use crate::{Credentials, Error, decode_initial_response, decode_response};
+use crate::bearer::{self, Bearer};
+use crate::{Credentials, Error, decode_initial_response, decode_response, scram};
 
 /// A SASL mechanism that this crate implements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,21 +18,53 @@ pub enum Mechanism {
     Login,
     /// SCRAM-SHA-256 (RFC 7677), without channel binding.
     ScramSha256,
+    /// OAUTHBEARER (RFC 7628): an OAuth access token.
+    OAuthBearer,
+    /// XOAUTH2, its predecessor. Thunderbird supports no other.
+    XOAuth2,
 }
 
 impl Mechanism {
-    /// The names of the mechanisms that a server offers, with or without SCRAM. SCRAM comes last,
-    /// because an account may lack its verifier, and some clients take the first name they know.
-    pub fn names(scram: bool) -> &'static [&'static str] {
-        if scram { &["PLAIN", "LOGIN", "SCRAM-SHA-256"] } else { &["PLAIN", "LOGIN"] }
+    fn offered(scram: bool, bearer: bool) -> impl Iterator<Item = (&'static str, Mechanism)> {
+        let all = [
+            (true, "PLAIN", Mechanism::Plain),
+            (true, "LOGIN", Mechanism::Login),
+            (scram, "SCRAM-SHA-256", Mechanism::ScramSha256),
+            (bearer, "OAUTHBEARER", Mechanism::OAuthBearer),
+            (bearer, "XOAUTH2", Mechanism::XOAuth2),
+        ];
+        all.into_iter().filter_map(|(is_offered, name, mechanism)| is_offered.then_some((name, mechanism)))
+    }
+
+    /// The names of the mechanisms that a server offers, with or without SCRAM and those for tokens.
+    /// These come last, because not every account has them, and some clients take the first name they know.
+    pub fn names(scram: bool, bearer: bool) -> Vec<&'static str> {
+        Mechanism::offered(scram, bearer).map(|(name, _)| name).collect()
     }
 
     /// Looks up a mechanism by its name, ignoring case. Returns `None` if it is not offered.
-    pub fn from_name(name: &str, scram: bool) -> Option<Mechanism> {
-        let all = [Mechanism::Plain, Mechanism::Login, Mechanism::ScramSha256];
-        let mut offered = Mechanism::names(scram).iter().zip(all);
+    pub fn from_name(name: &str, scram: bool, bearer: bool) -> Option<Mechanism> {
+        let mut offered = Mechanism::offered(scram, bearer);
         offered.find_map(|(known, mechanism)| name.eq_ignore_ascii_case(known).then_some(mechanism))
     }
+}
+
+/// A step of a mechanism whose backend may continue the exchange.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Request {
+    /// A step of SCRAM.
+    Scram(scram::Request),
+    /// A step of OAUTHBEARER or XOAUTH2.
+    Bearer(bearer::Request),
+}
+
+/// The answer by which a backend continues an exchange. It converts into the rest of the [`Exchange`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Challenge {
+    /// The next message of SCRAM.
+    Scram(scram::Challenge),
+    /// The error for a refused token.
+    Bearer(bearer::Challenge),
 }
 
 /// An exchange that is waiting for the client's next response.
@@ -45,6 +78,9 @@ enum Awaiting {
     LoginPassword { name: String },
     ScramFirst,
     ScramNext(scram::Challenge),
+    OAuthBearer,
+    XOAuth2,
+    Acknowledgement(bearer::Challenge),
 }
 
 /// The action that the server takes next.
@@ -57,6 +93,17 @@ pub enum Step {
     /// Pass the request to the backend. It answers with a [`scram::Challenge`], which converts into
     /// the rest of the exchange, or with the result of the login.
     Scram(scram::Request),
+    /// Pass the request to the backend, as for SCRAM.
+    Bearer(bearer::Request),
+}
+
+impl From<Challenge> for Exchange {
+    fn from(challenge: Challenge) -> Exchange {
+        match challenge {
+            Challenge::Scram(challenge) => challenge.into(),
+            Challenge::Bearer(error) => Exchange(Awaiting::Acknowledgement(error)),
+        }
+    }
 }
 
 impl From<scram::Challenge> for Exchange {
@@ -72,6 +119,8 @@ impl Exchange {
             Mechanism::Plain => Awaiting::PlainMessage,
             Mechanism::Login => Awaiting::LoginName,
             Mechanism::ScramSha256 => Awaiting::ScramFirst,
+            Mechanism::OAuthBearer => Awaiting::OAuthBearer,
+            Mechanism::XOAuth2 => Awaiting::XOAuth2,
         })
     }
 
@@ -87,11 +136,12 @@ impl Exchange {
         }
     }
 
-    /// Returns the challenge in base64. It is empty for PLAIN, and at the start of SCRAM. For LOGIN
+    /// Returns the challenge in base64. It is empty at the start of all mechanisms but LOGIN, where
     /// it is `Username:` or `Password:`, because some clients compare the text.
     pub fn challenge(&self) -> &str {
         match &self.0 {
-            Awaiting::PlainMessage | Awaiting::ScramFirst => "",
+            Awaiting::PlainMessage | Awaiting::ScramFirst | Awaiting::OAuthBearer | Awaiting::XOAuth2 => "",
+            Awaiting::Acknowledgement(error) => &error.0,
             Awaiting::ScramNext(challenge) => challenge.encoded(),
             Awaiting::LoginName => "VXNlcm5hbWU6",
             Awaiting::LoginPassword { .. } => "UGFzc3dvcmQ6",
@@ -124,6 +174,11 @@ impl Exchange {
                 Step::Scram(scram::Request::Start(Box::new(scram::ClientFirst::parse(text()?)?)))
             }
             Awaiting::ScramNext(challenge) => Step::Scram(challenge.advance(text()?)?),
+            Awaiting::OAuthBearer => Step::Bearer(bearer::Request::Verify(Box::new(Bearer::parse(text()?)?))),
+            Awaiting::XOAuth2 => {
+                Step::Bearer(bearer::Request::Verify(Box::new(Bearer::parse_xoauth2(text()?)?)))
+            }
+            Awaiting::Acknowledgement(_) => Step::Bearer(bearer::Request::Refused),
         })
     }
 }
@@ -145,12 +200,14 @@ mod tests {
 
     #[test]
     fn mechanism_names_ignore_case() {
-        assert_eq!(Mechanism::from_name("plain", false), Some(Mechanism::Plain));
-        assert_eq!(Mechanism::from_name("Login", true), Some(Mechanism::Login));
-        assert_eq!(Mechanism::from_name("CRAM-MD5", true), None);
-        assert_eq!(Mechanism::from_name("scram-sha-256", true), Some(Mechanism::ScramSha256));
-        assert_eq!(Mechanism::from_name("SCRAM-SHA-256", false), None);
-        assert_eq!(Mechanism::from_name("SCRAM-SHA-256-PLUS", true), None);
+        assert_eq!(Mechanism::from_name("plain", false, false), Some(Mechanism::Plain));
+        assert_eq!(Mechanism::from_name("Login", true, false), Some(Mechanism::Login));
+        assert_eq!(Mechanism::from_name("CRAM-MD5", true, false), None);
+        assert_eq!(Mechanism::from_name("scram-sha-256", true, false), Some(Mechanism::ScramSha256));
+        assert_eq!(Mechanism::from_name("SCRAM-SHA-256", false, false), None);
+        assert_eq!(Mechanism::from_name("SCRAM-SHA-256-PLUS", true, false), None);
+        assert_eq!(Mechanism::from_name("xoauth2", false, true), Some(Mechanism::XOAuth2));
+        assert_eq!(Mechanism::from_name("OAUTHBEARER", true, false), None);
     }
 
     #[test]

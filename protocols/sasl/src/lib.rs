@@ -3,8 +3,8 @@
 //! SASL separates the way a client proves its identity, the mechanism, from the protocol that
 //! carries the proof. The server sends challenges and the client sends responses, one line of
 //! base64 each. This crate implements that framing and the mechanisms PLAIN (RFC 4616), LOGIN
-//! (draft-murchison-sasl-login) and [`scram`]. The protocol crates supply the commands and the reply
-//! codes.
+//! (draft-murchison-sasl-login), [`scram`] and [`bearer`]. The protocol crates supply the commands and
+//! the reply codes.
 //!
 //! The crate extracts [`Credentials`] but does not verify them. It performs no I/O, and the caller
 //! limits the length of a line. Passwords never appear in `Debug` output or in an [`Error`].
@@ -18,13 +18,14 @@
 //! ```
 #![forbid(unsafe_code)]
 
+pub mod bearer;
 mod credentials;
 mod exchange;
 mod framing;
 pub mod scram;
 
 pub use credentials::{Credentials, Secret};
-pub use exchange::{Exchange, Mechanism, Step};
+pub use exchange::{Challenge, Exchange, Mechanism, Request, Step};
 pub use framing::{decode_initial_response, decode_response, encode_response};
 
 /// The reason why an exchange ended without credentials.

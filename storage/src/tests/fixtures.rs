@@ -89,7 +89,7 @@ fn written_rows_match_the_fixture() {
     write(&store);
     let rows = dump(&store);
     assert_eq!(rows, ROWS, "the rows now:\n{rows}");
-    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "11\n");
+    assert_eq!(std::fs::read_to_string(dir.path().join("FORMAT")).unwrap(), "12\n");
 }
 
 #[test]

@@ -168,6 +168,7 @@ fn example_domain(shard: ShardId) -> NewDomain {
             shard,
         }),
         state: estafette_directory::DomainState::Live,
+        language: None,
     }
 }
 

@@ -54,7 +54,7 @@ fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
 
 /// Whether the object of an action is a username, if it looks like one. The name of a plan may too.
 fn is_about_account(action: &str) -> bool {
-    ["account.", "administrator.", "delegate.", "filter.", "group."]
+    ["account.", "administrator.", "delegate.", "filter.", "group.", "support."]
         .iter()
         .any(|noun| action.starts_with(noun))
 }
@@ -90,6 +90,8 @@ fn domain_query(api: &Api, caller: Caller, params: &wire::AuditQuery) -> Result<
     let directory = api.directory();
     let scope = match &params.domain {
         Some(name) => Some(AuditScope::Domain(caller.domain(&directory, name)?.id)),
+        // The log of the whole server is about operators too.
+        None if caller.inspects => return Err(estafette_directory::Refusal::NotAllowed.into()),
         None => caller.require_operator(&directory).map(|()| None)?,
     };
     query_of(&directory, caller, scope, params)

@@ -23,6 +23,7 @@
 
 mod accounts;
 mod audit;
+mod checks;
 mod cluster;
 mod convert;
 mod domains;
@@ -33,6 +34,7 @@ mod login;
 mod mail;
 mod state;
 mod tickets;
+mod webhooks;
 
 #[cfg(test)]
 mod tests;
@@ -172,7 +174,7 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(domains::address_test::routes())
         .merge(accounts::deleted::routes())
         .merge(erasure::routes())
-        .merge(domains::warnings::routes())
+        .merge(checks::domain_routes())
         .merge(audit::routes())
         .merge(cluster::backups::account_routes())
         .merge(domains::certificates::routes())
@@ -187,13 +189,16 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(accounts::mailboxes::routes())
         .merge(accounts::acl::routes())
         .merge(login::operators::routes())
+        .merge(login::resellers::routes())
         .merge(accounts::own_account::routes())
         .merge(domains::plans::routes())
         .merge(domains::customers::routes())
         .merge(mail::quarantine::list_routes())
         .merge(domains::reports::routes())
         .merge(accounts::send_as::routes())
+        .merge(login::ldap::routes())
         .merge(login::names::routes())
+        .merge(login::openid::routes())
         .merge(mail::sending::routes())
         .merge(mail::sending_rates::routes())
         .merge(accounts::services::routes())
@@ -202,8 +207,10 @@ fn directory_paths() -> OpenApiRouter<Api> {
         .merge(mail::statistics::routes())
         .merge(tickets::routes())
         .merge(domains::service_mail::routes())
+        .merge(domains::branding::routes())
         .merge(mail::traces::routes())
         .merge(accounts::user_rules::routes())
+        .merge(webhooks::routes())
 }
 
 /// The endpoints that read an account's mailboxes, and are therefore also proxied to its shard.
@@ -229,6 +236,7 @@ fn node_paths() -> OpenApiRouter<Api> {
         .merge(cluster::activity::routes())
         .merge(cluster::search_index::routes())
         .merge(cluster::jobs::routes())
+        .merge(checks::node_routes())
         .merge(cluster::store::routes())
         .merge(login::sessions::routes())
         .merge(mail::shaping::routes())

@@ -4,7 +4,7 @@
 //! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
 //! caches exist once on a node, however many listeners it has.
 
-use crate::{ListenerKind, Listings, audit, domains, login, mail};
+use crate::{ListenerKind, Listings, audit, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
@@ -36,6 +36,12 @@ const SCANS: Shares = Shares::new(8, 2).per_account(2);
 /// The changes of tickets that an account can make in a row, and the interval of further ones.
 const TICKET_BURST: u32 = 40;
 const TICKET_INTERVAL: Duration = Duration::from_secs(60);
+/// The test events that an account can send in a row, and the interval of further ones.
+const WEBHOOK_TEST_BURST: u32 = 10;
+const WEBHOOK_TEST_INTERVAL: Duration = Duration::from_secs(10);
+/// The LDAP syncs and connection tests that an account can start in a row, and the interval of further ones.
+const LDAP_BURST: u32 = 30;
+const LDAP_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The services that all groups of routes use.
 pub struct Services {
@@ -117,12 +123,15 @@ pub struct Server {
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
     pub(crate) ticket_changes: RateLimit,
+    pub(crate) webhook_tests: RateLimit,
+    /// Limits the LDAP syncs and connection tests of each account.
+    pub(crate) ldap_requests: RateLimit,
     /// Limits the rendering of CAPTCHAs.
     pub(crate) captcha_rendering: Pool,
     pub(crate) attempts: mail::release::Attempts,
     pub(crate) recent_activity: audit::Recent,
     pub(crate) throttles: login::credentials::Throttles,
-    pub(crate) findings: domains::warnings::Findings,
+    pub(crate) checks: crate::checks::Checks,
 }
 
 impl Server {
@@ -147,11 +156,13 @@ impl Server {
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),
             ticket_changes: RateLimit::new("ticket-changes", TICKET_BURST, TICKET_INTERVAL),
+            webhook_tests: RateLimit::new("webhook-tests", WEBHOOK_TEST_BURST, WEBHOOK_TEST_INTERVAL),
+            ldap_requests: RateLimit::new("ldap-requests", LDAP_BURST, LDAP_INTERVAL),
             captcha_rendering: Pool::new("captchas", Shares::new(1, 1)),
             attempts: mail::release::Attempts::default(),
             recent_activity: audit::Recent::default(),
             throttles: login::credentials::Throttles::default(),
-            findings: domains::warnings::Findings::default(),
+            checks: crate::checks::Checks::default(),
         })
     }
 

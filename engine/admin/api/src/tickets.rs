@@ -16,7 +16,7 @@ use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_delivery::Author;
 use estafette_delivery::notices::Notice;
-use estafette_directory::{Directory, Permission, Refusal, Right};
+use estafette_directory::{BrandingChange, Change, Directory, Permission, Refusal, Right};
 use estafette_directory_index::fold;
 use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, TicketAction};
 use estafette_types::{AccountId, Address};
@@ -24,7 +24,6 @@ use utoipa_axum::router::OpenApiRouter;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 const TEXT_MAX_CHARS: usize = 8000;
-const URL_MAX_CHARS: usize = 2000;
 /// The most administrators and delegates who are told about one comment.
 const NOTIFIED_MAX: usize = 20;
 
@@ -252,21 +251,27 @@ async fn set_settings(
     JsonBody(input): JsonBody<wire::SupportSettings>,
 ) -> Result<Json<wire::SupportSettings>, ApiError> {
     caller.require_operator(&api.directory())?;
-    let is_url = |url: &str| {
-        let is_plain = url.len() <= URL_MAX_CHARS && url.bytes().all(|byte| byte.is_ascii_graphic());
-        is_plain && url.strip_prefix("https://").is_some_and(|rest| !rest.is_empty())
-    };
-    if !input.url.as_deref().is_none_or(is_url) {
-        return Err(Coded::invalid("url", "support-url", "url: must begin with https://").into());
-    }
     input.address.as_deref().map(|address| extract::address("address", address)).transpose()?;
+    if input.url != help_desk_url(&api) {
+        let change = BrandingChange { help_desk_url: Some(input.url.clone()), ..BrandingChange::default() };
+        match api.peers.change(caller.actor, caller.origin, Change::Branding(None, Box::new(change))).await {
+            Err(estafette_node::Error::Refused(Refusal::Branding(refusal))) => {
+                return Err(Coded::invalid("url", "support-url", refusal).into());
+            }
+            result => result?,
+        };
+    }
     api.mail.change_ticket(&Command::Configure(input.clone())).await?;
     Ok(Json(input))
 }
 
+fn help_desk_url(api: &Api) -> Option<String> {
+    api.directory().own_branding(None)?.help_desk_url.clone()
+}
+
 async fn settings(api: &Api) -> Result<tickets::SupportSettings, ApiError> {
     match api.mail.tickets(Query::Settings).await? {
-        Answer::Settings(settings) => Ok(settings),
+        Answer::Settings(settings) => Ok(tickets::SupportSettings { url: help_desk_url(api), ..settings }),
         _ => Err(ApiError::Unexpected),
     }
 }

@@ -117,6 +117,8 @@ pub enum AccountCommand {
     },
     /// Show or change the members of a group
     Members(Members),
+    /// Show or change who may write to a group, and whether its members may send from its address
+    GroupPolicy(crate::account_settings::GroupPolicy),
     /// Send a Bcc of an address's incoming mail, except spam
     Bcc(Bcc),
     /// Manage auto-replies, such as vacation replies
@@ -199,7 +201,7 @@ const COLUMNS: [Column<wire::AccountDetails>; 8] = [
     ("STATE", state),
 ];
 
-pub(super) const FIELDS: [Column<wire::AccountDetails>; 20] = [
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 21] = [
     ("username", |v| v.account.username.clone()),
     ("domain", |v| optional(v.account.domain.as_ref())),
     ("addresses", addresses),
@@ -212,6 +214,7 @@ pub(super) const FIELDS: [Column<wire::AccountDetails>; 20] = [
     ("quota", |v| limit(v.account.quota_bytes.map(bytes))),
     ("messages", |v| optional(v.messages)),
     ("services", services),
+    ("features off", |v| joined(&v.disabled_features)),
     ("imposed", |v| joined(&v.account.imposed)),
     ("forwards to", |v| joined(&v.account.forward_to)),
     ("keeps a copy", |v| {
@@ -243,7 +246,9 @@ fn state(details: &wire::AccountDetails) -> String {
         (details.awaits_data, "awaits data"),
         (account.disabled, "disabled"),
         (account.locked, "locked"),
-        (!account.has_password, "no password"),
+        (!account.has_password && account.ldap.is_none(), "no password"),
+        (account.ldap == Some(wire::LdapAccountState::Active), "LDAP"),
+        (account.ldap == Some(wire::LdapAccountState::Left), "left LDAP"),
         (!account.dead_destinations.is_empty(), "dead destination"),
     ])
 }
@@ -316,6 +321,7 @@ impl AccountCommand {
             AccountCommand::Forward(forward) => forward.run(context, client),
             AccountCommand::Services(services) => services.run(context, client),
             AccountCommand::Members(members) => members.run(context, client),
+            AccountCommand::GroupPolicy(policy) => policy.run(context, client),
             AccountCommand::Bcc(bcc) => bcc.run(context, client),
             AccountCommand::AutoReply(command) => command.run(context, client),
             AccountCommand::LoginName(command) => command.run(context, client),

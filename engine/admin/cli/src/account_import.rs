@@ -1,13 +1,13 @@
 //! `estafette account import`: creates accounts from a CSV file.
 
 use crate::client::{Client, escape};
-use crate::output::{Column, optional};
+use crate::output::{Column, joined, optional};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 use estafette_api_types::account_import::CREATED_MAX;
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The largest file that is read. The server's limit on requests is lower.
 const FILE_MAX_BYTES: u64 = 4 * 1024 * 1024;
@@ -51,10 +51,16 @@ const COLUMNS: [Column<wire::AccountImportRow>; 5] = [
 impl Import {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let Import { invite, welcome, must_change_password, .. } = self;
-        let mut body =
-            wire::AccountImport { csv: self.read()?, lines: None, invite, welcome, must_change_password };
+        let mut body = wire::AccountImport {
+            csv: read(&self.file)?,
+            lines: None,
+            invite,
+            welcome,
+            must_change_password,
+        };
         let path = format!("/domains/{}/account-imports", escape(&self.domain));
-        let wire::AccountImportResult { mut rows } = client.post(&format!("{path}/preview"), &body)?;
+        let wire::AccountImportResult { mut rows, ignored_columns } =
+            client.post(&format!("{path}/preview"), &body)?;
         let good: Vec<u64> = rows.iter().filter(|row| row.error.is_none()).map(|row| row.line).collect();
         let creates = !self.dry_run && (self.skip_bad || good.len() == rows.len());
         let mut outcome = Ok(());
@@ -74,22 +80,28 @@ impl Import {
         }
         rows.sort_by_key(|row| row.line);
         context.output.list(&rows, &COLUMNS)?;
+        if !ignored_columns.is_empty() {
+            context
+                .output
+                .line(&format!("note: these columns are not imported: {}", joined(&ignored_columns)))?;
+        }
         outcome?;
         let bad = rows.iter().filter(|row| row.error.is_some()).count();
         let created = rows.iter().filter(|row| row.username.is_some()).count();
         let message = format!("{bad} of {} rows are bad; {created} accounts were created", rows.len());
         if bad == 0 { Ok(()) } else { Err(CliError::Refused { code: "csv-bad-row".to_owned(), message }) }
     }
+}
 
-    fn read(&self) -> Result<String, CliError> {
-        let failed = |source| CliError::File { path: self.file.clone(), source };
-        let source: Box<dyn Read> = match self.file.to_str() {
-            Some("-") => Box::new(std::io::stdin()),
-            _ => Box::new(std::fs::File::open(&self.file).map_err(failed)?),
-        };
-        let mut bytes = Vec::new();
-        source.take(FILE_MAX_BYTES).read_to_end(&mut bytes).map_err(failed)?;
-        let reason = "the file is not in UTF-8; save it as \"CSV UTF-8\"";
-        String::from_utf8(bytes).map_err(|_| CliError::Source { path: self.file.clone(), reason })
-    }
+/// Reads a CSV file, or standard input for `-`.
+pub(crate) fn read(file: &Path) -> Result<String, CliError> {
+    let failed = |source| CliError::File { path: file.to_owned(), source };
+    let source: Box<dyn Read> = match file.to_str() {
+        Some("-") => Box::new(std::io::stdin()),
+        _ => Box::new(std::fs::File::open(file).map_err(failed)?),
+    };
+    let mut bytes = Vec::new();
+    source.take(FILE_MAX_BYTES).read_to_end(&mut bytes).map_err(failed)?;
+    let reason = "the file is not in UTF-8; save it as \"CSV UTF-8\"";
+    String::from_utf8(bytes).map_err(|_| CliError::Source { path: file.to_owned(), reason })
 }

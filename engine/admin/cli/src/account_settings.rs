@@ -76,6 +76,20 @@ enum Service {
     Filter,
     /// Scan mail for viruses
     Antivirus,
+    /// The permission `imap`
+    Imap,
+    /// The permission `pop3`
+    Pop3,
+    /// The permission `submission`
+    Submission,
+    /// The permission `webmail`
+    Webmail,
+    /// The permission `jmap`
+    Jmap,
+    /// The permission `dav`
+    Dav,
+    /// The permission `managesieve`
+    Managesieve,
 }
 
 #[derive(Args, Debug)]
@@ -91,6 +105,31 @@ pub struct Members {
     /// Keep a copy in the group's own mailbox
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     keep_copy: Option<bool>,
+}
+
+#[derive(Args, Debug)]
+pub struct GroupPolicy {
+    #[command(flatten)]
+    account: AccountArgument,
+    #[command(flatten)]
+    policy: crate::alias::Policy,
+}
+
+impl GroupPolicy {
+    pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
+        const POLICY: [crate::output::Column<wire::GroupPolicy>; 3] = [
+            ("writers", |v| v.writers.to_string()),
+            ("allowed senders", |v| joined(&v.allowed_senders)),
+            ("members send as", |v| crate::output::yes_no(v.members_send_as)),
+        ];
+        let (path, update) = (format!("{}/group-policy", self.account.path()), self.policy.update());
+        let policy: wire::GroupPolicy = if update == wire::GroupPolicyUpdate::default() {
+            client.get(&path)?
+        } else {
+            client.patch(&path, &update)?
+        };
+        context.output.fields(&policy, &POLICY)
+    }
 }
 
 impl AddressCommand {
@@ -150,6 +189,13 @@ impl Services {
             auto_reply: state(Service::AutoReply),
             filter: state(Service::Filter),
             antivirus: state(Service::Antivirus),
+            imap: state(Service::Imap),
+            pop3: state(Service::Pop3),
+            submission: state(Service::Submission),
+            webmail: state(Service::Webmail),
+            jmap: state(Service::Jmap),
+            dav: state(Service::Dav),
+            managesieve: state(Service::Managesieve),
         };
         let path = format!("{}/services", self.account.path());
         context.output.fields(&client.patch(&path, &update)?, &FIELDS)

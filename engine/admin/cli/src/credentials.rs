@@ -66,6 +66,24 @@ pub enum CredentialCommand {
     /// Manage app passwords, which mail clients need once the second factor is on
     #[command(subcommand)]
     AppPassword(AppPasswordCommand),
+    /// List or remove passkeys; the owner adds them in a browser
+    #[command(subcommand)]
+    Passkey(PasskeyCommand),
+    /// Create a link that signs a browser in once, within five minutes, and opens no mail
+    SignInLink(AccountArgument),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum PasskeyCommand {
+    /// List the passkeys of an account
+    List(AccountArgument),
+    /// Remove a passkey and end its sessions
+    Remove {
+        #[command(flatten)]
+        account: AccountArgument,
+        /// The ID that `list` shows
+        id: u32,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -154,13 +172,14 @@ pub struct PolicyArguments {
     none: bool,
 }
 
-const FIELDS: [Column<wire::CredentialStatus>; 9] = [
+const FIELDS: [Column<wire::CredentialStatus>; 10] = [
     ("password set", |v| optional(v.password_ms.map(timestamp))),
     ("must change", |v| yes_no(v.must_change_password)),
     ("second factor since", |v| optional(v.second_factor_ms.map(timestamp))),
     ("second factor required", |v| yes_no(v.second_factor_required)),
     ("recovery codes", |v| v.recovery_codes.to_string()),
     ("app passwords", |v| v.app_passwords.to_string()),
+    ("passkeys", |v| v.passkeys.to_string()),
     ("recovery address", |v| optional(v.recovery_address.as_ref())),
     ("awaits confirmation", |v| {
         optional(v.pending_recovery_address.as_ref().and_then(|link| link.sent_to.as_ref()))
@@ -172,6 +191,14 @@ const APP_PASSWORDS: [Column<wire::AppPassword>; 5] = [
     ("ID", |v| v.id.to_string()),
     ("NAME", |v| v.name.clone()),
     ("PROTOCOLS", |v| joined(v.protocols.iter().map(|protocol| protocol.as_str()))),
+    ("CREATED", |v| timestamp(v.created_ms)),
+    ("LAST USED", |v| optional(v.last_used_ms.map(timestamp))),
+];
+
+const PASSKEYS: [Column<wire::Passkey>; 5] = [
+    ("ID", |v| v.id.to_string()),
+    ("NAME", |v| v.name.clone()),
+    ("HOST", |v| v.host.clone()),
     ("CREATED", |v| timestamp(v.created_ms)),
     ("LAST USED", |v| optional(v.last_used_ms.map(timestamp))),
 ];
@@ -209,6 +236,17 @@ impl CredentialCommand {
             CredentialCommand::RecoveryAddress(command) => command.run(context, client),
             CredentialCommand::SecondFactor(command) => command.run(context, client),
             CredentialCommand::AppPassword(command) => command.run(context, client),
+            CredentialCommand::Passkey(PasskeyCommand::List(one)) => {
+                let all: wire::Page<wire::Passkey> = client.get(&format!("{}/passkeys", one.path()))?;
+                output.list(&all.items, &PASSKEYS)
+            }
+            CredentialCommand::Passkey(PasskeyCommand::Remove { account, id }) => {
+                let done: wire::Empty = client.delete(&format!("{}/passkeys/{id}", account.path()))?;
+                output.done(&done, &format!("passkey {id} removed"))
+            }
+            CredentialCommand::SignInLink(one) => {
+                print_link(context, &client.call(Method::POST, &format!("{}/sign-in-link", one.path()))?)
+            }
         }
     }
 }
@@ -226,7 +264,8 @@ fn take_back(
     let done: wire::TakenBack = client.post(&format!("{}/take-back", one.path()), &wire::Empty {})?;
     context.output.done(&done, &format!("{} has the temporary password {}", done.username, done.password))?;
     let mut lines = vec![
-        "revoked: sessions, API tokens, app passwords, links, second factor and recovery address".to_owned(),
+        "revoked: sessions, API tokens, app passwords, passkeys, links, second factor and recovery address"
+            .to_owned(),
         format!("deleted: {} queued and {} scheduled messages", done.queued, done.scheduled),
     ];
     lines.extend(done.held.then(|| "outgoing mail stays held until `estafette sender release`".to_owned()));

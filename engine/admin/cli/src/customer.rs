@@ -80,12 +80,13 @@ const COLUMNS: [Column<wire::CustomerInfo>; 6] = [
     ("SUSPENDED", |v| yes_no(v.suspended)),
 ];
 
-const FIELDS: [Column<wire::CustomerInfo>; 14] = [
+const FIELDS: [Column<wire::CustomerInfo>; 15] = [
     ("name", |v| v.name.clone()),
     ("plan", |v| v.plan.clone()),
     ("extra storage", |v| bytes(v.extra_storage_bytes)),
     ("extra mailboxes", |v| v.extra_mailboxes.to_string()),
     ("administrator", |v| optional(v.administrator.as_ref())),
+    ("reseller", |v| optional(v.reseller.as_ref())),
     ("suspended", |v| yes_no(v.suspended)),
     ("created", |v| timestamp(v.created_ms)),
     ("domain names", |v| joined(&v.domain_names)),

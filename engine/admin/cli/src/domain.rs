@@ -14,7 +14,7 @@ pub enum DomainCommand {
     /// Create a domain with its administrator account and its default addresses
     ///
     /// The default addresses are abuse, hostmaster, postmaster and webmaster. They are aliases of the
-    /// administrator.
+    /// administrator. --language also sets the language of the domain's service mail.
     Create(Box<Create>),
     /// Rename a domain
     ///
@@ -194,6 +194,9 @@ pub struct Change {
     /// Which server is responsible for its mail; the accounts of a live domain count as moved
     #[arg(long, value_enum)]
     state: Option<wire::DomainState>,
+    /// The language of invitations and other service mail; 'default' follows the parent or the server
+    #[arg(long, value_parser = ["en", "fr", "default"])]
+    language: Option<String>,
     /// Change the state even if accounts would miss mail
     #[arg(long, requires = "state")]
     force: bool,
@@ -239,7 +242,7 @@ const COLUMNS: [Column<wire::DomainOverview>; 10] = [
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 23] = [
+const FIELDS: [Column<wire::DomainDetails>; 24] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
@@ -258,6 +261,7 @@ const FIELDS: [Column<wire::DomainDetails>; 23] = [
     ("POP3 host", |v| own_host(v, v.domain.pop_host.as_ref())),
     ("submission host", |v| own_host(v, v.domain.smtp_host.as_ref())),
     ("address book", |v| yes_no(v.domain.address_book)),
+    ("language", |v| v.domain.language.map_or("default", wire::Language::as_str).to_owned()),
     ("created", |v| timestamp(v.domain.created_ms)),
     ("mailboxes", |v| usage(v.mailboxes, |count| count.to_string())),
     ("storage", |v| usage(v.storage_bytes, bytes)),
@@ -380,6 +384,9 @@ impl Change {
             address_book: self.address_book,
             state: self.state,
             force: self.force,
+            language: self
+                .language
+                .map(|name| wire::Language::ALL.into_iter().find(|one| one.as_str() == name)),
         };
         let details: wire::DomainDetails = client.patch(&path(&self.name), &update)?;
         context.output.done(&details, &format!("{} changed", self.name))?;
@@ -400,6 +407,7 @@ impl Create {
             password: password_from_stdin(self.password_stdin && self.administrator.is_none())?.map(Some),
             ..Default::default()
         };
+        let onboarding = self.onboarding.body();
         let body = wire::NewDomain {
             name: self.name,
             prefix: self.prefix,
@@ -410,7 +418,8 @@ impl Create {
             contact: self.contact,
             default_quota_bytes: self.default_quota,
             new_administrator: is_described.then_some(new_administrator),
-            onboarding: self.onboarding.body(),
+            language: onboarding.as_ref().and_then(|wanted| wanted.language),
+            onboarding,
             administrator: self.administrator,
             state: self.state,
         };

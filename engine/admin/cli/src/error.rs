@@ -118,6 +118,15 @@ pub enum CliError {
     /// The server runs, but defers mail for the given reason.
     #[error("the server does not accept mail: {0}")]
     Unhealthy(&'static str),
+    /// Health checks have failed, or could not be made.
+    #[error("health checks that have not passed: {count}")]
+    ChecksNotPassed {
+        /// Their number, without notices.
+        count: usize,
+    },
+    /// The test of an identity provider has found this fault.
+    #[error("{0}")]
+    IdentityProvider(String),
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]
     Damaged {
@@ -139,6 +148,7 @@ impl CliError {
             CliError::DnsFailed => "dns-failed",
             CliError::NotCompared(_) => "not-compared",
             CliError::Unhealthy(_) => "unhealthy",
+            CliError::ChecksNotPassed { .. } => "checks-not-passed",
             CliError::Incomplete { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",
             _ => "failed",

@@ -21,8 +21,10 @@ mod account_settings;
 mod acl;
 mod activity;
 mod alias;
+mod alias_files;
 mod audit;
 mod backup;
+mod branding;
 mod certificate;
 mod client;
 mod cluster;
@@ -37,15 +39,18 @@ mod error;
 mod export;
 mod failed_commands;
 mod filter;
+mod health;
 mod history;
 mod import;
 mod job;
+mod ldap;
 mod lists;
 mod login_block;
 mod login_name;
 mod mailbox;
 pub mod man;
 mod migration;
+mod openid;
 mod operator;
 pub mod output;
 mod own_account;
@@ -54,6 +59,7 @@ mod permissions;
 mod plan;
 mod queue;
 mod report;
+mod reseller;
 mod routing;
 mod search_index;
 mod send_as;
@@ -72,6 +78,7 @@ mod ticket;
 mod trace;
 mod units;
 mod user_rules;
+mod webhook;
 
 pub use backup::{BackupArguments, BackupOutcome, OfflineRequest, RepositoryArguments, print_recovery};
 pub use cluster::ClusterCommand;
@@ -108,6 +115,9 @@ pub enum Command {
     /// Manage customers, which own domains and hold a plan
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
+    /// Check the passwords of a customer at its LDAP server or Active Directory, and sync its accounts
+    #[command(subcommand)]
+    Ldap(ldap::LdapCommand),
     /// Manage domains
     #[command(subcommand)]
     Domain(domain::DomainCommand),
@@ -121,6 +131,10 @@ pub enum Command {
     Search(lists::Search),
     /// Show or change the sender and the default language of invitations, warnings and notices
     ServiceMail(service_mail::ServiceMail),
+    /// Show or change the name, logo, colour, help link and sender of the provider or a customer
+    ///
+    /// An empty value returns a field to the inherited one.
+    Branding(branding::Branding),
     /// Read and answer support tickets
     #[command(subcommand)]
     Ticket(ticket::TicketCommand),
@@ -136,6 +150,12 @@ pub enum Command {
     /// Manage operators, who have all permissions
     #[command(subcommand)]
     Operator(operator::OperatorCommand),
+    /// Manage resellers, who create customers within an allowance
+    #[command(subcommand)]
+    Reseller(reseller::ResellerCommand),
+    /// Manage support accounts, which diagnose and view settings, but cannot read mail
+    #[command(subcommand)]
+    Support(reseller::SupportCommand),
     /// Manage TLS certificates
     #[command(subcommand)]
     Certificate(certificate::CertificateCommand),
@@ -169,9 +189,15 @@ pub enum Command {
     /// List and end the sessions of logged-in clients
     #[command(subcommand)]
     Session(session::SessionCommand),
+    /// Manage single sign-on through OpenID Connect
+    #[command(subcommand)]
+    Oidc(openid::OpenIdCommand),
     /// Manage API tokens
     #[command(subcommand)]
     Token(sign_in::TokenCommand),
+    /// Manage webhooks, which report changes, quotas and holds to other systems
+    #[command(subcommand)]
+    Webhook(webhook::WebhookCommand),
     /// Manage linked accounts, between which a user switches without signing in again
     #[command(subcommand)]
     LinkedAccount(sign_in::LinkedAccountCommand),
@@ -193,10 +219,15 @@ pub enum Command {
     Export(export::ExportArguments),
     /// Show the audit log of changes
     Audit(audit::AuditArguments),
-    /// Show the server's status
+    /// Show the server's status, and the health checks that have not passed
     ///
-    /// The exit status is 1 if the server is not running or does not accept mail.
+    /// The exit status is 1 if the server is not running or does not accept mail. Other findings do
+    /// not change it.
     Status,
+    /// List all health checks of the server, each with the page that leads to its remedy
+    ///
+    /// The exit status is 1 if a check has failed or could not be made, unless it is only a notice.
+    Health,
     /// Show how much mail was received, sent, rejected and bounced
     Stats(stats::StatsArguments),
     /// Search the message log, and show what happened to each message
@@ -212,15 +243,19 @@ impl Command {
         match self {
             Command::Plan(command) => command.run(context),
             Command::Customer(command) => command.run(context),
+            Command::Ldap(command) => command.run(context),
             Command::Domain(command) => command.run(context),
             Command::Account(command) => command.run(context),
             Command::Alias(command) => command.run(context),
             Command::Search(arguments) => arguments.run(context),
             Command::ServiceMail(arguments) => arguments.run(context),
+            Command::Branding(arguments) => arguments.run(context),
             Command::Ticket(command) => command.run(context),
             Command::Deleted(command) => command.run(context),
             Command::Erase(command) => command.run(context),
             Command::Operator(command) => command.run(context),
+            Command::Reseller(command) => command.run(context),
+            Command::Support(command) => command.run(context),
             Command::Certificate(command) => command.run(context),
             Command::Mailbox(command) => command.run(context),
             Command::History(command) => command.run(context),
@@ -232,7 +267,9 @@ impl Command {
             Command::Report(command) => command.run(context),
             Command::Sender(command) => command.run(context),
             Command::Session(command) => command.run(context),
+            Command::Oidc(command) => command.run(context),
             Command::Token(command) => command.run(context),
+            Command::Webhook(command) => command.run(context),
             Command::LinkedAccount(command) => command.run(context),
             Command::LoginBlock(command) => command.run(context),
             Command::Import(command) => command.run(context),
@@ -240,6 +277,7 @@ impl Command {
             Command::Export(arguments) => arguments.run(context),
             Command::Audit(arguments) => arguments.run(context),
             Command::Status => status::run(context),
+            Command::Health => health::run(context),
             Command::Stats(arguments) => arguments.run(context),
             Command::Trace(arguments) => arguments.run(context),
         }

@@ -145,7 +145,7 @@ const PREFERENCES: [Column<wire::Preferences>; 3] = [
     ("theme", |v| format!("{:?}", v.theme).to_lowercase()),
 ];
 
-const DELIVERY: [Column<wire::AccountDelivery>; 7] = [
+const DELIVERY: [Column<wire::AccountDelivery>; 9] = [
     ("forward enabled", |v| yes_no(v.forward.enabled)),
     ("forwards to", |v| joined(&v.forward.to)),
     ("forward keeps a copy", |v| yes_no(v.forward.keep_copy)),
@@ -153,6 +153,8 @@ const DELIVERY: [Column<wire::AccountDelivery>; 7] = [
     ("members", |v| joined(&v.group.to)),
     ("group keeps a copy", |v| yes_no(v.group.keep_copy)),
     ("member of", |v| joined(&v.member_of)),
+    ("receives as", |v| joined(v.arriving.iter().map(|one| &one.address))),
+    ("may send as", |v| joined(v.arriving.iter().filter(|one| one.may_send).map(|one| &one.address))),
 ];
 
 const CLIENT_SETTINGS: [Column<wire::ClientSettings>; 6] = [

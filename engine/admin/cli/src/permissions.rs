@@ -57,13 +57,13 @@ type Choice<T> = Option<T>;
 
 #[derive(Args, Debug)]
 pub struct PermissionOptions {
-    /// Use the web pages and the API
+    /// Use the settings pages and the API
     #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
     manager: Option<Choice<bool>>,
     /// Change the password
     #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
     change_password: Option<Choice<bool>>,
-    /// Pass mail on beyond the domain and its subdomains, by any means
+    /// Pass mail on to domains that the customer does not own, by any means
     #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
     forward_outside: Option<Choice<bool>>,
     /// Switch the mailbox, forwarding, the group and auto-replies on or off
@@ -78,6 +78,27 @@ pub struct PermissionOptions {
     /// The number of aliases that an owner may create
     #[arg(long, value_name = "NUMBER|inherit", value_parser = count)]
     aliases: Option<Choice<u32>>,
+    /// Read mail with IMAP
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    imap: Option<Choice<bool>>,
+    /// Fetch mail with POP3
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    pop3: Option<Choice<bool>>,
+    /// Send mail, by any protocol
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    submission: Option<Choice<bool>>,
+    /// Use the webmail, with its contacts and calendar
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    webmail: Option<Choice<bool>>,
+    /// Use JMAP in other applications
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    jmap: Option<Choice<bool>>,
+    /// Use CalDAV and CardDAV in other applications
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    dav: Option<Choice<bool>>,
+    /// Edit Sieve scripts with ManageSieve
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    managesieve: Option<Choice<bool>>,
 }
 
 fn switch(text: &str) -> Result<Choice<bool>, &'static str> {
@@ -111,7 +132,7 @@ const ADMINISTRATORS: [Column<wire::DomainAdministrator>; 4] = [
     ("ASSIGNED", |v| yes_no(v.assigned)),
 ];
 
-const PERMISSIONS: [Column<wire::PermissionSettings>; 8] = [
+const PERMISSIONS: [Column<wire::PermissionSettings>; 17] = [
     ("manager", |v| shown(yes_no(v.effective.manager), v.own.manager)),
     ("change-password", |v| shown(yes_no(v.effective.change_password), v.own.change_password)),
     ("forward-outside", |v| shown(yes_no(v.effective.forward_outside), v.own.forward_outside)),
@@ -119,7 +140,18 @@ const PERMISSIONS: [Column<wire::PermissionSettings>; 8] = [
     ("change-filter", |v| shown(yes_no(v.effective.change_filter), v.own.change_filter)),
     ("choose-alias-names", |v| shown(yes_no(v.effective.choose_alias_names), v.own.choose_alias_names)),
     ("aliases", |v| shown(v.effective.aliases.to_string(), v.own.aliases)),
-    ("note", |v| if v.unrestricted { "an administrator has every permission" } else { "" }.to_owned()),
+    ("imap", |v| shown(yes_no(v.effective.imap), v.own.imap)),
+    ("pop3", |v| shown(yes_no(v.effective.pop3), v.own.pop3)),
+    ("submission", |v| shown(yes_no(v.effective.submission), v.own.submission)),
+    ("webmail", |v| shown(yes_no(v.effective.webmail), v.own.webmail)),
+    ("jmap", |v| shown(yes_no(v.effective.jmap), v.own.jmap)),
+    ("dav", |v| shown(yes_no(v.effective.dav), v.own.dav)),
+    ("managesieve", |v| shown(yes_no(v.effective.managesieve), v.own.managesieve)),
+    ("not in the plan", |v| joined(&v.not_in_plan)),
+    ("withheld by an operator", |v| joined(&v.imposed)),
+    ("note", |v| {
+        if v.unrestricted { "an administrator has every permission over settings" } else { "" }.to_owned()
+    }),
 ];
 
 fn list_path(domain: &str, list: &str) -> String {
@@ -171,23 +203,21 @@ impl AdministratorCommand {
 impl PermissionOptions {
     /// Shows or changes the permissions of the account or domain at `path`.
     pub(super) fn run(self, context: &Context, client: &mut Client, path: &str) -> Result<(), CliError> {
-        let PermissionOptions {
-            manager,
-            change_password,
-            forward_outside,
-            switch_services,
-            change_filter,
-            choose_alias_names,
-            aliases,
-        } = self;
         let update = wire::PermissionsUpdate {
-            manager,
-            change_password,
-            forward_outside,
-            switch_services,
-            change_filter,
-            choose_alias_names,
-            aliases,
+            manager: self.manager,
+            change_password: self.change_password,
+            forward_outside: self.forward_outside,
+            switch_services: self.switch_services,
+            change_filter: self.change_filter,
+            choose_alias_names: self.choose_alias_names,
+            aliases: self.aliases,
+            imap: self.imap,
+            pop3: self.pop3,
+            submission: self.submission,
+            webmail: self.webmail,
+            jmap: self.jmap,
+            dav: self.dav,
+            managesieve: self.managesieve,
         };
         let path = format!("{path}/permissions");
         let settings = match update == wire::PermissionsUpdate::default() {

@@ -2,11 +2,12 @@
 
 use crate::client::escape;
 use crate::lists::ListOptions;
-use crate::output::{Column, bytes, limit};
+use crate::output::{Column, bytes, joined, limit};
 use crate::units::{self, Limit};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
 pub enum PlanCommand {
@@ -58,9 +59,56 @@ pub struct Limits {
     /// Let the sum of the quotas exceed --storage, which then limits real use
     #[arg(long, value_name = "yes|no", value_parser = units::yes_or_no)]
     overcommit: Option<bool>,
+    /// Features to leave out, separated by commas
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',', value_enum)]
+    disable: Vec<wire::Feature>,
+    /// Features to include again, separated by commas
+    #[arg(long, value_name = "FEATURES", value_delimiter = ',', value_enum)]
+    enable: Vec<wire::Feature>,
+    /// A sending limit of each account, such as messages_per_day=200; may be repeated
+    #[arg(long, value_name = "NAME=N|default", value_parser = rate)]
+    account_limit: Vec<Rate>,
+    /// A sending limit of a whole customer; may be repeated
+    #[arg(long, value_name = "NAME=N|default", value_parser = rate)]
+    customer_limit: Vec<Rate>,
 }
 
-const COLUMNS: [Column<wire::PlanInfo>; 8] = [
+/// The name of a sending limit, and its value or `None` for the server's default.
+type Rate = (&'static str, Option<u64>);
+
+fn rate(text: &str) -> Result<Rate, String> {
+    let names = wire::PlanRates::default().named().map(|(name, _)| name);
+    let (name, value) = text.split_once('=').ok_or("expected NAME=N or NAME=default")?;
+    let name = names.into_iter().find(|known| *known == name.replace('-', "_"));
+    let name = name.ok_or_else(|| format!("the limits are {}", names.join(", ")))?;
+    let value = (value != "default").then(|| value.parse()).transpose();
+    Ok((name, value.map_err(|_| "expected a number or default")?))
+}
+
+fn with_rates(mut rates: wire::PlanRates, changes: &[Rate]) -> wire::PlanRates {
+    for (name, slot) in rates.named() {
+        *slot = changes.iter().rfind(|(changed, _)| *changed == name).map_or(*slot, |(_, value)| *value);
+    }
+    rates
+}
+
+fn shown_rates(mut rates: wire::PlanRates) -> String {
+    joined(rates.named().into_iter().filter_map(|(name, value)| Some(format!("{name}={}", (*value)?))))
+}
+
+impl Limits {
+    /// The features that are left out after the change.
+    fn disabled(&self, mut before: BTreeSet<wire::Feature>) -> Result<BTreeSet<wire::Feature>, CliError> {
+        if let Some(both) = self.disable.iter().find(|feature| self.enable.contains(feature)) {
+            return Err(CliError::argument("--disable", format!("{both} is also listed in --enable")));
+        }
+        before.retain(|feature| !self.enable.contains(feature));
+        before.extend(&self.disable);
+        Ok(before)
+    }
+}
+
+const COLUMNS: [Column<wire::PlanInfo>; 11] = [
     ("NAME", |v| v.name.clone()),
     ("STORAGE", |v| limit(v.storage_bytes.map(bytes))),
     ("OVERCOMMIT", |v| crate::output::yes_no(v.overcommit)),
@@ -69,6 +117,9 @@ const COLUMNS: [Column<wire::PlanInfo>; 8] = [
     ("SUBDOMAINS", |v| limit(v.subdomains)),
     ("ALIASES", |v| limit(v.aliases)),
     ("DOMAINS", |v| v.domains.to_string()),
+    ("WITHOUT", |v| joined(&v.disabled_features)),
+    ("ACCOUNT LIMITS", |v| shown_rates(v.account_limits)),
+    ("CUSTOMER LIMITS", |v| shown_rates(v.customer_limits)),
 ];
 
 impl PlanCommand {
@@ -79,6 +130,9 @@ impl PlanCommand {
             PlanCommand::Create { name, limits } => {
                 let body = wire::PlanFields {
                     name,
+                    disabled_features: limits.disabled(BTreeSet::new())?,
+                    account_limits: with_rates(wire::PlanRates::default(), &limits.account_limit),
+                    customer_limits: with_rates(wire::PlanRates::default(), &limits.customer_limit),
                     storage_bytes: limits.storage.and_then(|limit| limit.0),
                     mailboxes: limits.mailboxes.and_then(|limit| limit.0),
                     subdomains: limits.subdomains.and_then(|limit| limit.0),
@@ -94,8 +148,12 @@ impl PlanCommand {
                 context.output.list(&plans, &COLUMNS)
             }
             PlanCommand::Change { name, rename, limits } => {
+                let before: wire::PlanInfo = client.get(&path(&name))?;
                 let update = wire::PlanUpdate {
                     name: rename,
+                    disabled_features: Some(limits.disabled(before.disabled_features)?),
+                    account_limits: Some(with_rates(before.account_limits, &limits.account_limit)),
+                    customer_limits: Some(with_rates(before.customer_limits, &limits.customer_limit)),
                     storage_bytes: limits.storage.map(|limit| limit.0),
                     mailboxes: limits.mailboxes.map(|limit| limit.0),
                     subdomains: limits.subdomains.map(|limit| limit.0),

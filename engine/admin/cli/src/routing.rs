@@ -29,14 +29,21 @@ pub(super) fn warnings(context: &Context, client: &mut Client, domain: &str) -> 
         std::thread::sleep(POLL_INTERVAL);
         warnings = client.get(&path)?;
     }
-    context.output.fields(&warnings, &WARNINGS)
+    context.output.fields(&warnings, &WARNINGS)?;
+    crate::health::append(context, &warnings.checks)
 }
 
-pub(super) fn test(context: &Context, client: &mut Client, address: String) -> Result<(), CliError> {
+pub(super) fn test(
+    context: &Context,
+    client: &mut Client,
+    address: String,
+    sender: Option<String>,
+) -> Result<(), CliError> {
     let (_, domain) =
         address.rsplit_once('@').ok_or_else(|| CliError::argument("address", "it has no '@'"))?;
     let path = format!("/domains/{}/address-test", escape(domain));
-    let test: wire::AddressTest = client.get(&with_query(&path, &wire::AddressTestQuery { address })?)?;
+    let test: wire::AddressTest =
+        client.get(&with_query(&path, &wire::AddressTestQuery { address, sender })?)?;
     if context.output.is_json() {
         return context.output.done(&test, "");
     }
@@ -58,7 +65,13 @@ fn print_below(
         let taken = step.taken_by.as_ref().zip(step.matched);
         let taken = taken.map_or_else(String::new, |(by, how)| format!(" ({how}: {by})"));
         let indent = "  ".repeat(depth);
-        context.output.line(&format!("{indent}{reason}{}{taken}: {}", step.address, step.outcome))?;
+        let writers = match step.writers {
+            wire::Writers::Anyone => String::new(),
+            writers => format!(" (writers: {writers})"),
+        };
+        context
+            .output
+            .line(&format!("{indent}{reason}{}{taken}: {}{writers}", step.address, step.outcome))?;
         print_below(context, steps, Some(index), depth + 1)?;
     }
     Ok(())

@@ -11,7 +11,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub enum TokenCommand {
     /// Create a token, which is shown once
     ///
-    /// A token has at most the present rights of its account, and cannot change credentials.
+    /// A token has at most the present rights of its account, and only the area billing changes
+    /// credentials.
     Create {
         /// The operator or administrator as which the token acts (a username or an address)
         account: String,
@@ -24,7 +25,7 @@ pub enum TokenCommand {
         #[arg(long)]
         read_only: bool,
         /// Allow only these areas: accounts, aliases, domains, filter, logs, mail, queue, cluster,
-        /// tickets, metrics, jmap, dav [default: all but mail, jmap and dav]
+        /// tickets, metrics, jmap, dav, billing [default: all but mail, jmap, dav and billing]
         #[arg(long, value_enum, value_delimiter = ',')]
         area: Vec<wire::TokenArea>,
         /// Allow only this domain and its subdomains

@@ -1,6 +1,6 @@
-//! `estafette status`: shows the state of the local node.
+//! `estafette status`: shows the state of the local node, and the findings of the whole server.
 
-use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
+use crate::output::{Column, bytes, joined, optional, print_json, timestamp, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
 
@@ -77,13 +77,30 @@ fn disk(disk: &wire::DiskSpace) -> String {
     format!("{free} free of {total}; mail is deferred below {reserve}")
 }
 
+/// The JSON output. `checks` is `null` if they could not be read.
+#[derive(serde::Serialize)]
+struct WithChecks<'a> {
+    #[serde(flatten)]
+    status: &'a wire::NodeStatus,
+    checks: Option<Vec<wire::HealthCheck>>,
+}
+
 pub(super) fn run(context: &Context) -> Result<(), CliError> {
-    let status: wire::NodeStatus = context.client()?.get("/status")?;
-    context.output.fields(&status, &FIELDS)?;
-    if !context.output.is_json() {
+    let mut client = context.client()?;
+    let status: wire::NodeStatus = client.get("/status")?;
+    // Supervisors restart a node by this command's exit status, so the checks must not influence it.
+    let checks: Result<wire::HealthChecks, CliError> = client.get(crate::health::PATH);
+    if context.output.is_json() {
+        print_json(&WithChecks { status: &status, checks: checks.ok().map(|checks| checks.items) })?;
+    } else {
+        context.output.fields(&status, &FIELDS)?;
         context.output.line("")?;
         context.output.list(&status.groups, &GROUPS)?;
         crate::failed_commands::append(context, &status.failed_commands)?;
+        match checks {
+            Ok(checks) => crate::health::append(context, &checks.items)?,
+            Err(error) => context.output.line(&format!("The health checks could not be read: {error}"))?,
+        }
     }
     if status.accepts_mail { Ok(()) } else { Err(CliError::Unhealthy(why_mail_is_deferred(&status))) }
 }

@@ -29,6 +29,11 @@ pub(crate) fn load(chain: &str, key: &[u8]) -> Result<CertifiedKey, Error> {
     }
 }
 
+/// The facts of the first certificate of a chain.
+pub(crate) fn details(chain: &str) -> Option<CertificateDetails> {
+    CertificateDetails::parse(&CertificateDer::pem_slice_iter(chain.as_bytes()).next()?.ok()?)
+}
+
 /// Checks that a certificate can be served at `now_ms`, and returns it with its DNS names.
 pub(crate) fn inspect(
     data_key: &DataKey,
@@ -39,7 +44,7 @@ pub(crate) fn inspect(
 ) -> Result<(StoredCertificate, Vec<String>), Error> {
     let invalid = |text: &str| Error::Invalid(text.to_owned());
     let details = load(&chain, key.as_bytes())?.cert.first().and_then(|leaf| CertificateDetails::parse(leaf));
-    let CertificateDetails { mut names, issuer, not_before, not_after } =
+    let CertificateDetails { mut names, issuer, not_before, not_after, .. } =
         details.ok_or_else(|| invalid("the certificate is malformed"))?;
     if names.is_empty() {
         return Err(invalid("the certificate has no DNS name among its subject alternative names"));

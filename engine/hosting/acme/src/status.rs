@@ -24,6 +24,29 @@ impl CertificateService {
         list
     }
 
+    /// Lists this node's files and the host names that have a record. The names of customers that point
+    /// elsewhere are left out, because they are no fault of the server. This function blocks.
+    pub fn list_in_use(&self) -> Vec<Certificate> {
+        let now_ms = now_ms();
+        let files = self.files.get().into_iter().flat_map(|files| files.files());
+        let hosts =
+            self.survey().into_iter().filter(|(_, host)| host.record.is_some() && !host.is_elsewhere());
+        let hosts = hosts.map(|(name, host)| describe(name, &host, now_ms));
+        files.map(|file| describe_file(file, now_ms)).chain(hosts).collect()
+    }
+
+    /// Whether the directory or a file of this node has a certificate that a CA has issued for `host`.
+    /// The names in the certificate count, not those for which the settings use it.
+    pub fn is_certified(&self, host: &str) -> bool {
+        let names: Vec<String> = crate::source::wildcard(host).into_iter().chain([host.to_owned()]).collect();
+        let record = |name: &String| self.peers.directory().read().certified_host(name).cloned();
+        let stored = names.iter().filter_map(|name| pem::details(&record(name)?.certificate.as_ref()?.chain));
+        let files = self.files.get().into_iter().flat_map(|files| files.files());
+        let configured = files.filter(|file| !file.files.generated).filter_map(|file| file.details);
+        let mut all = stored.chain(configured);
+        all.any(|one| !one.is_self_issued && one.names.iter().any(|name| names.contains(name)))
+    }
+
     /// Asks the renewing node to order certificates at once, and returns their state. `name` is a
     /// host name or a hosted domain. For an operator, a domain also stands for the server's names,
     /// unless `renew` is set. Names are skipped if their certificates are not due and `renew` is not

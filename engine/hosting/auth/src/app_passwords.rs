@@ -2,6 +2,7 @@
 //!
 //! Once an account has a second factor, its own password works only for the web sign-in. Elsewhere
 //! that password is treated exactly like a wrong one, so that no protocol confirms it.
+//! Where single sign-on is required, that holds for the web sign-in too.
 
 use crate::{Authenticator, secrets};
 use estafette_directory::{Account, AppPassword, AppProtocol, Change, CredentialChange, Directory, Login};
@@ -28,6 +29,8 @@ pub enum Proof {
     Password,
     /// The app password with this ID.
     AppPassword(u32),
+    /// An access token, while the account has this [`Directory::openid_stamp`].
+    OpenId(u64),
 }
 
 impl Proof {
@@ -35,11 +38,21 @@ impl Proof {
     /// authentication, or `None` if it does. [`crate::revocation`] checks everything else.
     pub fn revocation(self, directory: &Directory, account: AccountId) -> Option<Revocation> {
         let valid = match self {
-            Proof::Password => !directory.has_second_factor(account),
+            Proof::Password => !directory.has_second_factor(account) && !requires_openid(directory, account),
+            Proof::OpenId(stamp) => {
+                let provider = directory.account(account).and_then(|one| directory.openid_provider_of(one));
+                directory.openid_stamp(account) == Some(stamp)
+                    && provider.is_some_and(|one| one.settings.accepts_tokens())
+            }
             Proof::AppPassword(id) => directory.app_passwords(account).iter().any(|known| known.id == id),
         };
         (!valid).then_some(Revocation::PasswordChanged)
     }
+}
+
+/// Whether an account's own password is refused everywhere, like a wrong one.
+pub(crate) fn requires_openid(directory: &Directory, account: AccountId) -> bool {
+    directory.account(account).is_some_and(|account| directory.requires_openid(account))
 }
 
 /// The protocol of a listener, such as `imaps`; `None` for one that takes no app passwords.
@@ -60,7 +73,8 @@ pub(crate) fn protocol(listener: &str) -> Option<AppProtocol> {
 /// which also keeps the attempt away from the credential cache.
 pub(crate) fn password_login(directory: &Directory, listener: &str, name: &str) -> Option<Login> {
     let mut login = directory.login(name)?;
-    if listener != WEB_LISTENER && directory.has_second_factor(login.account.id) {
+    let needs_app_password = listener != WEB_LISTENER && directory.has_second_factor(login.account.id);
+    if needs_app_password || directory.requires_openid(&login.account) {
         login.account = Arc::new(Account { password_hash: None, ..Account::clone(&login.account) });
     }
     Some(login)

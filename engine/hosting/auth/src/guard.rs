@@ -5,6 +5,7 @@
 //! addresses (RFC 4226 §7.3). Only somebody who has the password or a link gets as far as that.
 
 use crate::attempt::Attempt;
+use crate::ldap::Target;
 use crate::limits::Subject;
 use crate::{Authenticator, Outcome, WEB_LISTENER, history, report};
 use estafette_directory::Account;
@@ -30,6 +31,8 @@ pub enum Guarded {
     Wrong,
     /// A limit of failed logins has been reached, and the check was not run.
     RateLimited,
+    /// The LDAP server that checks the password does not answer.
+    Unavailable,
 }
 
 /// An account and the time of its password. A new password lifts the limit, as it stops the guesser.
@@ -117,6 +120,19 @@ impl Attempt {
         self.limit(SignInResult::WrongPassword, Box::pin(async { verified.await.unwrap_or(false) })).await
     }
 
+    /// Binds before it takes its place among the checks, which a silent server would otherwise fill.
+    async fn check_ldap_password(
+        self: Arc<Self>,
+        target: Box<Target>,
+        password: Zeroizing<String>,
+    ) -> Delayed<Guarded> {
+        let is_blocked = self.auth.counts(self.pair).is_blocked(&self.auth.settings(), false);
+        let verdict =
+            if is_blocked { Some(false) } else { self.auth.verify_by_ldap(&target, &password).await };
+        let Some(is_right) = verdict else { return (Guarded::Unavailable, Duration::ZERO) };
+        self.limit(SignInResult::WrongPassword, Box::pin(std::future::ready(is_right))).await
+    }
+
     /// Completes a check that reports its own failure, and delays the result.
     async fn answer<T: 'static>(self: Arc<Self>, check: BoxFuture<'static, Delayed<T>>) -> T {
         let (result, delay) = self.complete(check, |_, _| ()).await;
@@ -155,7 +171,12 @@ impl Authenticator {
         client: IpAddr,
     ) -> BoxFuture<'static, Guarded> {
         let (name, subject) = (account.username.as_str(), Subject::Account(account.id));
-        self.guard_hash(name, subject, account.password_hash.clone(), password, client)
+        let Some(target) = Target::of(&self.peers.directory().read(), account) else {
+            return self.guard_hash(name, subject, account.password_hash.clone(), password, client);
+        };
+        let attempt = self.begin(WEB_LISTENER, name, subject, client, password.len());
+        let check = Arc::clone(&attempt).check_ldap_password(target, password.to_owned().into());
+        Box::pin(attempt.answer(Box::pin(check)))
     }
 
     /// Checks the password of the shared sign-in `name`, whose holder and hash are `found`. This

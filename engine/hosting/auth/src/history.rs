@@ -111,7 +111,7 @@ pub(crate) fn classify(listener: &str, outcome: &Outcome) -> Option<(SignInProto
         Outcome::Accepted(_) if protocol == SignInProtocol::Web => return None,
         Outcome::Accepted(_) => SignInResult::Success,
         Outcome::InvalidCredentials => SignInResult::WrongPassword,
-        Outcome::Disabled | Outcome::NotAuthorized => SignInResult::Refused,
+        Outcome::Disabled | Outcome::ServiceDisabled | Outcome::NotAuthorized => SignInResult::Refused,
         Outcome::RateLimited => SignInResult::Blocked,
         Outcome::Unavailable | Outcome::NotMoved => return None,
     };

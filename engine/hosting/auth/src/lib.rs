@@ -15,6 +15,7 @@
 //! The [`SessionRegistry`] ends a session as soon as its login would no longer succeed.
 //! [`SignIns`] keeps the web sessions and the sign-in histories.
 //! [`old_server`] passes on the logins of accounts that have not moved here yet.
+//! [`openid`] lets identity providers vouch for accounts.
 #![forbid(unsafe_code)]
 
 mod app_passwords;
@@ -23,8 +24,11 @@ mod cache;
 mod failures;
 mod guard;
 mod history;
+pub mod ldap;
 mod limits;
 pub mod old_server;
+pub mod openid;
+mod passkeys;
 mod pending;
 pub mod request;
 mod retained;
@@ -44,11 +48,13 @@ pub use cache::CredentialCache;
 pub use failures::{FailureMachine, FailureView};
 pub use guard::Guarded;
 pub use limits::{Block, SITE_PREFIX_BITS, Subject};
+pub use openid::SaslOutcome;
+pub use passkeys::{Ceremony, PasskeyError};
 pub use scram::ScramOutcome;
 pub use sessions::{Purpose, SessionInfo, SessionLogin, SessionRegistry, revocation};
 pub use settings::Settings;
 pub use web::{
-    CredentialId, Fingerprint, SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession,
+    CredentialId, Fingerprint, Method, SESSIONS_PER_ACCOUNT_MAX, SignIns, Stage, TokenHash, WebSession,
     WebSessionMachine, WebSessionView,
 };
 
@@ -112,6 +118,9 @@ pub struct Authenticator {
     guard_permits: Pool,
     old_logins: Pool,
     dialer: OnceLock<old_server::Dialer>,
+    providers: openid::Providers,
+    binds: ldap::Binds,
+    syncs: ldap::Syncs,
     wrong_codes: guard::WrongCodes,
     attempts: history::Attempts,
     verified: Arc<CredentialCache>,
@@ -155,12 +164,14 @@ pub enum Outcome {
     InvalidCredentials,
     /// The password is correct, but the account may not log in.
     Disabled,
+    /// The password is correct, but the protocol is switched off for the account.
+    ServiceDisabled,
     /// The password is correct, but the authorization identity names another account.
     NotAuthorized,
     /// The client address or the account has reached a limit of failed logins.
     RateLimited,
     /// A temporary failure: the local directory rejects the login, and the node cannot confirm that
-    /// its directory is current, or the old server of a migrating domain does not answer.
+    /// its directory is current, or an LDAP server or the old server of a domain does not answer.
     Unavailable,
     /// A temporary failure: the password is correct, but the mailbox is still on the old server.
     NotMoved,
@@ -172,6 +183,7 @@ impl Outcome {
         match why {
             Revocation::PasswordChanged | Revocation::AccountDeleted => Outcome::InvalidCredentials,
             Revocation::Moving => Outcome::NotMoved,
+            Revocation::ServiceDisabled => Outcome::ServiceDisabled,
             _ => Outcome::Disabled,
         }
     }
@@ -208,6 +220,9 @@ impl Authenticator {
             guard_permits: Pool::new("confirmations", GUARDED_CHECKS),
             old_logins: Pool::new("old-server-logins", old_server::LOGINS),
             dialer: OnceLock::new(),
+            providers: openid::Providers::default(),
+            binds: ldap::Binds::default(),
+            syncs: ldap::Syncs::default(),
             wrong_codes: guard::WrongCodes::default(),
             attempts: history::Attempts::default(),
             verified: cache,
@@ -238,6 +253,7 @@ impl Authenticator {
     /// upgrading imported password hashes, and deriving the SCRAM verifiers that logins find missing.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         jobs.add(self.missing_verifiers.job("scram-verifiers"), self, Self::derive_missing_verifier);
+        self.start_ldap(jobs);
         jobs.add(self.upgrades.job("password-upgrade"), self, Self::upgrade_password);
         jobs.add(Job::every("app-password-use", RECORD_INTERVAL), self, Self::record_uses);
         jobs.add(Job::every("login-failure-flush", FLUSH_INTERVAL), self, |auth| async move {
@@ -359,8 +375,7 @@ impl Authenticator {
     ) -> BoxFuture<'a, (Outcome, Proof)> {
         Box::pin(async move {
             let admit = |directory: &Directory, account: &Arc<Account>, proof: Proof| {
-                let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
-                revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
+                admit_once(directory, account, proof, listener)
             };
             self.attempt(listener, Credentials { authzid: "", authcid: name, password }, client, admit).await
         })
@@ -373,6 +388,10 @@ impl Authenticator {
         password: &'a str,
     ) -> BoxFuture<'a, bool> {
         Box::pin(async move {
+            let target = ldap::Target::of(&self.peers.directory().read(), account);
+            if let Some(target) = target {
+                return self.verify_by_ldap(&target, password).await == Some(true);
+            }
             let login = Login { account: Arc::clone(account), block: None };
             let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
             let verify = move || hasher.verify(login.password_hash(), &password);
@@ -518,6 +537,9 @@ impl Authenticator {
     }
 
     async fn check(&self, listener: &str, name: &str, password: &str, pair: Option<Pair>) -> Outcome {
+        if let Some(found) = self.ldap_login(listener, name) {
+            return Box::pin(self.check_ldap(listener, found, password, pair)).await;
+        }
         let (login, credential) = self.look_up(listener, name, password);
         let is_cached = self.verified.contains(&credential, Instant::now());
         if is_cached && self.may_answer_at_once(pair) {
@@ -640,6 +662,17 @@ impl Authenticator {
     }
 }
 
+/// Checks that a login for one request, whose secret is right, is valid in `directory`.
+fn admit_once(
+    directory: &Directory,
+    account: &Account,
+    proof: Proof,
+    listener: &str,
+) -> Result<(), Revocation> {
+    let of_proof = proof.revocation(directory, account.id).filter(|_| listener != WEB_LISTENER);
+    revocation(directory, account, Purpose::Other).or(of_proof).map_or(Ok(()), Err)
+}
+
 /// Counts and logs a login attempt.
 fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome) {
     let result = match outcome {
@@ -650,6 +683,7 @@ fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome)
         }
         Outcome::InvalidCredentials => "invalid_credentials",
         Outcome::Disabled => "account_disabled",
+        Outcome::ServiceDisabled => "service_disabled",
         Outcome::NotAuthorized => "authorization_failed",
         Outcome::RateLimited => "rate_limited",
         Outcome::Unavailable | Outcome::NotMoved => "unavailable",

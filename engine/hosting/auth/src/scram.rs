@@ -139,6 +139,7 @@ impl Authenticator {
         };
         let admit = |directory: &Directory, account: &Arc<Account>, proof| {
             session.admit(directory, account, (proof, revocation))?;
+            crate::sessions::feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
             // Until the move, only the old server decides on the password, and it cannot check a proof.
             if directory.account_home(account) == AccountHome::Here {
                 Ok(())
@@ -164,7 +165,9 @@ impl Authenticator {
         let mut candidates = directory
             .scram_verifiers(id)
             .filter_map(|(secret, keys)| match secret {
-                ScramSecret::Password(_) => (!directory.has_second_factor(id)).then_some((None, keys)),
+                ScramSecret::Password(_) => {
+                    Proof::Password.revocation(&directory, id).is_none().then_some((None, keys))
+                }
                 ScramSecret::AppPassword(number) => {
                     let known = directory.app_passwords(id).iter().find(|known| known.id == *number)?;
                     known.protocols.contains(&protocol).then_some((Some(known), keys))
@@ -254,7 +257,7 @@ impl Authenticator {
             _ if !self.offers_scram() => return,
             (Proof::AppPassword(id), _) => ScramSecret::AppPassword(id),
             (Proof::Password, Some(hash)) => ScramSecret::Password(hash.clone()),
-            (Proof::Password, None) => return,
+            (Proof::Password, None) | (Proof::OpenId(_), _) => return,
         };
         if self.lacks_verifier(account.id, &secret) {
             self.missing_verifiers.push((account.id, secret, Zeroizing::new(password.to_owned())));

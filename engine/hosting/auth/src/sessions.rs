@@ -12,6 +12,7 @@ use estafette_directory::{
     Account, AccountHome, AppProtocol, Change, Directory, DomainState, LoginBlock, MigrationChange, Observer,
     Touched,
 };
+use estafette_directory::{PermissionScope, PermissionsChange};
 use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -75,7 +76,9 @@ pub struct SessionRegistry {
 /// `None` if it is still valid.
 pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -> Option<Revocation> {
     let Some(current) = directory.account(verified.id) else { return Some(Revocation::AccountDeleted) };
-    if current.password_hash != verified.password_hash {
+    // Without a hash, only the time tells that an LDAP server has gained or lost its say.
+    let has_changed_hands = current.password_hash.is_none() && current.password_ms != verified.password_ms;
+    if current.password_hash != verified.password_hash || has_changed_hands {
         return Some(Revocation::PasswordChanged);
     }
     let is_elsewhere = purpose == Purpose::Mailbox && directory.account_home(current) != AccountHome::Here;
@@ -108,6 +111,24 @@ fn block(directory: &Directory, account: &Account, purpose: Purpose) -> Option<R
         None if purpose == Purpose::Mailbox && !current.services.mailbox => Some(Revocation::MailboxDisabled),
         None => None,
     }
+}
+
+/// Returns [`Revocation::ServiceDisabled`] if an account lacks the feature that a listener serves. The
+/// HTTP protocols check theirs for each request.
+pub(crate) fn feature_revocation(
+    directory: &Directory,
+    account: &Account,
+    listener: &str,
+) -> Option<Revocation> {
+    use estafette_directory::Feature;
+    let feature = match crate::app_passwords::protocol(listener)? {
+        AppProtocol::Imap => Feature::Imap,
+        AppProtocol::Pop3 => Feature::Pop3,
+        AppProtocol::Submission => Feature::Submission,
+        AppProtocol::ManageSieve => Feature::ManageSieve,
+        AppProtocol::Http | AppProtocol::Jmap | AppProtocol::Dav => return None,
+    };
+    (!directory.has_feature(account, feature)).then_some(Revocation::ServiceDisabled)
 }
 
 /// The keys of the sessions of one account, or of all.
@@ -160,7 +181,9 @@ impl SessionRegistry {
 
     fn revoke_invalid(&self, directory: &Directory, account: Option<AccountId>) {
         self.revoke(account, |Entry { info, purpose, proof, check, .. }| {
-            check(directory, &info.account, *purpose).or_else(|| proof.revocation(directory, info.account.id))
+            check(directory, &info.account, *purpose)
+                .or_else(|| proof.revocation(directory, info.account.id))
+                .or_else(|| feature_revocation(directory, &info.account, info.listener))
         });
     }
 }
@@ -178,6 +201,11 @@ impl Observer for SessionRegistry {
             Change::HoldSending { account, .. }
             | Change::HoldMailing { account, .. }
             | Change::ChangeAccountLimits { account, .. } => self.revoke_invalid(directory, Some(*account)),
+            Change::Permissions(PermissionsChange::ChangePermissions { scope, .. }) => match scope {
+                PermissionScope::Account(account) => self.revoke_invalid(directory, Some(*account)),
+                PermissionScope::Domain(_) => return self.replaced(directory),
+            },
+            Change::OpenId(change) if change.account().is_none() => return self.replaced(directory),
             Change::ChangeDomainSending { .. } | Change::ChangeCustomerLimits { .. } => {
                 return self.replaced(directory);
             }
@@ -188,8 +216,11 @@ impl Observer for SessionRegistry {
         for record in records {
             match record {
                 Touched::Account(account) => self.revoke_invalid(directory, Some(account)),
+                Touched::Plan(_) => return self.replaced(directory),
+                // A customer's change of plan touches its first domain.
                 Touched::Domain(domain)
                     if directory.is_suspended(domain)
+                        || directory.has_restrictive_plan(domain)
                         || directory.domain_state(domain) == DomainState::Migrating =>
                 {
                     return self.replaced(directory);
@@ -229,10 +260,10 @@ impl SessionLogin {
 
     /// Whether the session has logged in with a password that JMAP accepts too.
     pub fn is_valid_for_jmap(&self, directory: &Directory) -> bool {
-        let Some(key) = self.key else { return false };
+        let Some(key) = self.key.filter(|key| directory.permissions(key.0).jmap) else { return false };
         let proof = self.registry.entries.lock().get(&key).map(|entry| entry.proof);
         proof.is_some_and(|proof| match proof {
-            Proof::Password => true,
+            Proof::Password | Proof::OpenId(_) => true,
             Proof::AppPassword(id) => {
                 let mut all = directory.app_passwords(key.0).iter();
                 all.any(|known| known.id == id && known.protocols.contains(&AppProtocol::Jmap))
@@ -271,6 +302,7 @@ impl SessionLogin {
     ) -> Result<(), Revocation> {
         self.log_out();
         self.admit(directory, account, (proof, check))?;
+        feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
         let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
         let info = SessionInfo {
             id: peer.session,

@@ -95,9 +95,16 @@ impl Authenticator {
             hasher.update(&account.0.to_be_bytes()).update(&secret.0);
             let mut generator = [0; 16];
             hasher.finalize_xof().fill(&mut generator);
-            let command = FailureCommand::UseCode { step, generator }.encode().into();
-            Ok(self.shared_state.propose(Proposal { command, blobs: Vec::new() }).await? == FIRST_USE)
+            self.use_once(step.saturating_mul(STEP_SECONDS * 1000), generator).await
         })
+    }
+
+    /// Whether this is the first use in the cluster of a value that was made at `made_ms`. A value
+    /// that is older than [`REMEMBERED_STEPS`] counts as used.
+    pub(crate) async fn use_once(&self, made_ms: u64, generator: [u8; 16]) -> Result<bool, Error> {
+        let step = made_ms / 1000 / STEP_SECONDS;
+        let command = FailureCommand::UseCode { step, generator }.encode().into();
+        Ok(self.shared_state.propose(Proposal { command, blobs: Vec::new() }).await? == FIRST_USE)
     }
 
     /// Checks a TOTP code or a recovery code of an account, and uses it up. The result is false for

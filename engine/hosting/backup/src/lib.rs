@@ -16,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 mod cache;
+mod condition;
 mod continuous;
 mod create;
 mod erasure;
@@ -45,6 +46,7 @@ mod writer;
 
 use async_recursion::async_recursion as boxed;
 
+pub use condition::Condition;
 pub use error::Error;
 pub use format::parse_any;
 pub use key::generate_key;

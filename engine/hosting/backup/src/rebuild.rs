@@ -100,8 +100,11 @@ impl Rebuild {
         let how = crate::margins::reserve(run, how, manifest.time_ms.saturating_add(manifest.duration_ms))?;
         reopen(run, &store, how)?;
         let honours_erasures = crate::erasure::repeat(run, &store)?;
-        let (directory, mut tx) = (Directory::load(&StoreRows(&store))?, store.transaction());
+        let (mut directory, mut tx) = (Directory::load(&StoreRows(&store))?, store.transaction());
         let shards = directory.shards().to_vec();
+        for id in directory.reset_webhooks(now_ms(), &mut TransactionRows(&mut tx))? {
+            run.left_out(format!("webhook {id}"), "sends nothing until `estafette webhook rotate` is run");
+        }
         for (name, note) in directory.stop_moves(&mut TransactionRows(&mut tx))? {
             run.left_out(name, note);
         }

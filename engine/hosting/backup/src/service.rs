@@ -200,6 +200,8 @@ pub struct Backups {
     pub(crate) turn: Mutex<Passes>,
     /// The start of the last successful pass, in ms since 1970; 0 for none.
     pub(crate) current_ms: AtomicU64,
+    /// The result of the last listing of the configured repository.
+    pub(crate) condition: Mutex<crate::Condition>,
 }
 
 /// Stops the running job when the node stops.
@@ -232,6 +234,7 @@ impl Backups {
             base: Mutex::default(),
             turn: Mutex::default(),
             current_ms: AtomicU64::new(0),
+            condition: Mutex::default(),
         });
         backups.serve_peers();
         crate::erasure::serve(&backups);
@@ -318,7 +321,7 @@ impl Backups {
         alone.run(delete).await.map_err(|_| Error::Cancelled)?.map(drop)
     }
 
-    fn is_configured(&self) -> bool {
+    pub(crate) fn is_configured(&self) -> bool {
         !self.environment.settings.repository.is_empty()
     }
 
@@ -373,9 +376,13 @@ impl Backups {
         location: wire::BackupLocation,
         only: Option<AccountId>,
     ) -> Result<wire::BackupList, Error> {
-        let environment = self.environment.clone();
+        let (environment, is_own) = (self.environment.clone(), location == wire::BackupLocation::default());
         let list = self.listings.run(self.claimant(only), move || environment.open(&location)?.describe());
-        list.await.map_err(|_| Error::Cancelled)?
+        let list = list.await.map_err(|_| Error::Cancelled)?;
+        if is_own {
+            *self.condition.lock() = crate::Condition::of(&list);
+        }
+        list
     }
 
     async fn list_here(&self, location: wire::BackupLocation, only: Option<AccountId>) -> wire::BackupList {

@@ -2,8 +2,13 @@
 <clientConfig version="1.1">
   <emailProvider id="{{ domain }}">
     <domain>{{ domain }}</domain>
+{%- if let Some(name) = hosts.service_name %}
+    <displayName>{{ name }}</displayName>
+    <displayShortName>{{ name }}</displayShortName>
+{%- else %}
     <displayName>{{ domain }}</displayName>
     <displayShortName>{{ domain }}</displayShortName>
+{%- endif %}
 {%- if let Some(port) = ports.imaps %}
     <incomingServer type="imap">
       <hostname>{{ hosts.imap }}</hostname>

@@ -8,6 +8,9 @@
   <key>PayloadUUID</key><string>{{ profile_uuid }}</string>
   <key>PayloadDisplayName</key><string>{{ address }}</string>
   <key>PayloadDescription</key><string>Sets up the mail account {{ address }}.</string>
+{%- if let Some(name) = hosts.service_name %}
+  <key>PayloadOrganization</key><string>{{ name }}</string>
+{%- endif %}
   <key>PayloadContent</key>
   <array>
     <dict>

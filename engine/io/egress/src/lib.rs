@@ -13,12 +13,14 @@ mod http;
 mod resolver;
 mod roots;
 mod settings;
+mod trust;
 
 pub use dial::DialError;
 pub use guard::{ConnectError, Guard, is_public};
 pub use http::{Http, HttpError, HttpLimits, https_url};
 pub use resolver::{Answer, DnsError, Dnssec, Mx, Resolver, Srv, Tlsa};
 pub use settings::{DnsSettings, EgressSettings};
+pub use trust::Trust;
 
 use async_recursion::async_recursion as boxed;
 use roots::Roots;

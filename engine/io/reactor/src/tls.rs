@@ -75,6 +75,8 @@ pub struct CertificateDetails {
     pub names: Vec<String>,
     /// The distinguished name of the issuer.
     pub issuer: String,
+    /// Whether the issuer is the subject (RFC 5280 §3.2), so that no CA vouches for the certificate.
+    pub is_self_issued: bool,
     /// The start of the validity, as Unix time in seconds.
     pub not_before: i64,
     /// The end of the validity, as Unix time in seconds.
@@ -93,6 +95,7 @@ impl CertificateDetails {
         Some(CertificateDetails {
             names: names.collect(),
             issuer: parsed.issuer().to_string(),
+            is_self_issued: parsed.issuer().as_raw() == parsed.subject().as_raw(),
             not_before: parsed.validity().not_before.timestamp(),
             not_after: parsed.validity().not_after.timestamp(),
         })

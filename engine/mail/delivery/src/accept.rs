@@ -60,6 +60,8 @@ pub struct Incoming {
     pub body: NewBlob,
     /// The authenticated account that submitted the message, if any.
     pub submitter: Option<AccountId>,
+    /// For a DSN, the submitter of the message that it is about. It passes the lists that admit that account.
+    pub reports_to: Option<AccountId>,
     /// Whether a recipient whose mailboxes are all full is deferred. This requires a separate reply for
     /// each recipient, as with LMTP or a single recipient. Otherwise the copies wait in the queue.
     pub strict_quota: bool,
@@ -115,6 +117,7 @@ impl Incoming {
             routes: Vec::new(),
             body: NewBlob::of(content),
             submitter: None,
+            reports_to: None,
             strict_quota: false,
             place: Place::Inbox,
             may_auto_reply: false,
@@ -213,6 +216,8 @@ pub enum Problem {
     Suspended,
     /// The address is an alias that is configured to reject mail (5.7.1).
     Bounce,
+    /// The sender may not write to the alias or group (5.7.2).
+    Restricted,
     /// Alias expansion loops (5.4.6).
     Loop,
     /// The old server does not say whether it has the address (4.1.1).
@@ -249,7 +254,7 @@ impl Problem {
             Problem::Suspended | Problem::OverQuota | Problem::MailboxFull | Problem::DiskFull => true,
             Problem::SendingLimit | Problem::Unverified | Problem::RelayLoop => true,
             Problem::Fault(_) | Problem::Unfiltered => true,
-            Problem::TooMany | Problem::Srs(_) | Problem::Rejected(_) => false,
+            Problem::TooMany | Problem::Restricted | Problem::Srs(_) | Problem::Rejected(_) => false,
         }
     }
 }
@@ -554,7 +559,8 @@ impl Acceptor {
         let mut plan = Plan::new(recipients.len());
         plan.has_grace = options.generated && incoming.log.author.is_none();
         for (index, recipient) in recipients.iter().enumerate() {
-            match self.refresh(routes.next(), &recipient.path, options.relay).targets {
+            let route = self.refresh(routes.next(), &recipient.path, options.relay);
+            match self.for_poster(route, reception.poster(incoming)).targets {
                 Ok(targets) if targets.is_relayed && !options.place.is_quarantine() => {
                     plan.place(index, recipient, &targets, &self.directory().read(), strict);
                 }

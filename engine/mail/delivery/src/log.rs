@@ -177,7 +177,9 @@ impl Acceptor {
         let names =
             authors.iter().filter_map(|author| Address::parse(author).ok()).map(|author| author.domain);
         let mut names = names.filter(|name| submitter.is_some() || Some(name) != self.hostname());
-        let signer = names.find_map(|name| directory.domain_named(&name).map(|domain| domain.id))?;
+        let signer = names
+            .find_map(|name| directory.domain_named(&name).filter(|domain| !directory.is_unproven(domain)))?
+            .id;
         submitter.is_none_or(|submitter| submitter.party.domain != Some(signer)).then_some(signer)
     }
 

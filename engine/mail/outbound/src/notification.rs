@@ -26,6 +26,9 @@ impl Job<'_> {
         let Some(at) = acceptor.locator().of(account) else {
             return self.dropped(wanted, "the account was deleted");
         };
+        if !acceptor.directory().read().permissions(account).submission {
+            return self.dropped(wanted, "sending is disabled for the account");
+        }
         let id = self.key.id.derived("notification", &[index]);
         let to = name_of(&[&wanted.to.to_string().to_lowercase()]);
         let name = AutoReplyKey { by: name_of(&["notification"]), to, reply_id: id.0 };

@@ -111,7 +111,7 @@ impl Default for Settings {
 
 impl Settings {
     /// The limits of a subject that has none of its own, in the order of [`SendingLimit::RATES`]. Each may
-    /// be [`UNLIMITED`].
+    /// be [`UNLIMITED`]. A limit of the plan replaces that of these settings.
     ///
     /// A customer gets the default of one domain, or the highest limit that an operator has given to
     /// one of its domains. Adding a domain therefore adds nothing.
@@ -120,6 +120,8 @@ impl Settings {
             Subject::Account(_) => (limit, self.account_default(limit)),
             Subject::Domain(_) | Subject::Customer(_) => (limit, self.domain_default(limit)),
         });
+        let of_plan = subject.plan_rates(directory);
+        rates = rates.map(|(limit, default)| (limit, limit.in_plan(of_plan).unwrap_or(default)));
         if let Subject::Customer(customer) = subject {
             for domain in directory.domains_of_customer(customer) {
                 let limits = &directory.domain_sending(domain).limits;

@@ -46,6 +46,20 @@ impl Subject {
         std::iter::successors(wider(&self), wider).collect()
     }
 
+    /// Returns the limits that the plan gives to this subject. A domain gets those of its customer.
+    pub fn plan_rates(self, directory: &Directory) -> estafette_directory::PlanRates {
+        let customer = match self {
+            Subject::Account(id) => directory.customer_of_account(id),
+            Subject::Domain(id) => directory.customer_of_domain(id),
+            Subject::Customer(id) => Some(id),
+        };
+        match (customer.and_then(|id| directory.customer_plan(id)), self) {
+            (Some(plan), Subject::Account(_)) => plan.account_limits,
+            (Some(plan), _) => plan.customer_limits,
+            (None, _) => estafette_directory::PlanRates::default(),
+        }
+    }
+
     /// Returns the limits that are set for this subject itself.
     pub fn limits(self, directory: &Directory) -> &SendingLimits {
         match self {

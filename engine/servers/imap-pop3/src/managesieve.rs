@@ -6,7 +6,7 @@
 
 use crate::ImapPop3;
 use bytes::Bytes;
-use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
+use estafette_auth::{Credentials, Outcome as Login, Purpose, SaslOutcome, SessionLogin};
 use estafette_directory::{
     Actor, Change, Directory, Origin, OwnerChange, OwnerRefusal, Permission, Refusal, ScriptChange,
 };
@@ -57,6 +57,7 @@ impl Protocol for ManageSieveProtocol {
             (Arc::clone(&self.imap_pop3), self.imap_pop3.auth.new_session(Purpose::Mailbox));
         let mut session = Session::new(Arc::clone(&self.config));
         session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(None));
         (session, ManageSieveService { imap_pop3, peer, login, account: None })
     }
 
@@ -79,11 +80,12 @@ impl Service<Session> for ManageSieveService {
 
     fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
         session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(name));
     }
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate(_) | Request::Scram(_) => 0,
+            Request::Authenticate(_) | Request::Sasl(_) => 0,
             Request::HaveSpace { .. } => 1,
             Request::Put { .. } => 2,
             Request::List => 3,
@@ -101,10 +103,13 @@ impl Service<Session> for ManageSieveService {
                 let (authzid, authcid, password) = (&given.authzid, &given.authcid, &given.password.0);
                 self.login(Credentials { authzid, authcid, password }).await
             }
-            Request::Scram(step) => {
-                match self.imap_pop3.auth.login_scram(&mut self.login, NAME, &self.peer, step).await {
-                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
-                    ScramOutcome::Done(outcome) => self.complete_login(outcome),
+            Request::Sasl(step) => {
+                match self.imap_pop3.auth.login_sasl(&mut self.login, NAME, &self.peer, step).await {
+                    SaslOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    SaslOutcome::Password(name, password) => {
+                        self.login(Credentials { authzid: "", authcid: &name, password: &password.0 }).await
+                    }
+                    SaslOutcome::Done(outcome) => self.complete_login(outcome),
                 }
             }
             request => Box::pin(self.execute(request)).await.unwrap_or_else(failure),
@@ -132,6 +137,9 @@ impl ManageSieveService {
             Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
                 return Response::LoginFailed;
             }
+            Login::ServiceDisabled => {
+                return Response::Refused(None, "ManageSieve is disabled for this account".to_owned());
+            }
             Login::RateLimited => return try_later("Too many login attempts, try again later"),
             Login::NotMoved => return try_later("The account is still on its previous server"),
             Login::Unavailable => return try_later("Login failed due to a server error"),
@@ -155,7 +163,7 @@ impl ManageSieveService {
             directory.sieve_scripts(account)
         };
         let (change, response) = match request {
-            Request::Authenticate(_) | Request::Scram(_) => return Err(Refusal::NotAllowed.into()),
+            Request::Authenticate(_) | Request::Sasl(_) => return Err(Refusal::NotAllowed.into()),
             Request::HaveSpace { name, size } => {
                 scripts.check_room(&name, size).map_err(Refusal::from)?;
                 return Ok(Response::Done);

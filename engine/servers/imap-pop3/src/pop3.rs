@@ -3,7 +3,7 @@
 use crate::{ImapPop3, proxy};
 use bytes::Bytes;
 use estafette_auth::old_server::MailLogin;
-use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
+use estafette_auth::{Credentials, Outcome as Login, Purpose, SaslOutcome, SessionLogin};
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
 use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
@@ -29,6 +29,7 @@ impl Protocol for Pop3Protocol {
     fn open(&self, peer: Peer) -> (Session, Pop3Service) {
         let mut session = Session::new(Arc::clone(&self.config));
         session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(None));
         (session, self.service(peer))
     }
 
@@ -72,11 +73,12 @@ impl Service<Session> for Pop3Service {
 
     fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
         session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(name));
     }
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } | Request::Scram(_) => 0,
+            Request::Authenticate { .. } | Request::Sasl(_) => 0,
             Request::Open { .. } => 1,
             Request::Read { .. } => 2,
             Request::Delete { .. } => 3,
@@ -89,10 +91,13 @@ impl Service<Session> for Pop3Service {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
-            Request::Scram(step) => {
-                match self.imap_pop3.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
-                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
-                    ScramOutcome::Done(outcome) => self.complete_login(outcome).await,
+            Request::Sasl(step) => {
+                match self.imap_pop3.auth.login_sasl(&mut self.login, self.name, &self.peer, step).await {
+                    SaslOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    SaslOutcome::Password(name, password) => {
+                        self.login(Credentials { authzid: "", authcid: &name, password: &password.0 }).await
+                    }
+                    SaslOutcome::Done(outcome) => self.complete_login(outcome).await,
                 }
             }
             Request::Open { account } => match self.maildrop.open(account).await {
@@ -155,6 +160,7 @@ impl Pop3Service {
             Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
                 Response::Refused(Refusal::Credentials)
             }
+            Login::ServiceDisabled => Response::Refused(Refusal::ServiceDisabled),
             Login::RateLimited => Response::Refused(Refusal::TooManyAttempts),
             Login::Unavailable | Login::NotMoved => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }

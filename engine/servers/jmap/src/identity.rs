@@ -134,7 +134,8 @@ fn derived(mail: &MailStore, account: AccountId) -> Vec<(u64, Identity)> {
         seen.insert(id)
             .then(|| (id, Identity { name: owner.real_name.to_string(), email, ..Identity::default() }))
     };
-    let aliases = directory.own_aliases(account).take(ALIASES_MAX);
+    let aliases =
+        directory.own_aliases(account).chain(directory.addresses_as_member(account)).take(ALIASES_MAX);
     own.chain(granted).chain(aliases).filter_map(identity).collect()
 }
 

@@ -15,7 +15,7 @@ use estafette_smtp::server::Kind;
 use estafette_spam_checks::antivirus::Scanner;
 use estafette_spam_checks::verdict::{Class, Effect};
 use estafette_spam_filter::{Disposition, Group, ScanResult};
-use estafette_types::{AccountId, Envelope};
+use estafette_types::{AccountId, Address, Envelope, ReversePath};
 
 /// The message as one group of recipients gets it.
 pub(crate) struct Variant<'a> {
@@ -103,6 +103,7 @@ impl Pipeline<'_> {
                 // Only a recipient with a reply of its own can be rejected for its quota.
                 strict_quota: self.kind == Kind::Lmtp || all.len() == 1,
                 place: group.map_or(Place::Inbox, |group| group.disposition.place()),
+                reports_to: None,
                 may_auto_reply: scan.is_none_or(|scan| !scan.is_forged && !scan.is_sender_forged),
                 may_forward: group.is_none_or(|group| group.may_forward),
                 part,
@@ -124,6 +125,7 @@ impl Pipeline<'_> {
             filter: is_filtered.then_some(filter as &dyn MailboxFilter),
             is_sender_authenticated: submitter.is_some()
                 || scan.is_some_and(|scan| scan.is_sender_authenticated),
+            is_sender_proven: scan.is_some_and(|scan| proves_sender(scan, &self.envelope.reverse_path)),
             queued: &delivered.queued,
             relayed: &delivered.relayed,
         };
@@ -162,6 +164,17 @@ impl Pipeline<'_> {
             client: Some(self.remote.to_canonical()),
         }
     }
+}
+
+/// Whether the envelope sender is the authenticated author. A signature alone proves only a domain, and
+/// any user of that domain could send its own signed message again under another envelope sender.
+fn proves_sender(scan: &ScanResult, sender: &ReversePath) -> bool {
+    let ReversePath::Address(sender) = sender else { return false };
+    let is_sender =
+        |author: Address| author.domain == sender.domain && author.local.folded() == sender.local.folded();
+    scan.is_sender_authenticated
+        && scan.is_author_authenticated
+        && Address::parse(&scan.author).is_ok_and(is_sender)
 }
 
 /// Scales a verdict for `spamtest` (RFC 5235 §3.2.2), so that the threshold is at 50.

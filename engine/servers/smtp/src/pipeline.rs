@@ -39,6 +39,8 @@ pub(crate) struct Transaction {
     pub(crate) greylist: MailTransaction,
     /// The remote recipients so far, as the sending limits count them.
     pub(crate) sending: estafette_sending_limits::SentCounts,
+    /// Whether the accepted recipients take the message only if its sender is proven.
+    pub(crate) needs_proof: Option<bool>,
     /// The first accepted recipients, in order.
     routes: Vec<(ForwardPath, Route)>,
     targets: usize,

@@ -15,6 +15,11 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
             Reply::new(450, (4, 2, 1), "Recipient address rejected: Domain suspended, try again later")
         }
         Problem::Bounce => Reply::new(550, (5, 7, 1), "Recipient address rejected: Access denied"),
+        Problem::Restricted => Reply::new(
+            550,
+            (5, 7, 2),
+            "Recipient address rejected: Sender is not allowed to write to this list",
+        ),
         Problem::Rejected(reason) => Reply::new(550, (5, 7, 1), reason.clone()),
         Problem::Unverified => {
             Reply::new(450, (4, 1, 1), "Recipient address rejected: unverified address, try again later")
@@ -39,6 +44,11 @@ pub(crate) fn of_problem(problem: &Problem) -> Reply {
             temporary()
         }
     }
+}
+
+/// The client is to name the recipient in another transaction (RFC 5321 §4.5.3.1.10).
+pub(crate) fn separate_transaction() -> Reply {
+    Reply::new(452, (4, 5, 3), "Too many recipients: send to this one in a separate transaction")
 }
 
 /// Ordinary mail to an SRS address is not relayed.

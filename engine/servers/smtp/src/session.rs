@@ -7,8 +7,9 @@ use crate::traffic::{Traffic, result_label};
 use crate::{Inbound, limits, replies};
 use bytes::Bytes;
 use estafette_auth::old_server::MailLogin;
-use estafette_auth::{Credentials, Outcome as Login, Purpose, ScramOutcome, SessionLogin};
-use estafette_directory::Targets;
+use estafette_auth::{Credentials, Outcome as Login, Purpose, SaslOutcome, SessionLogin};
+use estafette_delivery::Route;
+use estafette_directory::{Poster, Targets};
 use estafette_machine::SpoolHandle;
 use estafette_message_log::QueueId;
 use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
@@ -87,7 +88,7 @@ impl Service<Session> for SmtpService {
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } | Request::Scram(_) => 0,
+            Request::Authenticate { .. } | Request::Sasl(_) => 0,
             Request::Mail { .. } => 1,
             Request::Rcpt { .. } => 2,
             Request::Data { .. } => 3,
@@ -104,6 +105,7 @@ impl Service<Session> for SmtpService {
 
     fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
         session.hide_scram(self.kind == Kind::Submission && self.inbound.auth.hides_scram(name));
+        session.offer_bearer(self.kind == Kind::Submission && self.inbound.auth.offers_bearer(name));
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
@@ -119,10 +121,13 @@ impl Service<Session> for SmtpService {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
             }
-            Request::Scram(step) => {
-                match self.inbound.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
-                    ScramOutcome::Challenge(challenge) => Response::Challenge(challenge),
-                    ScramOutcome::Done(outcome) => Self::login_response(outcome),
+            Request::Sasl(step) => {
+                match self.inbound.auth.login_sasl(&mut self.login, self.name, &self.peer, step).await {
+                    SaslOutcome::Challenge(challenge) => Response::Challenge(challenge),
+                    SaslOutcome::Password(name, password) => {
+                        self.login(Credentials { authzid: "", authcid: &name, password: &password.0 }).await
+                    }
+                    SaslOutcome::Done(outcome) => Self::login_response(outcome),
                 }
             }
             Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().defers_mail() => {
@@ -213,6 +218,9 @@ impl SmtpService {
                 (5, 7, 8),
                 "Error: authentication failed: authorization identity not permitted",
             )),
+            Login::ServiceDisabled => {
+                Response::Refused(Reply::new(535, (5, 7, 1), "Error: sending is disabled for this account"))
+            }
             Login::Disabled => Response::Refused(Reply::new(
                 535,
                 (5, 7, 8),
@@ -231,6 +239,12 @@ impl SmtpService {
         self.transaction = Transaction::default();
         if !self.inbound.mail.accepts_mail() {
             return Err(replies::disk_full());
+        }
+        // JMAP, scheduled mail and invitations take this step too, without a login.
+        let may_send =
+            |one: &Identity| self.inbound.mail.directory().read().permissions(one.account).submission;
+        if !identity.is_none_or(may_send) {
+            return Err(Reply::new(550, (5, 7, 1), "Sending is disabled for this account"));
         }
         if let (Some(identity), Some(size)) = (identity, envelope.declared_size) {
             self.inbound.check_sender_size(identity.account, &envelope.reverse_path, size)?;
@@ -294,6 +308,7 @@ impl SmtpService {
         if route.needs_verification() {
             route = self.inbound.acceptor.verify(route, &recipient.path).await;
         }
+        let (route, needs_proof) = self.check_writers(route, recipient, envelope, client).await?;
         let route = self.inbound.acceptor.limit_relaying(route, &recipient.path);
         let route = route.map_err(|problem| replies::of_problem(&problem))?;
         let targets = route.targets.as_ref().map_err(replies::of_problem)?;
@@ -304,10 +319,44 @@ impl SmtpService {
         self.check_restrictions(recipient, envelope, client, targets, refusal).await?;
         let room =
             self.inbound.acceptor.check_room(&recipient.path, targets, envelope.declared_size.unwrap_or(0));
-        room.await.map_err(|problem| replies::of_problem(&problem))?;
+        if let Err(problem) = room.await {
+            self.inbound.notifier.check_levels(targets.accounts());
+            return Err(replies::of_problem(&problem));
+        }
         self.inbound.check_rate((&recipient.path, &route), client, &mut self.transaction.sending)?;
         self.transaction.accept(&recipient.path, route);
+        self.transaction.needs_proof = Some(needs_proof);
         Ok(())
+    }
+
+    /// Reduces a route to the targets that the sender may reach, and returns whether all of them depend on
+    /// a proof of its address. That comes only with the content, for which SMTP has one reply. Such
+    /// recipients therefore share a transaction with no others.
+    async fn check_writers(
+        &self,
+        mut route: Route,
+        recipient: &Recipient,
+        envelope: &Envelope,
+        client: &Client,
+    ) -> Result<(Route, bool), Reply> {
+        let (acceptor, mut needs_proof) = (&self.inbound.acceptor, false);
+        if route.is_restricted() {
+            let submitter = client.identity.as_ref().map(|identity| identity.account);
+            let claimed = Poster::new(submitter, &envelope.reverse_path, true);
+            let is_refused =
+                |route: &Route, poster| acceptor.for_poster(route.clone(), poster).targets.is_err();
+            if is_refused(&route, claimed) {
+                self.directory_barrier().await?;
+                route = acceptor.refresh(Some(route), &recipient.path, submitter.is_some());
+            }
+            needs_proof =
+                submitter.is_none() && self.kind != Kind::Lmtp && is_refused(&route, Poster::default());
+            route = acceptor.for_poster(route, claimed);
+        }
+        if route.targets.is_ok() && self.transaction.needs_proof == Some(!needs_proof) {
+            return Err(replies::separate_transaction());
+        }
+        Ok((route, needs_proof))
     }
 
     /// Applies the filter's checks of client and sender to an unauthenticated RCPT.

@@ -59,6 +59,7 @@ fn new_domain(name: &str, description: &str, plan_source: PlanSource) -> Change 
         default_quota_bytes: None,
         administrator: Administrator::New(new_account("admin", "")),
         state: estafette_directory::DomainState::Live,
+        language: None,
     })
 }
 

@@ -52,6 +52,8 @@ pub struct AuditEntry {
     #[n(7)] pub domain: Option<DomainId>,
     /// The changed fields.
     #[n(8)] pub fields: Vec<AuditField>,
+    /// The events of the change to which some webhook subscribed.
+    #[cbor(n(9), default)] pub events: Vec<crate::Event>,
 }
 
 /// The entries that an index lists.
@@ -255,6 +257,7 @@ pub(crate) struct AuditDraft {
     /// Other rows of the log or its index to write, or to delete if they have no value.
     pub(crate) rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,
     pub(crate) fields: Vec<AuditField>,
+    pub(crate) events: Vec<crate::Event>,
 }
 
 impl AuditDraft {

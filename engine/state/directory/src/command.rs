@@ -3,6 +3,8 @@
 //! These types are stored in the Raft log. Each variant of [`Change`] declares its cluster format
 //! in `format.rs`, so that no older node meets a command that it cannot read.
 
+mod code;
+
 use crate::account::owner::OwnerChange;
 use crate::account::send_as::SenderPattern;
 use crate::account::user_rules::AutoReplyRule;
@@ -497,6 +499,18 @@ pub enum Change {
     #[n(67)] SetCustomerPool(#[n(0)] estafette_types::CustomerId, #[n(1)] Option<String>),
     /// Changes the old server of a domain, or the move of an account from there.
     #[n(68)] Migration(#[n(0)] Box<crate::MigrationChange>),
+    /// Changes a webhook, or records its progress or an event for it.
+    #[n(72)] Webhook(#[n(0)] Box<crate::WebhookChange>),
+    /// Changes who may write to an alias or a group.
+    #[n(75)] List(#[n(0)] crate::ListChange),
+    /// Changes the LDAP server of a customer, or the accounts and aliases that follow it.
+    #[n(74)] Ldap(#[n(0)] CustomerId, #[n(1)] crate::LdapChange),
+    /// Changes an identity provider, or the binding of an account to one.
+    #[n(73)] OpenId(#[n(0)] Box<crate::OpenIdChange>),
+    /// Creates a reseller or a support account, or changes what a reseller has. Only operators may.
+    #[n(71)] Role(#[n(0)] crate::RoleChange),
+    /// Updates the branding of a customer, or that of the provider for `None`.
+    #[n(69)] Branding(#[n(0)] Option<CustomerId>, #[n(1)] Box<crate::BrandingChange>),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -552,6 +566,8 @@ pub struct NewDomain {
     #[n(6)] pub administrator: Administrator,
     /// Which server is responsible for its mail.
     #[cbor(n(7), default)] pub state: crate::DomainState,
+    /// The language of its service mail; `None` follows the parent domain, or else the server.
+    #[n(8)] pub language: Option<crate::Language>,
 }
 
 /// The administrator of a new domain.
@@ -632,6 +648,8 @@ pub struct DomainChange {
     #[n(6)] pub state: Option<crate::DomainState>,
     /// Whether the state changes even if accounts would miss mail.
     #[cbor(n(7), default)] pub force: bool,
+    /// The language of its service mail; `Some(None)` removes the choice.
+    #[cbor(n(8), with = "nested_option")] pub language: Option<Option<crate::Language>>,
 }
 
 /// The fields of an account to update. `None` leaves a field unchanged.
@@ -687,6 +705,8 @@ pub enum Reply {
     #[n(7)] Shards(#[n(0)] Vec<ShardId>),
     /// The ID of the new customer.
     #[n(8)] Customer(#[n(0)] CustomerId),
+    /// The positions of the steps of a batch that were refused.
+    #[n(9)] Refused(#[n(0)] Vec<u32>),
 }
 
 /// A deleted account.
@@ -701,88 +721,3 @@ pub struct Removed {
 
 /// The outcome of applying a command, which is the response of its log entry.
 pub type Applied = Result<Reply, Refusal>;
-
-impl Change {
-    /// Whether the change is part of using the webmail, and not of managing the account.
-    pub(crate) fn is_webmail_preference(&self) -> bool {
-        matches!(self, Change::Owner { change: OwnerChange::ChangeWebmail(_), .. })
-    }
-
-    /// A stable action name for the audit log, such as `account.create`.
-    #[allow(clippy::too_many_lines, reason = "one arm for each command")]
-    pub fn code(&self) -> &'static str {
-        match self {
-            Change::Certificate(change) => change.code(),
-            Change::Credential(change) => change.code(),
-            Change::Hosting(change) => change.code(),
-            Change::Customer(change) => change.code(),
-            Change::Migration(change) => change.code(),
-            Change::Erasure(crate::Owner::Account(_), _) => "account.erase",
-            Change::Erasure(..) => "customer.erase",
-            Change::Permissions(change) => change.code(),
-            Change::CreatePlan(_) => "plan.create",
-            Change::ChangePlan { .. } => "plan.change",
-            Change::DeletePlan { .. } => "plan.delete",
-            Change::CreateDomain(_) => "domain.create",
-            Change::ChangeDomain { .. } => "domain.change",
-            Change::DeleteDomain { .. } => "domain.delete",
-            Change::AddDomainAlias { .. } => "domain.alias.add",
-            Change::RemoveDomainAlias { .. } => "domain.alias.remove",
-            Change::CreateAccount { .. } => "account.create",
-            Change::CreateOperator { .. } => "operator.create",
-            Change::ChangeAccount { .. } => "account.change",
-            Change::DeleteAccount { .. } => "account.delete",
-            Change::AddAddress { .. } => "account.address.add",
-            Change::EnableAddress { .. } => "account.address.enable",
-            Change::RemoveAddress { .. } => "account.address.remove",
-            Change::SetPassword { .. } => "account.password",
-            Change::SetServices { .. } => "account.services",
-            Change::SetForwarding { .. } => "account.forward",
-            Change::ChangeMembers { .. } => "group.members",
-            Change::CreateAlias(_) => "alias.create",
-            Change::ChangeAlias { .. } => "alias.change",
-            Change::DeleteAlias { .. } => "alias.delete",
-            Change::SetCatchAll { .. } => "domain.catch-all",
-            Change::Dkim { change, .. } => change.code(),
-            Change::SignIn { change, .. } => change.code(),
-            Change::Srs(SrsChange::Update { .. }) => "srs.change",
-            Change::Srs(_) => "srs.secrets",
-            Change::SetShards { .. } => "cluster.shards",
-            Change::AssignShard { .. } => "account.shard",
-            Change::SetSettings(_) => "cluster.settings",
-            Change::InitCluster(_) => "cluster.init",
-            Change::CreateJoinToken { .. } => "cluster.token.create",
-            Change::RevokeJoinToken { .. } => "cluster.token.revoke",
-            Change::AdmitNode { .. } => "cluster.node.admit",
-            Change::ChangeNode { .. } => "cluster.node.change",
-            Change::RemoveNode { .. } => "cluster.node.remove",
-            Change::PlaceShard { .. } => "cluster.shard.place",
-            Change::AddShards { .. } => "cluster.shards.add",
-            Change::SetClusterSettings { .. } => "cluster.replicas",
-            Change::StartShardMove { .. } => "cluster.migrate.start",
-            Change::FinishShardMove(_) => "cluster.migrate.finish",
-            Change::AbortShardMove(_) => "cluster.migrate.abort",
-            Change::RestartShardMove(_) => "cluster.migrate.restart",
-            Change::SetShardMoveRate { .. } => "cluster.migration-rate",
-            Change::ChangeFilter { .. } => "filter.change",
-            Change::SetBcc { .. } => "account.bcc",
-            Change::SetResponder { .. } => "account.auto-reply",
-            Change::SetSieve { .. } => "account.rules",
-            Change::Owner { change, .. } => change.code(),
-            Change::SetSendAs { .. } => "account.send-as",
-            Change::ChangeDomainSending { .. } => "domain.sending",
-            Change::ChangeAccountLimits { .. } => "account.limits",
-            Change::ChangeCustomerLimits { .. } => "customer.limits",
-            Change::HoldSending { .. } => "account.hold",
-            Change::HoldMailing { .. } => "account.hold.mailing",
-            Change::ConfirmMailing { .. } => "account.hold.confirm",
-            Change::SetCustomerPool(..) => "customer.pool",
-            Change::ReleaseSending { .. } => "account.release",
-            Change::ImapImport { change, .. } => change.code(),
-            Change::RenameDomain { .. } => "domain.rename",
-            Change::MoveAccount { .. } => "account.domain",
-            Change::ActivateFormat { .. } => "cluster.format",
-            Change::SetRebalancing(_) => "cluster.rebalancing",
-        }
-    }
-}

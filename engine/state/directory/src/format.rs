@@ -1,9 +1,10 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
+use crate::ldap::LdapChange;
 use crate::{
     AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, CustomerChange,
-    DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OwnerChange, PermissionsChange,
-    ScramChange, ScriptChange, SignInChange, SrsChange,
+    DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OpenIdChange, OwnerChange,
+    PermissionsChange, RoleChange, ScramChange, ScriptChange, SignInChange, SrsChange,
 };
 use estafette_record::cluster_formats;
 
@@ -12,17 +13,19 @@ cluster_formats!(Change {
         CreatePlan, ChangePlan, DeletePlan, CreateDomain, ChangeDomain, DeleteDomain, AddDomainAlias,
         RemoveDomainAlias, CreateAccount, CreateOperator, ChangeAccount, DeleteAccount, AddAddress,
         EnableAddress, RemoveAddress, SetPassword, SetServices, SetForwarding, ChangeMembers, CreateAlias,
-        ChangeAlias, DeleteAlias, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
+        ChangeAlias, DeleteAlias, List, SetCatchAll, SetShards, AssignShard, SetSettings, InitCluster,
         CreateJoinToken, RevokeJoinToken, AdmitNode, RemoveNode, PlaceShard, AddShards,
         SetClusterSettings, StartShardMove, FinishShardMove, AbortShardMove, RestartShardMove,
         SetShardMoveRate, ChangeFilter, SetBcc, SetResponder, SetSieve, SetSendAs, ChangeDomainSending,
         ChangeAccountLimits, HoldSending, ReleaseSending, RenameDomain, MoveAccount, ActivateFormat,
-        ChangeCustomerLimits, HoldMailing, ConfirmMailing, SetCustomerPool,
+        ChangeCustomerLimits, HoldMailing, ConfirmMailing, SetCustomerPool, Branding,
     ],
     FORMAT_REBALANCING: [SetRebalancing],
 } nested {
-    ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
-    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Erasure: 1, Migration: 0,
+    Ldap: 1, ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
+    SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Role: 0, Erasure: 1, Migration: 0,
+    Webhook: 0,
+    OpenId: 0,
 });
 
 cluster_formats!(PermissionsChange {
@@ -33,14 +36,15 @@ cluster_formats!(PermissionsChange {
 
 cluster_formats!(AclChange { FORMAT_FIRST: [Edit, Inherit, Forget] });
 
-cluster_formats!(Activity { FORMAT_FIRST: [Opened, Changed, Operated] });
+cluster_formats!(Activity { FORMAT_FIRST: [Opened, Changed, Operated, Inspected] });
 
 cluster_formats!(CertificateChange {
     FORMAT_FIRST: [Store, Remove, Request, Challenge, Fail, SetAccount, SetNodeNames, Rollover],
 });
 
 cluster_formats!(CredentialChange {
-    FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword, Announced],
+    FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword, PasskeyUsed,
+        Announced],
 } nested {
     Account: 1, Scram: 0,
 });
@@ -67,6 +71,10 @@ cluster_formats!(CredentialEdit {
         AddLoginName,
         RemoveLoginName,
         LearnPassword,
+        AddPasskey,
+        RemovePasskey,
+        CreateSignInLink,
+        UseSignInLink,
     ],
 });
 
@@ -101,7 +109,11 @@ cluster_formats!(HostingChange {
 
 cluster_formats!(ImapImportChange { FORMAT_FIRST: [Start, SetPaused, Cancel, Report, Wait] });
 
+cluster_formats!(LdapChange { FORMAT_FIRST: [Configure, Remove, Release, Step, Batch] });
+
 cluster_formats!(NodeChange { FORMAT_FIRST: [Address, Zone, State] });
+
+cluster_formats!(OpenIdChange { FORMAT_FIRST: [SetProvider, RemoveProvider, Bind, Unbind] });
 
 cluster_formats!(OwnerChange {
     FORMAT_FIRST: [
@@ -111,6 +123,8 @@ cluster_formats!(OwnerChange {
 } nested {
     Script: 0, Acl: 0,
 });
+
+cluster_formats!(RoleChange { FORMAT_FIRST: [CreateAccount, SetAllowance, Assign] });
 
 cluster_formats!(ScramChange { FORMAT_FIRST: [Init, Store, DeleteAll] });
 

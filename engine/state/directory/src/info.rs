@@ -43,6 +43,11 @@ impl Directory {
             extra_storage_bytes: customer.extra_storage_bytes,
             extra_mailboxes: customer.extra_mailboxes,
             suspended: customer.suspended,
+            suspension_imposed: customer.suspended
+                && !self.is_suspended_by_reseller(customer.id, Owner::Customer(customer.id)),
+            reseller: self
+                .reseller_of(customer.id)
+                .and_then(|id| Some(self.account(id)?.username.to_string())),
             overcommit,
             storage_full: overcommit && customer.storage_full,
             administrator: administrator.map(|account| account.username.to_string()),
@@ -69,6 +74,9 @@ impl Directory {
             overcommit: plan.fields.overcommit,
             domains: self.domains_with_plan(plan.id).count(),
             max_domains: plan.fields.max_domains,
+            disabled_features: plan.fields.disabled_features.clone(),
+            account_limits: plan.fields.account_limits,
+            customer_limits: plan.fields.customer_limits,
         }
     }
 
@@ -90,6 +98,7 @@ impl Directory {
             contact: domain.contact.as_ref().map(ToString::to_string),
             default_quota_bytes: domain.default_quota_bytes,
             administrator: username(domain.administrator).unwrap_or_default(),
+            language: self.domain_sending(domain.id).language,
             state: domain.state,
             suspended: self.is_suspended(domain.id),
             suspended_with: self.suspended_with(domain).map(str::to_owned),
@@ -158,6 +167,7 @@ impl Directory {
             imposed: self.restrictions(Owner::Account(account.id)).map(ToString::to_string).collect(),
             locked: account.locked,
             has_password: account.password_hash.is_some(),
+            ldap: self.ldap_state(account),
             shard: account.shard.map(|shard| shard.0),
             forward_to: names(account.forwarding.as_ref().map(|r| r.to.as_slice())),
             forward_keeps_copy: account.forwarding.as_ref().is_some_and(|r| r.keep_copy),
@@ -183,7 +193,9 @@ impl Directory {
             destinations: self.destination_names(&alias.destinations),
             dead_destinations: self.dead_in_alias(alias),
             options: alias.options,
+            allowed_senders: self.sender_names(self.senders_of(crate::resolve::Node::Alias(alias.id))),
             default: alias.is_default(),
+            ldap: self.ldap_aliases.contains_key(&alias.id),
             created_ms: alias.created_ms,
         }
     }

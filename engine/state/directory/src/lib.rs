@@ -40,17 +40,22 @@ mod format;
 mod hosting;
 mod image;
 mod info;
+mod ldap;
+mod lists;
 mod login;
 mod lookup;
 mod machine;
 mod migration;
 mod model;
+mod openid;
 mod policy;
 mod refusal;
 mod resolve;
+mod roles;
 mod seal;
 mod store;
 mod view;
+mod webhook;
 
 #[cfg(test)]
 mod tests;
@@ -87,6 +92,9 @@ pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
 pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
+pub use hosting::branding::{
+    Brand, Branding, BrandingChange, BrandingRefusal, ImageFile, LOGO_MAX_BYTES, Logo, ServiceAddress,
+};
 pub use hosting::{
     DeletedAccount, DeletedDomain, DeletionNote, HostService, HostingChange, ServiceMail, WorkingHost,
 };
@@ -95,11 +103,18 @@ pub use image::{InstallStep, RestoreError, RestorePlan, RestoreRequest, StagedAc
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,
 };
+pub use ldap::{
+    LdapAliasKind, LdapChange, LdapEntry, LdapId, LdapLink, LdapListing, LdapPlan, LdapRefusal, LdapSource,
+    LdapStep, LdapUser, plan_ldap_sync,
+};
+pub use lists::gate::Poster;
+pub use lists::{ALLOWED_SENDERS_MAX, AddressRefusal, AllowedSender, GroupPolicy, ListChange, Writers};
 pub use login::announcements::{Announcements, SecurityEvent};
 pub use login::credentials::{
     APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
     CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink,
 };
+pub use login::passkeys::{PASSKEY_MAX_BYTES, PASSKEYS_MAX, Passkey};
 pub use login::password;
 pub use login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};
 pub use login::sign_in::{
@@ -116,6 +131,10 @@ pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
     Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,
 };
+pub use openid::{
+    OpenIdBinding, OpenIdChange, OpenIdProvider, OpenIdRefusal, OpenIdSettings, SUBJECT_MAX_BYTES,
+};
+pub use policy::features::{Feature, FeatureRefusal, PlanRates};
 pub use policy::filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
 pub use policy::filter_options::{
     FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, QUOTA_WARNING_PERCENT, SUBJECT_TAG_MAX_BYTES,
@@ -132,9 +151,11 @@ pub use policy::sending::{
 };
 pub use refusal::{LimitKind, Refusal};
 pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReason, RouteStep};
+pub use resolve::restricted::Restricted;
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,
 };
+pub use roles::{Allowance, RoleChange, RoleRefusal, Totals};
 pub use seal::{DataKey, SealError, Sealed};
 pub use store::image::Image;
 pub use store::is_membership_key;
@@ -143,3 +164,7 @@ pub use store::rows::{RowSource, Rows, Visit, key_range};
 pub use store::table::Owner;
 pub use store::tables::Directory;
 pub use view::{ReadGuard, View};
+pub use webhook::{
+    Event, EventObject, EventPage, EventPosition, GivenUpEvent, LoggedEvent, Webhook, WebhookChange,
+    WebhookEventType, WebhookFields, WebhookProgress, WebhookState, events,
+};

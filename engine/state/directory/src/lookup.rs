@@ -55,6 +55,11 @@ impl Directory {
         !self.operators.is_empty()
     }
 
+    /// Whether an operator has its mailbox in a domain of a customer.
+    pub fn hosts_operator(&self, customer: estafette_types::CustomerId) -> bool {
+        self.operators.iter().any(|id| self.customer_of_account(*id) == Some(customer))
+    }
+
     /// Looks up a plan by ID.
     pub fn plan(&self, id: PlanId) -> Option<&Plan> {
         self.plans.get(&id)
@@ -162,7 +167,7 @@ impl Directory {
     /// Why an account may not log in; `None` if it may.
     pub fn block(&self, account: &Account) -> Option<LoginBlock> {
         let suspended = account.domain.is_some_and(|id| self.is_suspended(id));
-        match (account.disabled, suspended) {
+        match (account.disabled || self.has_left(account), suspended) {
             (true, _) => Some(LoginBlock::Disabled),
             (false, true) => Some(LoginBlock::Suspended),
             (false, false) => None,

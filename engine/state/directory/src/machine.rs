@@ -131,6 +131,7 @@ fn changed_account(change: &Change) -> Option<AccountId> {
             | HostingChange::HandOver { account, .. },
         ) => Some(*account),
         Change::Migration(change) => change.account(),
+        Change::Ldap(_, change) => change.account(),
         _ => None,
     }
 }

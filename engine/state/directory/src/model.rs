@@ -56,6 +56,7 @@ impl Plan {
             aliases: None,
             overcommit: false,
             max_domains: Some(domains),
+            ..PlanFields::default()
         };
         [plan("simple", 3, 1, 1, 1), plan("recommended", 30, 10, 5, 3), plan("large", 300, 100, 15, 10)]
     }

@@ -38,6 +38,46 @@ impl fmt::Display for LimitKind {
     }
 }
 
+impl LimitKind {
+    /// Formats an amount with its noun, as in `1 mailbox` or `3GiB of storage`.
+    fn amount(self, count: u64) -> String {
+        match (self, count) {
+            (LimitKind::Storage, _) => format!("{} of storage", self.number(count)),
+            (LimitKind::Mailboxes, 1) => "1 mailbox".to_owned(),
+            (LimitKind::Subdomains, 1) => "1 subdomain".to_owned(),
+            (LimitKind::Aliases, 1) => "1 alias".to_owned(),
+            (LimitKind::Domains, 1) => "1 domain".to_owned(),
+            _ => format!("{count} {self}"),
+        }
+    }
+
+    fn number(self, count: u64) -> String {
+        if self == LimitKind::Storage {
+            estafette_types::Size::from_bytes(count).to_string()
+        } else {
+            count.to_string()
+        }
+    }
+
+    fn describe_growth(self, allowed: u64, total: u64) -> String {
+        let allowed = self.amount(allowed);
+        match total {
+            u64::MAX => format!("the plan allows {allowed}, so a quota cannot be unlimited"),
+            _ => format!("the plan allows {allowed}; this change needs {}", self.number(total)),
+        }
+    }
+
+    fn describe_excess(self, allowed: u64, used: u64, domains: u64) -> String {
+        let holder = if domains == 1 && self != LimitKind::Domains { "domain" } else { "customer" };
+        let used = match (self, used) {
+            (LimitKind::Storage, u64::MAX) => "an unlimited quota".to_owned(),
+            (LimitKind::Storage, _) => format!("quotas of {} in total", self.number(used)),
+            _ => self.amount(used),
+        };
+        format!("the {holder} has {used}; the plan allows {}", self.number(allowed))
+    }
+}
+
 /// Why a command was refused. The directory is unchanged.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error, Encode, Decode)]
@@ -89,7 +129,7 @@ pub enum Refusal {
     #[error("a prefix must have 1 to 32 lower-case letters and digits, and must start and end with a letter")]
     #[n(9)] InvalidPrefix,
     /// The operator's name ends with a digit.
-    #[error("an operator's name must not end with a digit; such names are reserved for accounts")]
+    #[error("the username must not end with a digit; such names are reserved for mailboxes")]
     #[n(10)] InvalidOperatorName,
     /// The name is an address literal.
     #[error("{name} is not a valid domain name")]
@@ -104,7 +144,7 @@ pub enum Refusal {
         #[n(0)] field: String,
     },
     /// The change would exceed a limit of the plan.
-    #[error("the plan allows {allowed} {limit}; {used} are in use and {asked} more were requested")]
+    #[error("{}", limit.describe_growth(*allowed, used.saturating_add(*asked)))]
     #[n(13)] PlanLimit {
         /// The kind of limit.
         #[n(0)] limit: LimitKind,
@@ -116,7 +156,7 @@ pub enum Refusal {
         #[n(3)] asked: u64,
     },
     /// Domains still use the plan.
-    #[error("the plan is in use by {domains} domain(s); assign them another plan first")]
+    #[error("the plan is in use by {}; assign another plan first", LimitKind::Domains.amount(u64::from(*domains)))]
     #[n(14)] PlanInUse {
         /// The number of domains.
         #[n(0)] domains: u32,
@@ -345,6 +385,39 @@ pub enum Refusal {
     /// A refusal that concerns the migration of a domain.
     #[error(transparent)]
     #[n(62)] Migration(#[n(0)] crate::MigrationRefusal),
+    /// No webhook has this ID.
+    #[error("no such webhook")]
+    #[n(65)] UnknownWebhook,
+    /// A refusal that concerns the name of an address, or the senders of an alias or a group.
+    #[error(transparent)]
+    #[n(68)] Address(#[n(0)] crate::AddressRefusal),
+    /// A customer already has more than its new plan, with its extras, allows.
+    #[error("{}", limit.describe_excess(*allowed, *used, *domains))]
+    #[n(69)] PlanTooSmall {
+        /// The kind of limit.
+        #[n(0)] limit: LimitKind,
+        /// The new limit.
+        #[n(1)] allowed: u64,
+        /// The current usage; `u64::MAX` if a quota is unlimited.
+        #[n(2)] used: u64,
+        /// The number of the customer's domains, without subdomains.
+        #[n(3)] domains: u64,
+    },
+    /// A refusal that concerns an LDAP server or one of its accounts.
+    #[error(transparent)]
+    #[n(67)] Ldap(#[n(0)] crate::LdapRefusal),
+    /// A refusal that concerns an identity provider.
+    #[error(transparent)]
+    #[n(66)] OpenId(#[n(0)] crate::OpenIdRefusal),
+    /// A refusal that concerns a reseller or a support account.
+    #[error(transparent)]
+    #[n(64)] Role(#[n(0)] crate::RoleRefusal),
+    /// A feature is switched off, or is not in the plan.
+    #[error(transparent)]
+    #[n(63)] Feature(#[n(0)] crate::FeatureRefusal),
+    /// A field of a branding is invalid.
+    #[error(transparent)]
+    #[n(70)] Branding(#[n(0)] crate::BrandingRefusal),
 }
 
 fn advice(suggestion: Option<&str>) -> String {
@@ -353,12 +426,14 @@ fn advice(suggestion: Option<&str>) -> String {
 
 impl Refusal {
     /// A stable error code for API clients, such as `unknown-account`.
+    #[allow(clippy::too_many_lines, reason = "one arm for each refusal")]
     pub fn code(&self) -> &'static str {
         match self {
             Refusal::UnknownPlan => "unknown-plan",
             Refusal::UnknownDomain => "unknown-domain",
             Refusal::UnknownAccount => "unknown-account",
             Refusal::UnknownAlias => "unknown-alias",
+            Refusal::UnknownWebhook => "unknown-webhook",
             Refusal::UnknownAddress { .. } => "unknown-address",
             Refusal::UnknownShard { .. } => "unknown-shard",
             Refusal::UnknownDestination { .. } => "unknown-destination",
@@ -370,7 +445,8 @@ impl Refusal {
             Refusal::InvalidOperatorName => "invalid-operator-name",
             Refusal::InvalidDomain { .. } => "invalid-domain",
             Refusal::InvalidText { .. } => "invalid-text",
-            Refusal::PlanLimit { .. } => "plan-limit",
+            Refusal::PlanLimit { .. } | Refusal::PlanTooSmall { .. } => "plan-limit",
+            Refusal::Address(refusal) => refusal.code(),
             Refusal::PlanInUse { .. } => "plan-in-use",
             Refusal::HasSubdomains => "has-subdomains",
             Refusal::NotSubdomain { .. } => "not-a-subdomain",
@@ -390,7 +466,12 @@ impl Refusal {
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::Customer(refusal) => refusal.code(),
+            Refusal::Role(refusal) => refusal.code(),
             Refusal::Migration(refusal) => refusal.code(),
+            Refusal::Ldap(refusal) => refusal.code(),
+            Refusal::OpenId(refusal) => refusal.code(),
+            Refusal::Feature(refusal) => refusal.code(),
+            Refusal::Branding(refusal) => refusal.code(),
             Refusal::NotAllowed => "not-allowed",
             Refusal::Denied(denial) => denial.code(),
             Refusal::Exhausted => "exhausted",
@@ -428,8 +509,10 @@ impl Refusal {
             Refusal::UnknownPlan
                 | Refusal::UnknownDomain
                 | Refusal::Customer(crate::CustomerRefusal::Unknown)
+                | Refusal::Role(crate::RoleRefusal::UnknownReseller)
                 | Refusal::UnknownAccount
                 | Refusal::UnknownAlias
+                | Refusal::UnknownWebhook
                 | Refusal::UnknownResponder { .. }
                 | Refusal::UnknownGrant { .. }
                 | Refusal::Owner(crate::account::owner::OwnerRefusal::UnknownScript { .. })

@@ -17,8 +17,10 @@ mod destinations;
 pub(crate) mod explain;
 mod members;
 mod old_server;
+pub(crate) mod restricted;
 mod targets;
 
+use crate::lists::gate::{Gate, Poster};
 use crate::lookup::folds_to;
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, Pass};
 use crate::refusal::Refusal;
@@ -26,6 +28,7 @@ use crate::store::indexes::LocalPartEntry;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, ShardId};
+use restricted::Restricted;
 use std::collections::HashSet;
 
 /// The deepest nesting of aliases and accounts.
@@ -86,6 +89,8 @@ pub struct Targets {
     pub unmoved: Vec<AccountId>,
     /// Whether the address itself goes to the old server. There are no other targets then.
     pub is_relayed: bool,
+    /// Set if a list on the way limits its senders. Mail must then pass [`Directory::for_poster`].
+    pub restricted: Option<Box<Restricted>>,
 }
 
 /// A local recipient.
@@ -156,7 +161,7 @@ pub(crate) struct Overlay<'a> {
 }
 
 /// The name by which an account was reached.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Name {
     /// The lower-case local part; `None` if reached by username or catch-all.
     local: Option<String>,
@@ -171,6 +176,9 @@ enum Found {
     Disabled,
     Suspended,
 }
+
+/// Finds the vertex at which an expansion begins.
+type Find<'a> = dyn Fn(&Overlay<'_>) -> Found + 'a;
 
 impl<'a> Overlay<'a> {
     pub(crate) fn plain(directory: &'a Directory) -> Overlay<'a> {
@@ -396,6 +404,9 @@ struct Walk<'a> {
     suspended: bool,
     /// Whether a recipient is in a domain that is only partly written. All of the mail then waits.
     changing: bool,
+    /// Judges the sender at the lists that limit theirs.
+    gate: Option<Gate<'a>>,
+    is_restricted: bool,
 }
 
 impl<'a> Walk<'a> {
@@ -423,6 +434,8 @@ impl<'a> Walk<'a> {
             disabled: false,
             suspended: false,
             changing: false,
+            gate: None,
+            is_restricted: false,
         }
     }
 
@@ -523,6 +536,9 @@ impl<'a> Walk<'a> {
 
     fn alias(&mut self, id: AliasId, name: Name) -> Result<(), TooMany> {
         let Some(alias) = self.overlay.alias(id) else { return Ok(()) };
+        if !self.admits(Node::Alias(id), alias.options.writers) {
+            return Ok(());
+        }
         if alias.options.bounce {
             self.bounced = true;
             return Ok(());
@@ -531,7 +547,10 @@ impl<'a> Walk<'a> {
             return self.node(Node::Account(account), name);
         }
         for destination in &alias.destinations {
-            self.destination(destination, Via::Alias(id))?;
+            match self.overlay.all_on || self.overlay.directory.alias_may_reach(alias.domain, destination) {
+                true => self.destination(destination, Via::Alias(id))?,
+                false => self.dead_end(self.overlay.directory.destination_name(destination)),
+            }
         }
         if alias.options.deliver_locally
             && let Some(account) = self.overlay.holder(alias.domain, &alias.local.folded()).account
@@ -584,6 +603,9 @@ impl<'a> Walk<'a> {
 
     fn account(&mut self, id: AccountId, name: Name) -> Result<(), TooMany> {
         let Some(account) = self.overlay.account(id) else { return Ok(()) };
+        if !self.admits(Node::Account(id), self.overlay.directory.writers_of(account)) {
+            return Ok(());
+        }
         let Some(shard) = account.shard else {
             self.dead_end(account.username.to_string());
             return Ok(());
@@ -692,27 +714,30 @@ impl Directory {
         self.expand_found(&|overlay| overlay.find(address), past_suspension)
     }
 
-    fn expand_found(&self, find: &dyn Fn(&Overlay<'_>) -> Found, past_suspension: bool) -> Resolution {
+    fn expand_found(&self, find: &Find<'_>, past_suspension: bool) -> Resolution {
+        self.expand_for(find, past_suspension, None)
+    }
+
+    fn expand_for(&self, find: &Find<'_>, past_suspension: bool, poster: Option<Poster<'_>>) -> Resolution {
         let overlay = Overlay { past_suspension, by_state: true, ..Overlay::plain(self) };
-        match find(&overlay) {
-            Found::OldServer => Resolution::OldServer,
-            Found::NotLocal => Resolution::NotLocal,
-            Found::Nobody => Resolution::Unknown,
-            Found::Disabled => Resolution::Disabled,
-            Found::Suspended => Resolution::Suspended,
-            Found::Node(node, name) => {
-                let mut walk = Walk::new(&overlay);
-                walk.targets.named = match node {
-                    Node::Account(id) => Some(id),
-                    Node::Alias(_) => None,
-                };
-                match walk.whole(node, name) {
-                    Resolution::Deliver(_) if walk.suspended && !past_suspension => {
-                        self.expand_found(find, true)
-                    }
-                    resolution => resolution,
-                }
+        let (node, name) = match find(&overlay) {
+            Found::OldServer => return Resolution::OldServer,
+            Found::NotLocal => return Resolution::NotLocal,
+            Found::Nobody => return Resolution::Unknown,
+            Found::Disabled => return Resolution::Disabled,
+            Found::Suspended => return Resolution::Suspended,
+            Found::Node(node, name) => (node, name),
+        };
+        let mut walk = Walk { gate: poster.map(|poster| Gate::new(self, poster)), ..Walk::new(&overlay) };
+        walk.targets.named = if let Node::Account(id) = node { Some(id) } else { None };
+        match walk.whole(node, name) {
+            Resolution::Deliver(_) if walk.suspended && !past_suspension => {
+                self.expand_for(find, true, poster)
             }
+            Resolution::Deliver(targets) if walk.is_restricted => {
+                Resolution::Deliver(Targets { restricted: Restricted::at(find(&overlay)), ..targets })
+            }
+            resolution => resolution,
         }
     }
 

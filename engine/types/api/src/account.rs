@@ -40,6 +40,8 @@ pub struct AccountDetails {
     pub last_received_ms: Option<u64>,
     /// Whether it gives temporary errors until a restore supplies its data.
     pub awaits_data: bool,
+    /// The features that its plan, its domain or its own permissions switch off.
+    pub disabled_features: Vec<crate::Feature>,
 }
 
 /// The body of `POST /accounts`.
@@ -153,7 +155,24 @@ pub struct NewOperator {
     pub password: Option<Option<String>>,
 }
 
-/// The response to `POST /operators`.
+/// The body of `POST /resellers`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewReseller {
+    /// The login name. It must not end with a digit.
+    pub username: String,
+    /// The name of the person or company.
+    #[serde(default)]
+    pub real_name: String,
+    /// The password. If omitted, one is generated; `null` sets none.
+    #[serde(default, deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub password: Option<Option<String>>,
+    /// What the reseller may give to its customers. By default it may assign no plan.
+    #[serde(default)]
+    pub allowance: crate::ResellerAllowance,
+}
+
+/// The response to `POST /operators`, `POST /resellers` and `POST /support-accounts`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CreatedOperator {
     /// The new account.

@@ -1,26 +1,32 @@
 //! Bulk creation of accounts from CSV (RFC 4180): `/domains/{domain}/account-imports`.
 //!
-//! The first row names the columns. The separator is a comma, a semicolon or a tab, whichever that
-//! row uses. A byte order mark and Excel's `sep=` line are skipped.
+//! Invariant: a file that the list of accounts has exported can be imported.
 
+use crate::csv_file;
+pub use crate::csv_file::{CsvError, ROWS_MAX};
 use crate::{ErrorBody, Onboarding, OnboardingResult, Quota};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The most rows in one file.
-pub const ROWS_MAX: usize = 2_000;
 /// The most accounts that one request creates, so that it ends within seconds.
 pub const CREATED_MAX: usize = 50;
-/// The longest column name that an error repeats, in characters.
-const SHOWN_NAME_MAX: usize = 40;
 
-/// The names of each column, in the order of [`Row`]'s fields.
-const COLUMNS: [&[&str]; 5] = [
+/// The columns of an export that describe an account, and that a new one cannot be given.
+const REPORTS: [&str; 5] = ["username", "used_bytes", "state", "last_sign_in", "last_received"];
+
+/// The names of each column. The last ones are [`REPORTS`].
+const COLUMNS: [&[&str]; 11] = [
     &["address", "email", "e_mail", "adresse"],
     &["name", "real_name", "nom"],
     &["quota"],
     &["password", "mot_de_passe"],
     &["send_to", "envoyer_à"],
+    &["quota_bytes"],
+    &["username"],
+    &["used_bytes"],
+    &["state"],
+    &["last_sign_in"],
+    &["last_received"],
 ];
 
 /// The body of `POST /domains/{domain}/account-imports` and of its preview.
@@ -28,6 +34,7 @@ const COLUMNS: [&[&str]; 5] = [
 #[serde(deny_unknown_fields)]
 pub struct AccountImport {
     /// The file. Its columns are `address`, and optionally `name`, `quota`, `password` and `send_to`.
+    /// The columns of an export are accepted too; an empty `quota_bytes` is unlimited.
     pub csv: String,
     /// The `line` of each row to take. By default all are taken, and none may be bad. At most 50
     /// accounts are created in one request.
@@ -48,6 +55,9 @@ pub struct AccountImport {
 pub struct AccountImportResult {
     /// The rows, without the header and empty ones.
     pub rows: Vec<AccountImportRow>,
+    /// The columns of an export that the file has, and that an import does not apply.
+    #[serde(default)]
+    pub ignored_columns: Vec<String>,
 }
 
 /// One row of a file. It never repeats a password from the file.
@@ -88,6 +98,8 @@ pub struct Row {
     pub send_to: String,
     /// Whether the row has text outside the named columns, as after an unquoted separator.
     pub has_extra_cells: bool,
+    /// The columns of the file that an import does not apply.
+    pub ignored: Vec<&'static str>,
 }
 
 impl std::fmt::Debug for Row {
@@ -113,103 +125,32 @@ impl AccountImport {
     }
 }
 
-/// The reason why a file cannot be read as a whole.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CsvError {
-    /// The first row has no column for the address.
-    #[error("the first row must name the columns, and one of them must be 'address'")]
-    NoHeader,
-    /// A column has an unknown name, or is named twice.
-    #[error("the column '{0}' is unknown or repeated; use address, name, quota, password and send_to")]
-    BadColumn(String),
-    /// There is only a header.
-    #[error("there are no rows below the header")]
-    NoRows,
-    /// There are more than [`ROWS_MAX`] rows.
-    #[error("there are more than {ROWS_MAX} rows; split the file")]
-    TooManyRows,
-}
-
 /// Reads the rows of a file.
 ///
 /// # Errors
 /// Fails if the header is unusable, or if there are no rows or too many.
 pub fn parse(file: &str) -> Result<Vec<Row>, CsvError> {
-    let mut text = file.trim_start_matches('\u{feff}').trim_start_matches(['\r', '\n']);
-    if text.starts_with("sep=") {
-        text = text.trim_start_matches(|c| c != '\r' && c != '\n').trim_start_matches(['\r', '\n']);
-    }
-    let first = text.bytes().take_while(|byte| !b"\r\n".contains(byte));
-    let separator = { first }.find(|byte| b",;\t".contains(byte)).unwrap_or(b',');
-    let mut reader = csv::ReaderBuilder::new();
-    let reader = reader.has_headers(false).flexible(true).delimiter(separator).from_reader(text.as_bytes());
-    // Reading valid UTF-8 from memory cannot fail.
-    let mut records = reader.into_records().map_while(Result::ok);
-    let columns = columns(&records.next().ok_or(CsvError::NoHeader)?)?;
-    let mut lines = Lines { file: file.as_bytes(), offset: 0, line: 1 };
-    let mut rows = Vec::new();
-    for record in records.filter(|record| record.iter().any(|cell| !cell.trim().is_empty())) {
-        if rows.len() == ROWS_MAX {
-            return Err(CsvError::TooManyRows);
+    let rows = csv_file::read(file, &COLUMNS)?.into_iter().map(|row| {
+        let [address, name, quota, password, send_to, quota_bytes, reports @ ..] = row.cells;
+        let text = |cell: Option<String>| csv_file::text(cell.as_deref());
+        let quota = match (text(quota), quota_bytes.as_deref().map(str::trim)) {
+            (quota, Some("")) if quota.is_empty() => "unlimited".to_owned(),
+            (quota, Some(bytes)) if quota.is_empty() => format!("{} B", csv_file::text(Some(bytes))),
+            (quota, _) => quota,
+        };
+        let ignored = REPORTS.into_iter().zip(reports).filter_map(|(name, cell)| cell.map(|_| name));
+        Row {
+            line: row.line,
+            address: text(address),
+            name: text(name),
+            quota,
+            password: password.filter(|password| !password.trim().is_empty()).unwrap_or_default(),
+            send_to: text(send_to),
+            has_extra_cells: row.has_extra_cells,
+            ignored: ignored.collect(),
         }
-        let cell = |column: Option<usize>| column.and_then(|index| record.get(index)).unwrap_or_default();
-        let [address, name, quota, password, send_to] = columns.map(cell);
-        let start = record.position().and_then(|position| usize::try_from(position.byte()).ok());
-        let is_extra =
-            |(index, cell): (usize, &str)| !columns.contains(&Some(index)) && !cell.trim().is_empty();
-        rows.push(Row {
-            line: lines.advance(file.len() - text.len() + start.unwrap_or(0)),
-            address: address.trim().to_owned(),
-            name: name.trim().to_owned(),
-            quota: quota.trim().to_owned(),
-            password: if password.trim().is_empty() { String::new() } else { password.to_owned() },
-            send_to: send_to.trim().to_owned(),
-            has_extra_cells: record.iter().enumerate().any(is_extra),
-        });
-    }
-    if rows.is_empty() { Err(CsvError::NoRows) } else { Ok(rows) }
-}
-
-/// Counts lines as an editor does. The reader's own count ignores a bare CR, and its positions
-/// lie before the line ends that precede a row.
-struct Lines<'a> {
-    file: &'a [u8],
-    offset: usize,
-    line: u64,
-}
-
-impl Lines<'_> {
-    /// The line of the first byte at or after `offset` that is no line end.
-    fn advance(&mut self, offset: usize) -> u64 {
-        while let Some(byte) = self.file.get(self.offset) {
-            match byte {
-                b'\r' if self.file.get(self.offset + 1) == Some(&b'\n') => {}
-                b'\r' | b'\n' => self.line += 1,
-                _ if self.offset >= offset => break,
-                _ => {}
-            }
-            self.offset += 1;
-        }
-        self.line
-    }
-}
-
-/// The position of each of [`COLUMNS`] in the header.
-fn columns(header: &csv::StringRecord) -> Result<[Option<usize>; 5], CsvError> {
-    let (mut columns, mut bad) = ([None; 5], None);
-    for (index, cell) in header.iter().map(str::trim).enumerate().filter(|(_, cell)| !cell.is_empty()) {
-        let name = cell.to_lowercase().replace([' ', '-'], "_");
-        match COLUMNS.iter().zip(&mut columns).find(|(names, _)| names.contains(&name.as_str())) {
-            Some((_, column @ None)) => *column = Some(index),
-            _ => bad = bad.or(Some(cell)),
-        }
-    }
-    // Without a header the first row is data, and may hold a password that must not be repeated.
-    match (columns, bad) {
-        ([None, ..], _) => Err(CsvError::NoHeader),
-        (_, Some(name)) => Err(CsvError::BadColumn(name.chars().take(SHOWN_NAME_MAX).collect())),
-        (_, None) => Ok(columns),
-    }
+    });
+    Ok(rows.collect())
 }
 
 #[cfg(test)]
@@ -229,6 +170,16 @@ mod tests {
         assert_eq!(short("sep=;\r\nE-mail;name\r\na;Doe, Jo\r\nb;\r\n"), rows(3, 4));
         assert_eq!(short("address\tname\ra\tDoe, Jo\rb\r"), rows(2, 3));
         assert_eq!(short("address,name\na,\"x\ny\"\nb")[1].0, 4);
+    }
+
+    #[test]
+    fn an_export_is_read() {
+        let file = "\u{feff}username,address,name,quota_bytes,used_bytes,state,last_sign_in,last_received\r\n\
+            x0001,a@x.test,'=A,1024,5,Enabled,,\r\nx0002,b@x.test,,,0,\"Disabled, Locked\",,\r\n";
+        let rows = parse(file).unwrap();
+        let cells: Vec<_> = rows.iter().map(|row| (&*row.name, &*row.quota, row.has_extra_cells)).collect();
+        assert_eq!(cells, [("=A", "1024 B", false), ("", "unlimited", false)]);
+        assert_eq!(rows[0].ignored, REPORTS);
     }
 
     #[test]

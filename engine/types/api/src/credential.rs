@@ -1,7 +1,8 @@
 //! Second factors, app passwords, recovery addresses, single-use links and welcome mail.
 //!
 //! A member `current_password` is required of a caller who changes their own account in a web
-//! session. It is ignored otherwise: HTTP Basic authentication has just proved the password.
+//! session. It is ignored otherwise: HTTP Basic authentication has just proved the password. A
+//! session that began with a passkey or at an identity provider needs a recent sign-in instead.
 
 use crate::{AppProtocol, AuditEntry, ForwardKind, LinkPurpose, Role};
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,8 @@ use utoipa::ToSchema;
 pub struct CredentialStatus {
     /// When the password was set, in milliseconds since the Unix epoch; `null` if there is none.
     pub password_ms: Option<u64>,
+    /// The state of an account whose password an LDAP server checks; `null` for a local account.
+    pub ldap: Option<crate::LdapAccountState>,
     /// Whether the next sign-in must replace the password.
     pub must_change_password: bool,
     /// When the second factor was switched on; `null` if it is off.
@@ -22,6 +25,8 @@ pub struct CredentialStatus {
     pub recovery_codes: usize,
     /// The number of app passwords.
     pub app_passwords: usize,
+    /// The number of passkeys.
+    pub passkeys: usize,
     /// The confirmed address that receives the link when the password is forgotten.
     pub recovery_address: Option<String>,
     /// A new recovery address that has not been confirmed yet.

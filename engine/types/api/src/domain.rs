@@ -44,6 +44,8 @@ pub struct NewDomain {
     pub new_administrator: Option<NewAdministrator>,
     /// An existing account of the same customer to use as administrator.
     pub administrator: Option<String>,
+    /// The language of its service mail. By default it follows the parent domain, or else the server.
+    pub language: Option<crate::Language>,
     /// The invitation and the welcome mail for the administrator. By default nothing is sent.
     pub onboarding: Option<crate::Onboarding>,
     /// The state, which only operators choose. The default is `live`, but a subdomain that a customer
@@ -114,6 +116,9 @@ pub struct DomainUpdate {
     pub address_book: Option<bool>,
     /// The state. Only operators set another one than `live`, or end `preparing`.
     pub state: Option<crate::DomainState>,
+    /// The language of its service mail; `null` follows the parent domain, or else the server.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub language: Option<Option<crate::Language>>,
     /// Changes the state even if accounts would miss mail.
     pub force: bool,
 }

@@ -34,6 +34,8 @@ pub struct FilterPolicy {
     pub quota_warning_percent: Option<u8>,
     /// Whether a sender who releases a quarantined message is allowlisted.
     pub allowlist_on_release: Option<bool>,
+    /// Whether the owner gets a daily list of the newly quarantined messages.
+    pub quarantine_digest: Option<bool>,
     /// Whether mail that fails DMARC under `p=reject` is rejected during SMTP.
     pub reject_dmarc: Option<bool>,
     /// The score from which spam is rejected during SMTP. 0 rejects none.
@@ -69,6 +71,8 @@ pub struct PolicySources {
     pub quota_warning_percent: PolicySource,
     /// The source of `allowlist_on_release`.
     pub allowlist_on_release: PolicySource,
+    /// The source of `quarantine_digest`.
+    pub quarantine_digest: PolicySource,
     /// The source of `reject_dmarc`.
     pub reject_dmarc: PolicySource,
     /// The source of `reject_threshold`.
@@ -130,6 +134,8 @@ pub struct EffectivePolicy {
     pub quota_warning_percent: u8,
     /// Whether a sender who releases a quarantined message is allowlisted.
     pub allowlist_on_release: bool,
+    /// Whether the owner gets a daily list of the newly quarantined messages.
+    pub quarantine_digest: bool,
     /// Whether mail that fails DMARC under `p=reject` is rejected during SMTP.
     pub reject_dmarc: bool,
     /// The score from which spam is rejected during SMTP. 0 rejects none.
@@ -179,6 +185,9 @@ pub struct FilterPolicyUpdate {
     /// Whether a sender who releases a quarantined message is allowlisted.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub allowlist_on_release: Option<Option<bool>>,
+    /// Whether the owner gets a daily list of the newly quarantined messages.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub quarantine_digest: Option<Option<bool>>,
     /// Whether mail that fails DMARC under `p=reject` is rejected during SMTP.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub reject_dmarc: Option<Option<bool>>,

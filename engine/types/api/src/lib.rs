@@ -25,18 +25,22 @@ pub mod account_import;
 mod acl;
 mod activity;
 mod alias;
+pub mod alias_import;
 mod audit;
 mod backup;
 pub mod batch;
+mod branding;
 mod certificate;
 mod cluster;
 mod credential;
+mod csv_file;
 mod deleted;
 mod dns;
 mod domain;
 mod erasure;
 mod error;
 mod filter;
+mod health;
 mod history;
 mod import;
 mod import_export;
@@ -44,7 +48,9 @@ mod list;
 mod mailbox;
 mod message_log;
 mod migration;
+mod openid;
 mod own_account;
+mod passkey;
 mod permissions;
 mod quarantine;
 mod queue;
@@ -64,26 +70,29 @@ pub mod socket;
 mod status;
 mod ticket;
 mod user_rules;
+mod webhook;
 
 #[cfg(test)]
 mod tests;
 
 pub use account::{
     AccountDetails, AccountUpdate, AddressUpdate, CreatedAccount, CreatedOperator, Credentials,
-    MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, Quota,
+    MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, NewReseller, Quota,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
 pub use acl::{GrantKind, MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };
-pub use alias::{AliasUpdate, NewAlias};
+pub use alias::{AliasUpdate, GroupPolicy, GroupPolicyUpdate, NewAlias};
+pub use alias_import::{AliasExport, AliasImport, AliasImportResult, AliasImportRow};
 pub use audit::{AuditEntry, AuditQuery};
 pub use backup::{
     Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
     BackupProblem, BackupPrune, BackupRestore, BackupResult, BackupState, BackupVerify, DumpQuery,
     ImageExport, ImageFile, ImageImport,
 };
+pub use branding::{Branding, BrandingFields, BrandingUpdate};
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
 pub use cluster::{
     AbandonData, AbandonedData, AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate,
@@ -108,6 +117,7 @@ pub use filter::{
     Effect, EffectivePolicy, ExplainQuery, Explanation, FilterCheck, FilterPolicy, FilterPolicyUpdate,
     InheritedEntry, PolicySources, StageResult, StageScore, Verdict, WhatIf,
 };
+pub use health::{HealthCheck, HealthChecks, HealthSeverity, HealthStatus};
 pub use history::{
     DocumentKind, DocumentRestore, DocumentsRestored, HistoryErased, HistoryErasure, HistoryRestore,
     HistoryRestored, MailHistory, MomentQuery, PastDocument, PastDocumentQuery, PastMailbox, PastMessage,
@@ -130,11 +140,16 @@ pub use migration::{
     MigrationStart, NewMigrationBatch, OldServer, OldServerCheck, OldServerTest, OldServerUpdate,
     OldServiceUpdate,
 };
+pub use openid::{
+    NewOpenIdBinding, OpenIdAccount, OpenIdBinding, OpenIdCallback, OpenIdOffer, OpenIdRedirect, OpenIdStart,
+    OpenIdStatus, OpenIdTest, OpenIdTestResult, OpenIdUpdate,
+};
 pub use own_account::{
     AccountDelivery, AutoReplyPreview, ClientProtocol, ClientServer, ClientSettings, DeliveryList,
     DisposableAlias, DisposableAliasUpdate, EmptiedMailboxes, EmptyMailboxes, FolderNaming, LargestMessages,
     MessageSummary, NewDisposableAlias, NewFolderNaming,
 };
+pub use passkey::{NewPasskey, Passkey, PasskeyAnswer, PasskeyOptions, PasskeySignIn};
 pub use permissions::{
     Access, Delegate, DomainAccess, DomainAdministrator, NewDelegate, PermissionChoices, PermissionSettings,
     PermissionsUpdate,
@@ -153,7 +168,10 @@ pub use rules::{
     Rule, RuleActions, RuleComparison, RuleCondition, RuleField, RuleRun, RuleRunResult, Rules,
     RulesScriptUpdate, RulesUpdate,
 };
-pub use search::{AccountQuery, DomainOverview, DomainQuery, DomainUsage, SearchQuery, SearchResults};
+pub use search::{
+    AccountQuery, AddressSuggestion, AddressSuggestionQuery, DomainOverview, DomainQuery, DomainUsage,
+    SearchQuery, SearchResults,
+};
 pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild};
 pub use send_as::SendAsGrant;
 pub use sending::{
@@ -170,7 +188,7 @@ pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspe
 pub use sign_in::{
     AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
     NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SessionConfirmation, SignInEntry,
-    SignInRequest, SignInSettings, SignInState, SignInStatus,
+    SignInMethod, SignInRequest, SignInSettings, SignInState, SignInStatus,
 };
 pub use signing::{DkimImport, DkimKey, DkimRotation, NewSrsSecrets, Srs, SrsUpdate};
 pub use status::{
@@ -181,6 +199,7 @@ pub use ticket::{NewTicket, NewTicketComment, TICKET_CATEGORIES, Ticket, TicketC
 pub use user_rules::{
     ActiveSieveScript, Attachment, AutoReply, Bcc, Forward, NewAutoReply, SieveScript, SieveScriptInfo,
 };
+pub use webhook::{NewWebhook, Webhook, WebhookRotation, WebhookSecret, WebhookTest, WebhookUpdate};
 
 /// The prefix of all paths except `/metrics`, `/health` and `/release`.
 pub const BASE_PATH: &str = "/api/v1";

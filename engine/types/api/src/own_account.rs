@@ -37,6 +37,14 @@ pub struct AccountDelivery {
     pub group: DeliveryList,
     /// The addresses of the active groups that the account is a member of.
     pub member_of: Vec<String>,
+    /// The addresses whose mail arrives in the account, beginning with its own.
+    pub arriving: Vec<crate::ArrivingAddress>,
+    /// Whether `arriving` may lack some, because there are very many aliases and groups.
+    pub arriving_truncated: bool,
+    /// The destinations of the forward that receive mail now, given the services and the permissions.
+    pub forwarded_to: Vec<String>,
+    /// The destinations that rules and auto-replies name, if the service `forward` is on.
+    pub redirected_to: Vec<String>,
 }
 
 /// Recipients to which an account passes its mail.

@@ -16,11 +16,16 @@ pub struct Access {
     /// The domains and subdomains in which the account has rights, by name. An operator has all
     /// rights everywhere, and the list is empty.
     pub domains: Vec<DomainAccess>,
+    /// The names of the customers whose settings the account decides on, as their reseller or as an
+    /// administrator of all their domains. The list is empty for an operator.
+    pub customers: Vec<String>,
     /// What the account may do with itself.
     pub permissions: Permissions,
     /// Present and true while the old server of a migrating domain has the account's mail and password.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub on_old_server: bool,
+    /// The credential that opened the caller's web session. Only `/me/access` has it.
+    pub sign_in_method: Option<crate::SignInMethod>,
 }
 
 /// The rights of an account in one domain.
@@ -37,11 +42,11 @@ pub struct DomainAccess {
 /// The permissions that an account or a domain sets itself. `null` inherits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct PermissionChoices {
-    /// Use the web pages and the API.
+    /// Use the settings pages and the API.
     pub manager: Option<bool>,
     /// Change the password.
     pub change_password: Option<bool>,
-    /// Pass mail on beyond the domain and its subdomains.
+    /// Pass mail on beyond the customer's domains.
     pub forward_outside: Option<bool>,
     /// Switch services on or off.
     pub switch_services: Option<bool>,
@@ -51,6 +56,20 @@ pub struct PermissionChoices {
     pub choose_alias_names: Option<bool>,
     /// The number of aliases that the owner may create.
     pub aliases: Option<u32>,
+    /// Read mail with IMAP.
+    pub imap: Option<bool>,
+    /// Fetch mail with POP3.
+    pub pop3: Option<bool>,
+    /// Send mail, by any protocol.
+    pub submission: Option<bool>,
+    /// Use the webmail, with its contacts and calendar.
+    pub webmail: Option<bool>,
+    /// Use JMAP in other applications.
+    pub jmap: Option<bool>,
+    /// Use CalDAV and CardDAV in other applications.
+    pub dav: Option<bool>,
+    /// Edit Sieve scripts with ManageSieve.
+    pub managesieve: Option<bool>,
 }
 
 /// The permissions of an account, or the defaults of a domain, and where they come from.
@@ -62,8 +81,13 @@ pub struct PermissionSettings {
     pub inherited: Permissions,
     /// The values that apply.
     pub effective: Permissions,
-    /// Whether the account administers its own domain, and therefore has every permission.
+    /// Whether the account administers its own domain, and therefore has every permission other than
+    /// the features.
     pub unrestricted: bool,
+    /// The features that the plan leaves out, and that nobody can switch on here.
+    pub not_in_plan: Vec<crate::Feature>,
+    /// The permissions that an operator has withheld here or above, such as `change-password`.
+    pub imposed: Vec<String>,
     /// Whether the caller may change the permissions.
     pub editable: bool,
 }
@@ -72,13 +96,13 @@ pub struct PermissionSettings {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PermissionsUpdate {
-    /// Use the web pages and the API.
+    /// Use the settings pages and the API.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub manager: Option<Option<bool>>,
     /// Change the password.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub change_password: Option<Option<bool>>,
-    /// Pass mail on beyond the domain and its subdomains.
+    /// Pass mail on beyond the customer's domains.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub forward_outside: Option<Option<bool>>,
     /// Switch services on or off.
@@ -93,6 +117,27 @@ pub struct PermissionsUpdate {
     /// The number of aliases that the owner may create, at most 1,000.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub aliases: Option<Option<u32>>,
+    /// Read mail with IMAP.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub imap: Option<Option<bool>>,
+    /// Fetch mail with POP3.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub pop3: Option<Option<bool>>,
+    /// Send mail, by any protocol.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub submission: Option<Option<bool>>,
+    /// Use the webmail, with its contacts and calendar.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub webmail: Option<Option<bool>>,
+    /// Use JMAP in other applications.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub jmap: Option<Option<bool>>,
+    /// Use CalDAV and CardDAV in other applications.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub dav: Option<Option<bool>>,
+    /// Edit Sieve scripts with ManageSieve.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub managesieve: Option<Option<bool>>,
 }
 
 /// An account with some of an administrator's rights in a domain and its subdomains.

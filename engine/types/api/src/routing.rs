@@ -1,6 +1,6 @@
 //! What happens to a domain's mail: the test of an address, and the domain's warnings.
 
-use crate::{AddressVerdict, DnsPurpose, DnsStatus, RouteMatch, RouteOutcome, RouteReason};
+use crate::{AddressVerdict, DnsPurpose, DnsStatus, RouteMatch, RouteOutcome, RouteReason, Writers};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -11,6 +11,9 @@ use utoipa::{IntoParams, ToSchema};
 pub struct AddressTestQuery {
     /// An address of the domain or of a domain alias, or only its local part.
     pub address: String,
+    /// A sender, who is taken to have logged in or to pass SPF. Without it, no limit on senders applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sender: Option<String>,
 }
 
 /// Where mail to an address would go. Spam filters, Sieve scripts and auto-replies, which depend
@@ -42,11 +45,17 @@ pub struct RouteStep {
     pub outcome: RouteOutcome,
     /// The username, if this step is an account.
     pub account: Option<String>,
+    /// Who may write to the alias or group of this step.
+    #[serde(default)]
+    pub writers: Writers,
 }
 
 /// What needs attention in a domain.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct DomainWarnings {
+    /// The domain's health checks, with the findings first. They use the latest DNS check, even while
+    /// `dns` waits for a newer one.
+    pub checks: Vec<crate::HealthCheck>,
     /// The number of mailboxes that have used at least 90 % of their quota.
     pub nearly_full: u64,
     /// Whether mail is deferred, because real use has reached the storage of an overcommitted plan.

@@ -104,3 +104,25 @@ pub struct SearchResults {
     /// The aliases, sorted by `address`.
     pub aliases: Page<AliasInfo>,
 }
+
+/// Asks for the completions of an address.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AddressSuggestionQuery {
+    /// The text that has been typed. Case and accents are ignored.
+    pub search: String,
+    /// Restricts the suggestions to the customer of this domain, and puts the domain's own first.
+    pub domain: Option<String>,
+    /// Leaves out the aliases.
+    pub accounts_only: bool,
+}
+
+/// An address that completes a text.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct AddressSuggestion {
+    /// The address of an account or an alias.
+    pub address: String,
+    /// The name of the account's owner. It is empty for a further address and for an alias.
+    pub name: String,
+}

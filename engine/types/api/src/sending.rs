@@ -17,7 +17,7 @@ pub struct SendingLimit {
     pub limit: Option<u64>,
     /// The highest value that a domain administrator may set; `null` means unlimited.
     pub ceiling: Option<u64>,
-    /// Who set the limit in force: `default`, `operator` or `administrator`.
+    /// Who set the limit in force: `default`, `plan`, `operator` or `administrator`.
     pub source: String,
     /// For a domain, the limit of its parent domain or its customer if that is lower than `limit`.
     pub shared_limit: Option<u64>,

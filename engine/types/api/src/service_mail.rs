@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 pub struct ServiceMail {
     /// The chosen address; `null` if none was chosen, or if its domain is gone.
     pub address: Option<String>,
-    /// The display name. If it is empty, a translated default is used.
+    /// The display name. If it is empty, the name of the branding or a translated default is used.
     pub name: String,
     /// The language for recipients whose account and domain have none.
     pub language: Language,

@@ -54,6 +54,20 @@ pub enum SignInState {
     MustSetUpSecondFactor,
 }
 
+/// The credential that opened a session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SignInMethod {
+    /// A password.
+    Password,
+    /// A passkey.
+    Passkey,
+    /// An identity provider.
+    OpenId,
+    /// A sign-in link. The session opens no mail until it is confirmed with a password or a passkey.
+    Link,
+}
+
 /// An account to which a session can switch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct SessionAccount {
@@ -78,7 +92,9 @@ pub struct SignInStatus {
     pub address: Option<String>,
     /// The name with which the session can be opened again.
     pub sign_in_name: String,
-    /// Whether the session was opened with this account's own password.
+    /// The credential that opened the session.
+    pub method: SignInMethod,
+    /// Whether that was one of this account's own, and not a link.
     pub direct: bool,
     /// Whether the sign-in is recent enough for sensitive actions; see `POST /session/confirmation`.
     pub recent: bool,
@@ -96,8 +112,11 @@ pub struct SignInStatus {
 pub struct SessionConfirmation {
     /// The password that opened the session.
     pub password: Option<String>,
-    /// A code of the second factor, or a recovery code, of the account that signed in.
+    /// A code of the second factor, or a recovery code, of the account that signed in. It does not
+    /// confirm the session of a sign-in link.
     pub code: Option<String>,
+    /// A passkey of the account that signed in; see `POST /session/passkey/options`.
+    pub passkey: Option<crate::PasskeyAnswer>,
 }
 
 /// The session settings of an account.

@@ -14,6 +14,17 @@ named_enum! {
         DomainAdministrator = (1, "domain-administrator"),
         /// May manage everything.
         Operator = (2, "operator"),
+        /// May create customers within an allowance, and manage their domains. Has no mailbox.
+        Reseller = (3, "reseller"),
+        /// May diagnose, answer tickets and view settings, but not read mail. Has no mailbox.
+        Support = (4, "support"),
+    }
+}
+
+impl Role {
+    /// Whether the role belongs to the provider's side: operator, reseller or support.
+    pub fn is_provider(self) -> bool {
+        matches!(self, Role::Operator | Role::Reseller | Role::Support)
     }
 }
 
@@ -89,6 +100,8 @@ pub struct AccountInfo {
     pub locked: bool,
     /// Whether a password is set.
     pub has_password: bool,
+    /// The state of an account whose password an LDAP server checks; `null` for a local account.
+    pub ldap: Option<crate::LdapAccountState>,
     /// The shard that stores its mailboxes.
     pub shard: Option<u32>,
     /// The usernames and addresses to which mail is forwarded.
@@ -177,6 +190,20 @@ pub struct ServicesUpdate {
     pub filter: Option<bool>,
     /// Mail is scanned for viruses.
     pub antivirus: Option<bool>,
+    /// Sets the account's permission `imap`, which needs an administrator.
+    pub imap: Option<bool>,
+    /// Sets the account's permission `pop3`, which needs an administrator.
+    pub pop3: Option<bool>,
+    /// Sets the account's permission `submission`, which needs an administrator.
+    pub submission: Option<bool>,
+    /// Sets the account's permission `webmail`, which needs an administrator.
+    pub webmail: Option<bool>,
+    /// Sets the account's permission `jmap`, which needs an administrator.
+    pub jmap: Option<bool>,
+    /// Sets the account's permission `dav`, which needs an administrator.
+    pub dav: Option<bool>,
+    /// Sets the account's permission `managesieve`, which needs an administrator.
+    pub managesieve: Option<bool>,
 }
 
 impl ServicesUpdate {

@@ -20,6 +20,10 @@ pub struct CustomerInfo {
     pub extra_mailboxes: u32,
     /// Whether mail is deferred and logins are rejected in all its domains.
     pub suspended: bool,
+    /// Whether the customer is suspended, and only an operator can end that.
+    pub suspension_imposed: bool,
+    /// The username of its reseller; `null` if the provider serves it directly.
+    pub reseller: Option<String>,
     /// Whether the storage limits real use instead of the sum of quotas.
     pub overcommit: bool,
     /// Whether mail is deferred, because real use has reached the storage of an overcommitted plan.

@@ -42,6 +42,15 @@ pub struct PlanFields {
     #[n(5)] pub overcommit: bool,
     /// The limit on the domains of a customer, not counting subdomains and domain aliases.
     #[n(6)] pub max_domains: Option<u32>,
+    /// The features that the plan leaves out. No domain or account on the plan can have them.
+    #[serde(default)]
+    #[cbor(n(7), default)] pub disabled_features: std::collections::BTreeSet<crate::Feature>,
+    /// The sending limits of each account.
+    #[serde(default)]
+    #[cbor(n(8), default)] pub account_limits: crate::PlanRates,
+    /// The sending limits of all domains of a customer together.
+    #[serde(default)]
+    #[cbor(n(9), default)] pub customer_limits: crate::PlanRates,
 }
 
 /// A plan. A limit of `null` means unlimited.
@@ -66,6 +75,12 @@ pub struct PlanInfo {
     pub domains: usize,
     /// The limit on the domains of a customer, not counting subdomains and domain aliases.
     pub max_domains: Option<u32>,
+    /// The features that the plan leaves out.
+    pub disabled_features: std::collections::BTreeSet<crate::Feature>,
+    /// The sending limits of each account.
+    pub account_limits: crate::PlanRates,
+    /// The sending limits of all domains of a customer together.
+    pub customer_limits: crate::PlanRates,
 }
 
 /// The use of one limit of a plan, summed over all domains of a customer.
@@ -112,6 +127,8 @@ pub struct DomainInfo {
     pub default_quota_bytes: u64,
     /// The username of its administrator.
     pub administrator: String,
+    /// The language of its service mail; `null` follows the parent domain, or else the server.
+    pub language: Option<crate::Language>,
     /// Which server is responsible for its mail.
     pub state: crate::DomainState,
     /// Whether mail and logins are rejected.
@@ -161,6 +178,23 @@ pub struct DomainDetails {
     pub default_addresses: Vec<DefaultAddress>,
 }
 
+named_enum! {
+    /// Who may write to an alias or a group. A sender counts after a login, or if SPF or DKIM proves an
+    /// address that is not hosted here.
+    #[derive(Default)]
+    pub enum Writers {
+        /// Anyone.
+        #[default]
+        Anyone = (0, "anyone"),
+        /// The accounts of the domain.
+        Domain = (1, "domain"),
+        /// The members, including those of nested aliases and groups.
+        Members = (2, "members"),
+        /// The allowed senders.
+        Listed = (3, "listed"),
+    }
+}
+
 /// Controls how an alias handles mail. All options are off by default.
 #[rustfmt::skip]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
@@ -172,6 +206,10 @@ pub struct AliasOptions {
     #[n(1)] pub bounce: bool,
     /// Also deliver to every account of the domain.
     #[n(2)] pub everyone: bool,
+    /// Who may write to the alias.
+    #[cbor(n(3), default)] pub writers: Writers,
+    /// Whether the accounts that it delivers to directly may send from its address.
+    #[cbor(n(4), default)] pub members_send_as: bool,
 }
 
 /// An alias.
@@ -188,8 +226,12 @@ pub struct AliasInfo {
     pub dead_destinations: Vec<String>,
     /// The delivery options.
     pub options: AliasOptions,
+    /// The addresses and `@domain` entries that may write to it, if `writers` is `listed`.
+    pub allowed_senders: Vec<String>,
     /// Whether this is one of the domain's default addresses, which cannot be deleted.
     pub default: bool,
+    /// Whether an LDAP sync maintains it, and so overwrites its destinations.
+    pub ldap: bool,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
 }
@@ -280,6 +322,12 @@ pub struct PlanUpdate {
     /// The limit on the domains of a customer, not counting subdomains and domain aliases.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub max_domains: Option<Option<u32>>,
+    /// Replaces the features that the plan leaves out.
+    pub disabled_features: Option<std::collections::BTreeSet<crate::Feature>>,
+    /// Replaces all sending limits of each account.
+    pub account_limits: Option<crate::PlanRates>,
+    /// Replaces all sending limits of a customer.
+    pub customer_limits: Option<crate::PlanRates>,
 }
 
 impl PlanUpdate {
@@ -293,6 +341,9 @@ impl PlanUpdate {
             aliases: self.aliases.unwrap_or(before.aliases),
             max_domains: self.max_domains.unwrap_or(before.max_domains),
             overcommit: self.overcommit.unwrap_or(before.overcommit),
+            disabled_features: self.disabled_features.unwrap_or(before.disabled_features),
+            account_limits: self.account_limits.unwrap_or(before.account_limits),
+            customer_limits: self.customer_limits.unwrap_or(before.customer_limits),
         }
     }
 }

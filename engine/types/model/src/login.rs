@@ -36,6 +36,8 @@ named_enum! {
         RecoveryAddress = (2, "recovery-address"),
         /// Creating an operator.
         Setup = (3, "setup"),
+        /// Opening a web session that reads no mail.
+        SignIn = (4, "sign-in"),
     }
 }
 
@@ -43,6 +45,7 @@ impl LinkPurpose {
     /// How long a link is valid, in milliseconds.
     pub fn lifetime_ms(self) -> u64 {
         match self {
+            LinkPurpose::SignIn => 5 * 60 * 1000,
             LinkPurpose::Reset => HOUR_MS,
             LinkPurpose::Invitation => 7 * 24 * HOUR_MS,
             LinkPurpose::RecoveryAddress | LinkPurpose::Setup => 24 * HOUR_MS,
@@ -127,6 +130,16 @@ named_enum! {
         Rules = (15, "rules"),
         /// A JMAP identity got a further Bcc or Reply-To address.
         Identity = (16, "identity"),
+        /// A passkey was added.
+        Passkey = (20, "passkey"),
+        /// One or more passkeys were removed.
+        PasskeyRemoved = (21, "passkey-removed"),
+        /// Somebody else has created a sign-in link.
+        SignInLink = (22, "sign-in-link"),
+        /// An API token has created a link that sets the password.
+        Invitation = (23, "invitation"),
+        /// The account was bound to an identity at an identity provider.
+        Binding = (24, "binding"),
     }
 }
 

@@ -25,7 +25,7 @@ named_enum! {
 /// What the owner of an account may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Permissions {
-    /// Use the web pages and the API.
+    /// Use the settings pages and the API.
     pub manager: bool,
     /// Change the password.
     pub change_password: bool,
@@ -39,6 +39,20 @@ pub struct Permissions {
     pub choose_alias_names: bool,
     /// The number of aliases that the owner may create.
     pub aliases: u32,
+    /// Read mail with IMAP.
+    pub imap: bool,
+    /// Fetch mail with POP3.
+    pub pop3: bool,
+    /// Send mail, by any protocol.
+    pub submission: bool,
+    /// Use the webmail, with its contacts and calendar.
+    pub webmail: bool,
+    /// Use JMAP in other applications.
+    pub jmap: bool,
+    /// Use CalDAV and CardDAV in other applications.
+    pub dav: bool,
+    /// Edit Sieve scripts with ManageSieve, which also needs `manager`.
+    pub managesieve: bool,
 }
 
 impl Default for Permissions {
@@ -51,6 +65,13 @@ impl Default for Permissions {
             change_filter: true,
             choose_alias_names: false,
             aliases: 10,
+            imap: true,
+            pop3: true,
+            submission: true,
+            webmail: true,
+            jmap: true,
+            dav: true,
+            managesieve: true,
         }
     }
 }
@@ -83,5 +104,8 @@ named_enum! {
         Jmap = (10, "jmap"),
         /// CardDAV and CalDAV of the token's own account. A token has this area only if it lists it.
         Dav = (11, "dav"),
+        /// The work of a billing system: customers, domains, accounts and their usage, invitations,
+        /// passwords and sign-in links. A token has this area only if it lists it.
+        Billing = (12, "billing"),
     }
 }

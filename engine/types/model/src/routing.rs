@@ -65,6 +65,8 @@ named_enum! {
         OldServer = (11, "old-server"),
         /// It waits in the queue, because the account is being switched to this server.
         Switching = (12, "switching"),
+        /// The sender may not write to this alias or group.
+        Restricted = (13, "restricted"),
     }
 }
 
@@ -95,6 +97,8 @@ named_enum! {
         Preparing = (10, "preparing"),
         /// The old server does not say whether it has the address (450 4.1.1).
         Unverified = (11, "unverified"),
+        /// The sender may not write to the address (550 5.7.2).
+        Restricted = (12, "restricted"),
     }
 }
 
@@ -127,4 +131,31 @@ pub struct AccountReference {
     pub kind: ReferenceKind,
     /// The address of the alias or account, or the domain of a catch-all.
     pub name: String,
+}
+
+named_enum! {
+    /// The way by which the mail of an address reaches an account.
+    pub enum ArrivingKind {
+        /// The address is the account's own.
+        Own = (0, "own"),
+        /// An alias leads to the account, possibly through other aliases and groups.
+        Alias = (1, "alias"),
+        /// The account is a member of the group that has the address.
+        Group = (2, "group"),
+        /// The account receives the mail to a domain's unknown addresses.
+        CatchAll = (3, "catch-all"),
+    }
+}
+
+/// An address whose mail arrives in an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ArrivingAddress {
+    /// The address; `*@` and the domain for a catch-all.
+    pub address: String,
+    /// The way by which its mail arrives.
+    pub kind: ArrivingKind,
+    /// Whether the account may use the address as a sender.
+    pub may_send: bool,
+    /// The domain aliases in which the same local part works too.
+    pub other_domains: Vec<String>,
 }

@@ -23,7 +23,8 @@ named_enum! {
 #[serde(default, deny_unknown_fields)]
 pub struct SupportSettings {
     /// The HTTPS URL of a help desk. If it is set, no new tickets can be opened.
-    #[n(0)] pub url: Option<String>,
+    // The directory stores it, because it is also the default help link of the branding.
+    #[cbor(skip)] pub url: Option<String>,
     /// The address that is told about tickets for the provider. Only operators see it.
     #[n(1)] pub address: Option<String>,
 }

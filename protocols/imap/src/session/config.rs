@@ -21,6 +21,8 @@ pub struct Config {
     pub offer_scram: bool,
     /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
     pub hide_scram: bool,
+    /// Whether OAUTHBEARER and XOAUTH2 are offered.
+    pub offer_bearer: bool,
     /// Whether COMPRESS=DEFLATE is offered (RFC 4978).
     pub compress: bool,
     /// Whether UNAUTHENTICATE is offered (RFC 8437). A proxied session never offers it.
@@ -73,6 +75,7 @@ impl Default for Config {
             login_without_tls: false,
             offer_scram: false,
             hide_scram: false,
+            offer_bearer: false,
             compress: true,
             unauthenticate: true,
             jmap_url: None,

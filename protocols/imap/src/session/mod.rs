@@ -114,6 +114,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`Config::offer_bearer`] for this session.
+    pub fn offer_bearer(&mut self, is_offered: bool) {
+        if self.core.config.offer_bearer != is_offered {
+            Arc::make_mut(&mut self.core.config).offer_bearer = is_offered;
+        }
+    }
+
     /// Creates a proxied session in the authenticated state. Another node has already sent the
     /// greeting and the login response. The arguments are those of [`Response::LoggedIn`].
     pub fn proxied(

@@ -22,7 +22,6 @@ use bytes::Bytes;
 use estafette_machine::SpoolHandle;
 use estafette_mime::Structure;
 use estafette_record::{Decode, Encode, as_bytes, in_arc};
-use estafette_sasl::scram;
 use estafette_types::{EmailId, MailboxId, ModSeq, Rights, ThreadId, Uid, UidSet, UidValidity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -52,9 +51,9 @@ pub enum Request {
         /// The password.
         password: Secret,
     },
-    /// Takes a step of SCRAM. Returns [`Response::Challenge`], or the result of the login as for
+    /// Takes a step of SCRAM or OAuth. Returns [`Response::Challenge`], or the result of the login as for
     /// [`Request::Authenticate`].
-    Scram(scram::Request),
+    Sasl(estafette_sasl::Request),
     /// Ends the login, so that another one can follow. Returns [`Response::Done`].
     Unauthenticate,
     /// Lists the user's own and shared mailboxes, sorted by name. Returns [`Response::Mailboxes`].
@@ -369,8 +368,8 @@ pub enum Response {
     },
     /// Authentication succeeded at another server, which has these capabilities and takes over the session.
     LoggedInElsewhere(Vec<String>),
-    /// The SCRAM exchange continues with this challenge.
-    Challenge(scram::Challenge),
+    /// The SASL exchange continues with this challenge.
+    Challenge(estafette_sasl::Challenge),
     /// Authentication failed, or the account may not log in.
     Refused(Refusal),
     /// All mailboxes.
@@ -515,6 +514,8 @@ pub enum Refusal {
     Authorization,
     /// The account is disabled or has no mailbox service: CONTACTADMIN.
     Disabled,
+    /// The account may not use IMAP: CONTACTADMIN.
+    ServiceDisabled,
     /// Too many attempts: LIMIT.
     TooMany,
 }

@@ -30,8 +30,11 @@ impl Session {
                 self.reply("+OK UTF8", out);
             }
             Command::Auth(None) if self.passwords_allowed() => {
-                let names =
-                    sasl::Mechanism::names(self.config.offer_scram && !self.config.hide_scram).join("\r\n");
+                let names = sasl::Mechanism::names(
+                    self.config.offer_scram && !self.config.hide_scram,
+                    self.config.offer_bearer,
+                )
+                .join("\r\n");
                 self.send(format!("+OK mechanisms\r\n{names}\r\n.\r\n"), out);
             }
             Command::Auth(None) => self.send("+OK mechanisms\r\n.\r\n", out),
@@ -58,7 +61,9 @@ impl Session {
     }
 
     fn auth(&mut self, mechanism: &str, initial: Option<Secret>, out: &mut Out) {
-        let Some(mechanism) = sasl::Mechanism::from_name(mechanism, self.config.offer_scram) else {
+        let Some(mechanism) =
+            sasl::Mechanism::from_name(mechanism, self.config.offer_scram, self.config.offer_bearer)
+        else {
             return self.reply("-ERR Unsupported authentication mechanism", out);
         };
         self.state = State::Authorization(None);
@@ -82,7 +87,12 @@ impl Session {
                 self.login(Mechanism::Login, credentials, out)
             }
             Ok(Step::Verify(_, credentials)) => self.login(Mechanism::Plain, credentials, out),
-            Ok(Step::Scram(request)) => self.request(Pending::Login, Request::Scram(request), out),
+            Ok(Step::Scram(step)) => {
+                self.request(Pending::Login, Request::Sasl(sasl::Request::Scram(step)), out)
+            }
+            Ok(Step::Bearer(step)) => {
+                self.request(Pending::Login, Request::Sasl(sasl::Request::Bearer(step)), out)
+            }
             Err(sasl::Error::Cancelled) => self.reply("-ERR Authentication aborted by client", out),
             Err(sasl::Error::Base64 | sasl::Error::Malformed) => self.auth_malformed(out),
         }
@@ -134,6 +144,9 @@ impl Session {
             }
             Response::Refused(Refusal::InUse) => {
                 "-ERR [IN-USE] Mailbox is locked by another session".to_owned()
+            }
+            Response::Refused(Refusal::ServiceDisabled) => {
+                "-ERR [SYS/PERM] POP3 is disabled for this account".to_owned()
             }
             Response::Refused(Refusal::TooManyAttempts) => {
                 "-ERR [SYS/TEMP] Too many login attempts, try again later".to_owned()

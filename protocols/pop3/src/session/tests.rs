@@ -34,7 +34,7 @@ impl Backend {
             Request::Authenticate { authcid, .. } if authcid == "down" => {
                 Response::Failed(Failure::Temporary)
             }
-            Request::Authenticate { .. } | Request::Scram(_) => Response::Refused(Refusal::Credentials),
+            Request::Authenticate { .. } | Request::Sasl(_) => Response::Refused(Refusal::Credentials),
             Request::Open { .. } => match self.open_fails {
                 Some(refusal) => Response::Refused(refusal),
                 None => {

@@ -56,7 +56,7 @@ pub struct Rule {
 /// A test on a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// Compares a part of the message with a text, ignoring the case of ASCII letters.
+    /// Compares a part of the message with a text, ignoring the case of letters.
     Compare {
         /// The part of the message.
         field: Field,

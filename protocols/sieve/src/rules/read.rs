@@ -38,7 +38,11 @@ fn rule(name: &str, command: &Call) -> Option<Rule> {
 
 fn condition(test: &Call) -> Option<Condition> {
     let (negated, test) = if test.name == "not" { (true, test.tests.first()?) } else { (false, test) };
-    let (tag, field, keys) = match test.arguments.as_slice() {
+    let arguments = match test.arguments.as_slice() {
+        [Value::Tag(tag), _, rest @ ..] if tag == "comparator" => rest,
+        all => all,
+    };
+    let (tag, field, keys) = match arguments {
         [Value::Tag(tag), Value::Number(bytes)] => {
             return Some(Condition::Size { over: tag == "over", bytes: *bytes });
         }

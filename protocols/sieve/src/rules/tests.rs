@@ -141,6 +141,25 @@ fn conditions_examine_their_fields() {
 }
 
 #[test]
+fn conditions_ignore_the_case_of_all_letters() {
+    let header = "Content-Type: text/plain; charset=utf-8\r\nFrom: Éloïse <e@y.example>\r\n\
+        Subject: =?utf-8?Q?=C3=89ch=C3=A9ance_de_l'=C3=89T=C3=89?=\r\n\r\nПривет";
+    for (field, comparison, value, matches) in [
+        (Field::Subject, Comparison::Contains, "échéance", true),
+        (Field::Subject, Comparison::NotContains, "échéance", false),
+        (Field::Subject, Comparison::Contains, "echeance", false),
+        (Field::Subject, Comparison::Is, "ÉCHÉANCE DE L'été", true),
+        (Field::Subject, Comparison::StartsWith, "éch", true),
+        (Field::Subject, Comparison::EndsWith, "été", true),
+        (Field::Sender, Comparison::Contains, "éLOÏSE", true),
+        (Field::Text, Comparison::Contains, "пРИВЕТ", true),
+    ] {
+        let rule = discard_if(field, comparison, value);
+        assert_eq!(run(rule.clone(), header).is_empty(), matches, "{rule:?}");
+    }
+}
+
+#[test]
 fn a_moved_message_has_the_flags_of_its_rule() {
     let labels = vec!["Work".to_owned()];
     let actions = Actions { move_to: Some("Bills".into()), labels, mark_read: true, ..Actions::default() };

@@ -7,14 +7,25 @@ use super::{
 use crate::{REDIRECTS_MAX, SCRIPT_MAX_BYTES};
 
 /// Without `variables` and `encoded-character`, `${…}` in a string is literal text.
-const REQUIRE: &str = "require [\"body\", \"copy\", \"fileinto\", \"imap4flags\"];\n";
+const EXTENSIONS: &str = r#""body", "copy", "fileinto", "imap4flags""#;
+/// The comparator that ignores the case of all letters (RFC 5051).
+const UNICODE: &str = "i;unicode-casemap";
+
+/// The default comparator is faster, and gives the same result for a value in ASCII.
+fn needs_unicode(condition: &Condition) -> bool {
+    matches!(condition, Condition::Compare { value, .. } if !value.is_ascii())
+}
 
 /// Writes a list of rules as a valid Sieve script.
 ///
 /// # Errors
 /// [`Invalid`] names the first rule that is incomplete, has an invalid value or exceeds a limit.
 pub fn write(rules: &[Rule]) -> Result<String, Invalid> {
-    let mut script = REQUIRE.to_owned();
+    let mut script = if rules.iter().flat_map(|rule| &rule.conditions).any(needs_unicode) {
+        format!("require [{EXTENSIONS}, \"comparator-{UNICODE}\"];\n")
+    } else {
+        format!("require [{EXTENSIONS}];\n")
+    };
     for (index, rule) in rules.iter().enumerate() {
         script.push_str(&block(rule).map_err(|part| Invalid { rule: index, part })?);
         if index >= RULES_MAX || script.len() > SCRIPT_MAX_BYTES {
@@ -75,18 +86,23 @@ fn test(index: usize, condition: &Condition) -> Result<String, Part> {
     };
     let not = if matches!(comparison, Comparison::NotContains | Comparison::IsNot) { "not " } else { "" };
     let person = if tag == "contains" { "header" } else { "address" };
+    let tags = if needs_unicode(condition) {
+        format!(":comparator \"{UNICODE}\" :{tag}")
+    } else {
+        format!(":{tag}")
+    };
     Ok(match field {
-        Field::Sender => format!("{not}{person} :{tag} \"from\" {key}"),
-        Field::Recipient => format!("{not}{person} :{tag} [\"to\", \"cc\"] {key}"),
-        Field::Subject => format!("{not}header :{tag} \"subject\" {key}"),
+        Field::Sender => format!("{not}{person} {tags} \"from\" {key}"),
+        Field::Recipient => format!("{not}{person} {tags} [\"to\", \"cc\"] {key}"),
+        Field::Subject => format!("{not}header {tags} \"subject\" {key}"),
         Field::Header(name) => {
             let is_name = is_line(name) && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
             require(is_name && name != "from" && name != "subject", Part::Header(index))?;
-            format!("{not}header :{tag} {} {key}", quoted(name))
+            format!("{not}header {tags} {} {key}", quoted(name))
         }
         Field::Text => {
             require(tag == "contains", Part::Comparison(index))?;
-            format!("{not}body :contains {key}")
+            format!("{not}body {tags} {key}")
         }
     })
 }

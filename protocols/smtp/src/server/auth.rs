@@ -28,7 +28,8 @@ pub(super) fn auth(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     if name.is_empty() {
         return Err(Error::Syntax("AUTH mechanism [initial-response]").reply());
     }
-    let Some(mechanism) = Mechanism::from_name(name, session.config.offer_scram) else {
+    let Some(mechanism) = Mechanism::from_name(name, session.config.offer_scram, session.config.offer_bearer)
+    else {
         return Err(Reply::new(504, (5, 5, 4), "Unrecognized authentication type"));
     };
     advance(session, Exchange::start(mechanism, initial.map(str::as_bytes)), out)
@@ -42,7 +43,12 @@ pub(super) fn response(session: &mut Session, exchange: Exchange, line: &[u8], o
 fn advance(session: &mut Session, step: Result<Step, sasl::Error>, out: &mut Out) -> Outcome {
     match step {
         Ok(Step::Challenge(exchange)) => challenge(session, exchange, out),
-        Ok(Step::Scram(request)) => session.request(PendingRequest::Login, Request::Scram(request), out),
+        Ok(Step::Scram(step)) => {
+            session.request(PendingRequest::Login, Request::Sasl(sasl::Request::Scram(step)), out)
+        }
+        Ok(Step::Bearer(step)) => {
+            session.request(PendingRequest::Login, Request::Sasl(sasl::Request::Bearer(step)), out)
+        }
         Ok(Step::Verify(mechanism, Credentials { authzid, authcid, password })) => {
             let peer = Arc::clone(&session.peer);
             session.request(

@@ -117,6 +117,8 @@ pub struct ServerConfig {
     pub offer_scram: bool,
     /// Whether SCRAM-SHA-256 is left out of the list of mechanisms, although it is accepted.
     pub hide_scram: bool,
+    /// Whether OAUTHBEARER and XOAUTH2 are offered.
+    pub offer_bearer: bool,
     /// Whether mail is accepted only over TLS.
     pub require_tls: bool,
     /// Whether REQUIRETLS is offered over TLS (RFC 8689). The engine must then honour it.
@@ -141,6 +143,7 @@ impl ServerConfig {
             require_tls_for_auth: true,
             offer_scram: false,
             hide_scram: false,
+            offer_bearer: false,
             require_tls: false,
             offer_requiretls: true,
             hostname: hostname.into(),

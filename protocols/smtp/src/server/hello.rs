@@ -76,7 +76,8 @@ fn extensions(session: &mut Session, out: &mut Out) {
         let _ = write!(
             text,
             "\nAUTH {}",
-            estafette_sasl::Mechanism::names(config.offer_scram && !config.hide_scram).join(" ")
+            estafette_sasl::Mechanism::names(config.offer_scram && !config.hide_scram, config.offer_bearer)
+                .join(" ")
         );
     }
     if tls && config.offer_requiretls {

@@ -3,7 +3,6 @@
 use crate::{Reply, Secret};
 use bytes::Bytes;
 use estafette_machine::{SpoolHandle, Tls};
-use estafette_sasl::scram;
 use estafette_types::{AccountId, Envelope, Recipient, Username};
 use std::fmt;
 use std::sync::Arc;
@@ -97,8 +96,8 @@ pub enum Request {
         /// The client.
         peer: Arc<Peer>,
     },
-    /// Take a step of SCRAM. Expects `Challenge`, or the result of the login as for `Authenticate`.
-    Scram(scram::Request),
+    /// Take a step of SCRAM or OAuth. Expects `Challenge`, or the result of the login as for `Authenticate`.
+    Sasl(estafette_sasl::Request),
     /// Check the sender and the free space. Expects `Accepted` or `Refused`.
     Mail {
         /// The arguments of MAIL, without recipients.
@@ -164,8 +163,8 @@ pub enum Response {
     Accepted,
     /// The credentials are valid.
     LoggedIn(Identity),
-    /// The SCRAM exchange continues with this challenge.
-    Challenge(scram::Challenge),
+    /// The SASL exchange continues with this challenge.
+    Challenge(estafette_sasl::Challenge),
     /// The command is rejected with this reply. A 421 or 521 also ends the session.
     Refused(Reply),
     /// The part was spooled.

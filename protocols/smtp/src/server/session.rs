@@ -101,6 +101,13 @@ impl Session {
         }
     }
 
+    /// Replaces [`ServerConfig::offer_bearer`] for this session.
+    pub fn offer_bearer(&mut self, is_offered: bool) {
+        if self.config.offer_bearer != is_offered {
+            Arc::make_mut(&mut self.config).offer_bearer = is_offered;
+        }
+    }
+
     /// Creates a session that greets with 554 and accepts only QUIT (RFC 5321 §3.1).
     pub fn rejected(config: Arc<ServerConfig>) -> Session {
         Session { rejected: true, ..Session::new(config) }

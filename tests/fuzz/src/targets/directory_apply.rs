@@ -65,6 +65,7 @@ fn initial_state() -> Vec<Change> {
         default_quota_bytes: None,
         administrator: Administrator::New(account("admin")),
         state: estafette_directory::DomainState::Live,
+        language: None,
     };
     vec![
         Change::SetShards { shards: vec![ShardId(1), ShardId(2)] },

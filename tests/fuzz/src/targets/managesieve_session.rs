@@ -28,7 +28,7 @@ impl Backend<Session> for Store {
                 self.is_logged_in = given.authcid == "u" && given.password.0 == "p";
                 if self.is_logged_in { Response::LoggedIn(given.authcid) } else { Response::LoginFailed }
             }
-            Request::Scram(_) => Response::LoginFailed,
+            Request::Sasl(_) => Response::LoginFailed,
             Request::Put { name, .. } if self.scripts.len() >= SCRIPTS_MAX || name.len() > NAME_MAX_BYTES => {
                 Response::Refused(Some(Code::MaxScripts), name)
             }

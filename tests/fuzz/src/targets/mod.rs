@@ -34,6 +34,7 @@ mod import_files;
 mod jmap_email;
 mod jmap_request;
 mod join_token;
+mod ldap_response;
 mod list_cursor;
 mod mailbox_apply;
 mod mailbox_command_decode;
@@ -53,6 +54,7 @@ mod mime_structure;
 mod mime_words;
 mod mta_sts_policy;
 mod old_server_login;
+mod openid_token;
 mod pop3_response;
 mod pop3_session;
 mod proxy_header;
@@ -108,6 +110,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("jmap_email", jmap_email::run),
     ("jmap_request", jmap_request::run),
     ("join_token", join_token::run),
+    ("ldap_response", ldap_response::run),
     ("list_cursor", list_cursor::run),
     ("mailbox_apply", mailbox_apply::run),
     ("mailbox_command_decode", mailbox_command_decode::run),
@@ -123,6 +126,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
     ("old_server_login", old_server_login::run),
+    ("openid_token", openid_token::run),
     ("milter_session", milter_session::run),
     ("mime_convert", mime_convert::run),
     ("message_log", message_log::run),

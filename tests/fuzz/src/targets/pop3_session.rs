@@ -28,7 +28,7 @@ impl Backend<Session> for Maildrop {
             Request::Authenticate { authcid, password, .. } if authcid == "u" && password.0 == "p" => {
                 Response::LoggedIn(AccountId(1))
             }
-            Request::Authenticate { .. } | Request::Scram(_) => Response::Refused(Refusal::Credentials),
+            Request::Authenticate { .. } | Request::Sasl(_) => Response::Refused(Refusal::Credentials),
             Request::Open { .. } => {
                 let uids: UidSet = self.messages.keys().filter_map(|uid| Uid::new(*uid)).collect();
                 let sizes = self.messages.values().map(|text| text.len() as u32).collect();

@@ -27,7 +27,7 @@ impl Backend<Session> for Mailer {
                 let username = Username::parse("test").unwrap();
                 Response::LoggedIn(Identity { account: AccountId(1), username })
             }
-            Request::Authenticate { .. } | Request::Scram(_) => Response::Refused(Reply::login_failed()),
+            Request::Authenticate { .. } | Request::Sasl(_) => Response::Refused(Reply::login_failed()),
             Request::Mail { envelope, .. } => match &envelope.reverse_path {
                 ReversePath::Address(from) => verdict(from.local.as_str()),
                 ReversePath::Null => Response::Accepted,

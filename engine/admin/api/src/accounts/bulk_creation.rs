@@ -3,6 +3,7 @@
 //! The preview and the creation judge rows by the same code. Nothing is stored between them, and
 //! each account is one change of the directory, so a repeated request finds its addresses taken.
 
+use crate::domains::address_test::address_in;
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
@@ -25,18 +26,40 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(preview)).routes(routes!(create))
 }
 
-impl From<CsvError> for ApiError {
-    fn from(error: CsvError) -> ApiError {
-        let coded = match &error {
-            CsvError::NoHeader => Coded::invalid("csv", "csv-no-header", &error),
-            CsvError::BadColumn(name) => Coded::invalid("csv", "csv-bad-column", &error).value("name", name),
-            CsvError::NoRows => Coded::invalid("csv", "csv-no-rows", &error),
-            CsvError::TooManyRows => {
-                Coded::invalid("csv", "csv-too-many-rows", &error).value("max", ROWS_MAX)
-            }
-        };
-        coded.into()
-    }
+/// The error for a file that cannot be read as a whole. `columns` lists the names that it may use.
+pub(crate) fn unreadable(error: &CsvError, columns: &str) -> ApiError {
+    let coded = match error {
+        CsvError::NoHeader => Coded::invalid("csv", "csv-no-header", error),
+        CsvError::BadColumn(name) => {
+            Coded::invalid("csv", "csv-bad-column", format!("{error}; use {columns}"))
+                .value("name", name)
+                .value("columns", columns)
+        }
+        CsvError::NoRows => Coded::invalid("csv", "csv-no-rows", error),
+        CsvError::TooManyRows => Coded::invalid("csv", "csv-too-many-rows", error).value("max", ROWS_MAX),
+    };
+    coded.into()
+}
+
+pub(crate) fn extra_cells() -> ApiError {
+    let message = "the row has more cells than the header; put quotes around a cell with a separator";
+    Coded::invalid("csv", "csv-extra-cells", message).into()
+}
+
+/// The error for a row that repeats the address of `line`.
+pub(crate) fn duplicate(line: u64) -> ApiError {
+    let error = Coded::invalid("address", "csv-duplicate", format!("line {line} has the same address"));
+    error.value("line", line).into()
+}
+
+/// The error for a whole file, because of the bad row on `line`.
+pub(crate) fn refuse_bad_row(line: u64) -> ApiError {
+    let message = format!("line {line} is bad, so nothing was created; see the preview");
+    Coded::invalid("csv", "csv-bad-row", message).value("line", line).into()
+}
+
+fn ignored_columns(judged: &[(Row, wire::AccountImportRow)]) -> Vec<String> {
+    judged.first().into_iter().flat_map(|(row, _)| &row.ignored).map(ToString::to_string).collect()
 }
 
 /// Parses a quota as people type it into a spreadsheet, also in French. A size needs its unit,
@@ -68,30 +91,16 @@ struct Judge<'a> {
 }
 
 impl Judge<'_> {
-    fn address(&self, directory: &Directory, cell: &str) -> Result<Address, ApiError> {
-        let name = &self.domain.name;
-        let text = if cell.contains('@') { cell.to_owned() } else { format!("{cell}@{name}") };
-        let address = extract::address("address", &text)?;
-        if directory.domain_named(&address.domain).is_none_or(|domain| domain.id != self.domain.id) {
-            let error =
-                Coded::invalid("address", "not-in-domain", format!("the address must end in @{name}"));
-            return Err(error.value("domain", name.as_str()).into());
-        }
-        Ok(Address { local: address.local, domain: name.clone() })
-    }
-
     fn check(&mut self, row: &Row, result: &mut wire::AccountImportRow) -> Result<(), ApiError> {
         let directory = self.api.directory();
-        let address = self.address(&directory, &row.address)?;
+        let Address { local, .. } = address_in(&directory, self.domain, "address", &row.address)?;
+        let address = Address { local, domain: self.domain.name.clone() };
         result.address = address.to_string();
         if row.has_extra_cells {
-            let message = "the row has more cells than the header; put quotes around a cell with a separator";
-            return Err(Coded::invalid("csv", "csv-extra-cells", message).into());
+            return Err(extra_cells());
         }
         if let Some(line) = self.seen.get(&address.local.folded()) {
-            let error =
-                Coded::invalid("address", "csv-duplicate", format!("line {line} has the same address"));
-            return Err(error.value("line", line).into());
+            return Err(duplicate(*line));
         }
         let quota = convert::quota(quota(&row.quota)?);
         if !row.send_to.is_empty() {
@@ -150,7 +159,8 @@ fn judge(
     input: &wire::AccountImport,
 ) -> Result<Vec<(Row, wire::AccountImportRow)>, ApiError> {
     let domain = caller.domain_for(&api.directory(), name, Right::Accounts)?;
-    let mut rows = account_import::parse(&input.csv)?;
+    let columns = "address, name, quota, password, send_to";
+    let mut rows = account_import::parse(&input.csv).map_err(|error| unreadable(&error, columns))?;
     if let Some(lines) = &input.lines {
         let lines: std::collections::HashSet<&u64> = lines.iter().collect();
         rows.retain(|row| lines.contains(&row.line));
@@ -188,7 +198,9 @@ pub(crate) async fn preview(
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
     let rows = tokio::task::spawn_blocking(move || judge(&api, caller, &name, &input)).await??;
-    Ok(Json(wire::AccountImportResult { rows: rows.into_iter().map(|(_, result)| result).collect() }))
+    let ignored_columns = ignored_columns(&rows);
+    let rows = rows.into_iter().map(|(_, result)| result).collect();
+    Ok(Json(wire::AccountImportResult { rows, ignored_columns }))
 }
 
 /// Creates up to 50 accounts from a CSV file, and reports on each. For more, repeat the request with
@@ -208,13 +220,12 @@ pub(crate) async fn create(
     let judged = tokio::task::spawn_blocking(move || judge(&own_api, caller, &name, &own_input)).await??;
     let bad = judged.iter().find(|(_, result)| result.error.is_some()).filter(|_| input.lines.is_none());
     if let Some((Row { line, .. }, _)) = bad {
-        let message = format!("line {line} is bad, so nothing was created; see the preview");
-        return Err(Coded::invalid("csv", "csv-bad-row", message).value("line", line).into());
+        return Err(refuse_bad_row(*line));
     }
     if judged.len() > CREATED_MAX {
         return Err(Refusal::TooMany { field: "lines".to_owned(), max: CREATED_MAX as u64 }.into());
     }
-    let mut rows = Vec::new();
+    let (mut rows, ignored_columns) = (Vec::new(), ignored_columns(&judged));
     for (row, mut result) in judged {
         if result.error.is_none() {
             let new = wire::NewAccount {
@@ -235,5 +246,5 @@ pub(crate) async fn create(
         }
         rows.push(result);
     }
-    Ok(Json(wire::AccountImportResult { rows }))
+    Ok(Json(wire::AccountImportResult { rows, ignored_columns }))
 }

@@ -204,7 +204,7 @@ async fn purge_account(
 }
 
 /// Lists the deleted domains, newest first, or with `domain` the deleted subdomains of that one.
-/// Only operators may omit it. The sort keys are `deleted` and `name`.
+/// Only operators and resellers may omit it. The sort keys are `deleted` and `name`.
 #[utoipa::path(
     get, path = "/deleted/domains", operation_id = "list_deleted_domains", tag = "deleted",
     params(wire::ListQuery),
@@ -218,10 +218,13 @@ async fn list_domains(
     let directory = api.directory();
     let parent = match &query.domain {
         Some(name) => Some(caller.domain(&directory, name)?.id),
-        None => caller.require_operator(&directory).map(|()| None)?,
+        None => caller.require_seller(&directory).map(|()| None)?,
     };
+    let reseller = caller.reseller(&directory);
     let found = directory.deleted_domains().filter(|one| parent.is_none() || parent == one.domain.parent);
     let found = found.filter(|one| one.note.staged_by.is_none());
+    let found =
+        found.filter(|one| reseller.is_none() || reseller == directory.reseller_of(one.domain.customer));
     DOMAINS.page(found.map(|one| domain(&directory, caller, one)), &query).map(Json)
 }
 

@@ -61,8 +61,12 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
         let activity = known.get(&AccountId(info.id)).copied().unwrap_or(Some(AccountActivity::default()));
         let awaits_data = api.directory().awaits_data(AccountId(info.id));
         let activity = activity.filter(|_| !awaits_data);
+        let permissions = api.directory().permissions(AccountId(info.id));
+        let is_off =
+            |feature: &wire::Feature| !estafette_directory::Permission::from(*feature).is_in(permissions);
         wire::AccountDetails {
             awaits_data,
+            disabled_features: wire::Feature::ALL.into_iter().filter(is_off).collect(),
             account: info,
             used_bytes: activity.map(|activity| activity.bytes),
             messages: activity.map(|activity| activity.messages),
@@ -193,6 +197,11 @@ pub(super) async fn change(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?.id;
     caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
+    // These decide who reaches the account's mail.
+    let is_sensitive = input.role.is_some() || input.locked.is_some() || input.primary.is_some();
+    if is_sensitive && caller.method() == Some(estafette_auth::Method::Link) {
+        return Err(crate::http::authentication::not_recent());
+    }
     let primary =
         input.primary.map(|text| crate::accounts::addresses::find(&api, caller, &name, &text)).transpose()?;
     let primary = primary.map(|(_, local)| local);
@@ -251,7 +260,8 @@ pub(super) async fn delete(
     extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())?;
     let change = match successor {
         Some(name) => {
-            let found = caller.account_for(&api.directory(), name.trim(), Right::Aliases);
+            let name = crate::http::typed::name(&api.directory(), account.domain, &name);
+            let found = caller.account_for(&api.directory(), &name, Right::Aliases);
             let successor = found.map_err(|_| Refusal::InvalidSuccessor)?.id;
             Change::Hosting(HostingChange::HandOver { account: account.id, successor, purge })
         }

@@ -8,6 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_directory::{Change, Forwarding, HostingChange, Owner, OwnerChange, Restriction};
+use estafette_directory::{Permission, PermissionScope, PermissionsChange};
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -18,7 +19,22 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(change_members))
 }
 
-/// Enables or disables the services of an account.
+/// The protocols that an update names, as a change of permissions.
+fn protocol_switches(input: &wire::ServicesUpdate) -> Vec<(Permission, Option<bool>)> {
+    let all = [
+        (Permission::Imap, input.imap),
+        (Permission::Pop3, input.pop3),
+        (Permission::Submission, input.submission),
+        (Permission::Webmail, input.webmail),
+        (Permission::Jmap, input.jmap),
+        (Permission::Dav, input.dav),
+        (Permission::ManageSieve, input.managesieve),
+    ];
+    all.into_iter().filter(|(_, given)| given.is_some()).collect()
+}
+
+/// Enables or disables the services of an account. The protocols and the webmail are permissions,
+/// which only an administrator can change; `disabled_features` in the response shows their state.
 #[utoipa::path(
     patch, path = "/accounts/{account}/services", operation_id = "change_services", tag = "accounts",
     request_body = wire::ServicesUpdate,
@@ -31,6 +47,12 @@ pub(crate) async fn change(
     JsonBody(input): JsonBody<wire::ServicesUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let account = caller.account(&api.directory(), &name)?;
+    let switches = protocol_switches(&input);
+    if !switches.is_empty() {
+        let scope = PermissionScope::Account(account.id);
+        let change = PermissionsChange::ChangePermissions { scope, switches, aliases: None };
+        api.peers.change(caller.actor, caller.origin, Change::Permissions(change)).await?;
+    }
     let named = [
         (input.mailbox, Restriction::Mailbox),
         (input.forward, Restriction::Forward),
@@ -67,7 +89,8 @@ pub(crate) async fn set_forward(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, to) = {
         let directory = api.directory();
-        (caller.account(&directory, &name)?.id, extract::destinations(&directory, caller, &input.to)?)
+        let account = caller.account(&directory, &name)?;
+        (account.id, extract::destinations(&directory, caller, account.domain, &input.to)?)
     };
     let forwarding = Forwarding { to, keep_copy: input.keep_copy };
     let change = match input.enabled {
@@ -108,12 +131,9 @@ pub(crate) async fn change_members(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (group, add, remove) = {
         let directory = api.directory();
-        let add = extract::destinations(&directory, caller, &input.add)?;
-        (
-            caller.account(&directory, &name)?.id,
-            add,
-            extract::destinations(&directory, caller, &input.remove)?,
-        )
+        let group = caller.account(&directory, &name)?;
+        let parse = |texts: &[String]| extract::destinations(&directory, caller, group.domain, texts);
+        (group.id, parse(&input.add)?, parse(&input.remove)?)
     };
     let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
     api.change_forwards(caller, change).await?;

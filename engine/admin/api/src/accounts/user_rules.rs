@@ -6,13 +6,14 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, RawBody};
+use crate::http::typed;
 use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_delivery::user_rules::auto_reply;
 use estafette_directory::{AutoReplyRule, Change, Directory, Refusal, UserRules};
-use estafette_types::AccountId;
+use estafette_types::{AccountId, DomainId};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -28,6 +29,7 @@ fn from_wire(
     input: wire::NewAutoReply,
     directory: &Directory,
     caller: Caller,
+    domain: Option<DomainId>,
 ) -> Result<AutoReplyRule, ApiError> {
     if input.from_ms.zip(input.until_ms).is_some_and(|(from, until)| until <= from) {
         return Err(
@@ -51,7 +53,7 @@ fn from_wire(
         forward_to: input
             .forward_to
             .as_deref()
-            .map(|text| caller.destination(directory, text))
+            .map(|text| caller.destination(directory, &typed::name(directory, domain, text)))
             .transpose()?,
     })
 }
@@ -96,7 +98,8 @@ pub(crate) async fn set_bcc(
     JsonBody(input): JsonBody<wire::Bcc>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, local) = find(&api, caller, &account, &address)?;
-    let to = extract::destinations(&api.directory(), caller, &input.to)?;
+    let domain = api.directory().account(account).and_then(|account| account.domain);
+    let to = extract::destinations(&api.directory(), caller, domain, &input.to)?;
     api.change_forwards(caller, Change::SetBcc { account, local, to }).await?;
     accounts::details(&api, account).await.map(Json)
 }
@@ -131,7 +134,8 @@ pub(crate) async fn set_auto_reply(
 ) -> Result<Json<wire::Page<wire::AutoReply>>, ApiError> {
     let (account, responder) = {
         let directory = api.directory();
-        (caller.account(&directory, &account)?.id, from_wire(input, &directory, caller)?)
+        let account = caller.account(&directory, &account)?;
+        (account.id, from_wire(input, &directory, caller, account.domain)?)
     };
     let change = Change::SetResponder { account, name, responder: Some(Box::new(responder)) };
     api.change_forwards(caller, change).await?;
@@ -158,7 +162,7 @@ pub(crate) async fn preview_auto_reply(
             "" => address.to_string(),
             name => format!("{name} <{address}>"),
         };
-        (from, from_wire(input, &directory, caller)?)
+        (from, from_wire(input, &directory, caller, account.domain)?)
     };
     let (subject, text) =
         auto_reply::preview(responder.subject.as_deref(), &responder.text, responder.is_html);

@@ -60,7 +60,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
         [
             "accounts",
             _,
-            "access" | "permissions" | "preferences" | "references" | "send-as" | "login-names"
+            "access" | "permissions" | "preferences" | "references" | "send-as" | "login-names" | "oidc"
             | "credentials",
         ] => return None,
         ["accounts", _, "mailboxes", "acl", _] => return None,
@@ -94,7 +94,7 @@ fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
 /// must not reach the history of the account.
 fn may_take_effect(directory: &Directory, caller: Caller, activity: &Activity) -> bool {
     match activity {
-        Activity::Opened(..) => false,
+        Activity::Opened(..) | Activity::Inspected(..) => false,
         Activity::Changed(id, _) => directory
             .account(*id)
             .is_some_and(|account| Right::ALL.iter().any(|right| caller.opens(directory, account, *right))),
@@ -144,6 +144,8 @@ pub(crate) async fn record(
         in_path.or_else(in_query).and_then(|name| api.directory().login(&name)).map(|login| login.account.id);
     let area = segments.first().copied().unwrap_or_default().to_owned();
     let activity = match (kind, target) {
+        // The authentication has recorded what support opens.
+        _ if caller.inspects => None,
         (_, Some(target)) if Some(target) == caller.own() => None,
         (Kind::Opens(area), target) => target.map(|target| Activity::Opened(target, area.to_owned())),
         (Kind::Changes(area), target) => target.map(|target| Activity::Changed(target, area.to_owned())),
@@ -173,7 +175,7 @@ pub(crate) async fn write(api: &Api, caller: Caller, activity: Activity) {
 }
 
 fn begin_write(api: &Api, caller: Caller, activity: Activity) -> Option<JoinHandle<()>> {
-    let actor = caller.own().filter(|id| api.directory().is_staff(*id))?;
+    let actor = caller.own().filter(|id| caller.inspects || api.directory().is_staff(*id))?;
     let key = (actor, activity.clone());
     if !matches!(activity, Activity::Operated(..)) && !api.recent_activity.insert(key.clone()) {
         return None;

@@ -14,7 +14,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_delivery::{Acceptor, Problem, Route};
-use estafette_directory::{Directory, Right, RouteStep};
+use estafette_directory::{Directory, HostedDomain, Poster, Right, RouteStep, Writers};
 use estafette_types::{AccountId, Address, ForwardPath};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -34,7 +34,7 @@ async fn test(
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<wire::AddressTestQuery>,
 ) -> Result<Json<wire::AddressTest>, ApiError> {
-    let address = tested_address(&api.directory(), caller, &name, &query.address)?;
+    let (address, sender) = addresses(&api.directory(), caller, &name, &query)?;
     let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
     let mut route = acceptor.resolve(&path, false);
     let is_asked = route.needs_verification();
@@ -42,11 +42,14 @@ async fn test(
         route = acceptor.verify(route, &path).await;
     }
     let is_relayed = route.is_relayed() || matches!(route.targets, Err(Problem::Unverified));
+    let by_state = !is_asked || is_relayed;
+    let (mut steps, mut truncated) = api.directory().explain_for(&address, by_state, None);
+    let poster = sender.as_ref().and_then(|sender| poster(&api.directory(), caller, sender, &steps));
+    if let Some(poster) = poster {
+        route = acceptor.for_poster(route, poster);
+        (steps, truncated) = api.directory().explain_for(&address, by_state, Some(poster));
+    }
     let verdict = verdict(acceptor, &path, route).await;
-    let (mut steps, truncated) = match is_asked && !is_relayed {
-        true => api.directory().explain_here(&address),
-        false => api.directory().explain(&address),
-    };
     // The directory knows neither the routes in the settings nor the reply of the old server.
     if let Some(first) = steps.first_mut().filter(|_| is_relayed) {
         (first.outcome, first.account, first.taken_by) = (wire::RouteOutcome::OldServer, None, None);
@@ -67,22 +70,57 @@ async fn test(
     Ok(Json(wire::AddressTest { verdict, steps: visible(&directory, caller, steps), truncated }))
 }
 
-/// Parses an address, or a local part, of the domain called `name`.
-fn tested_address(
+/// Parses the tested address and the sender. A local part belongs to the domain called `name`.
+fn addresses(
     directory: &Directory,
     caller: Caller,
     name: &str,
+    query: &wire::AddressTestQuery,
+) -> Result<(Address, Option<Address>), ApiError> {
+    let domain = caller.domain_for(directory, name, Right::Aliases)?;
+    let sender = match query.sender.as_deref().map(str::trim) {
+        None | Some("") => None,
+        Some(text) if text.contains('@') => Some(extract::address("sender", text)?),
+        Some(local) => Some(address_in(directory, &domain, "sender", local)?),
+    };
+    Ok((address_in(directory, &domain, "address", &query.address)?, sender))
+}
+
+/// Parses an address, or a local part, of a domain.
+pub(crate) fn address_in(
+    directory: &Directory,
+    domain: &HostedDomain,
+    field: &'static str,
     text: &str,
 ) -> Result<Address, ApiError> {
-    let domain = caller.domain_for(directory, name, Right::Aliases)?;
     let (text, name) = (text.trim(), domain.name.as_str());
     let text = if text.contains('@') { text.to_owned() } else { format!("{text}@{name}") };
-    let address = extract::address("address", &text)?;
+    let address = extract::address(field, &text)?;
     if directory.domain_named(&address.domain).is_none_or(|found| found.id != domain.id) {
-        let error = Coded::invalid("address", "not-in-domain", format!("the address must end in @{name}"));
+        let error = Coded::invalid(field, "not-in-domain", format!("the address must end in @{name}"));
         return Err(error.value("domain", name).into());
     }
     Ok(address)
+}
+
+/// Describes a sender as logged in if an account has its address. Returns `None` if a list that is hidden
+/// from the caller limits its senders, because the result would reveal them.
+fn poster<'a>(
+    directory: &Directory,
+    caller: Caller,
+    sender: &'a Address,
+    steps: &[RouteStep],
+) -> Option<Poster<'a>> {
+    let mut limiting = steps.iter().filter(|step| step.writers != Writers::Anyone);
+    let account = directory.account_at(sender).map(|account| account.id);
+    limiting.all(|step| is_open(directory, caller, step)).then_some(Poster { account, address: Some(sender) })
+}
+
+/// Whether the caller may look into the alias or the account of a step.
+fn is_open(directory: &Directory, caller: Caller, step: &RouteStep) -> bool {
+    let account = step.account.and_then(|id| directory.account(id));
+    step.domain.is_none_or(|domain| caller.has_right(directory, domain, Right::Aliases))
+        && account.is_none_or(|account| caller.opens(directory, account, Right::Aliases))
 }
 
 async fn verdict(acceptor: &Acceptor, path: &ForwardPath, route: Route) -> wire::AddressVerdict {
@@ -91,6 +129,7 @@ async fn verdict(acceptor: &Acceptor, path: &ForwardPath, route: Route) -> wire:
         Err(Problem::Disabled) => return wire::AddressVerdict::Disabled,
         Err(Problem::Suspended) => return wire::AddressVerdict::Suspended,
         Err(Problem::Bounce) => return wire::AddressVerdict::Rejected,
+        Err(Problem::Restricted) => return wire::AddressVerdict::Restricted,
         Err(Problem::Loop) => return wire::AddressVerdict::Loop,
         Err(Problem::TooMany) => return wire::AddressVerdict::TooMany,
         Err(Problem::SendingLimit) => return wire::AddressVerdict::ForwardingLimit,
@@ -122,8 +161,7 @@ fn visible(directory: &Directory, caller: Caller, steps: Vec<RouteStep>) -> Vec<
         }
         let is_own = step.domain.is_none_or(|domain| caller.has_right(directory, domain, Right::Aliases));
         let account = step.account.and_then(|id| directory.account(id));
-        let is_open =
-            is_own && account.is_none_or(|account| caller.opens(directory, account, Right::Aliases));
+        let is_open = is_open(directory, caller, &step);
         open.push(is_open.then_some(kept.len()));
         let (taken_by, matched) = step.taken_by.filter(|_| is_own).unzip();
         kept.push(wire::RouteStep {
@@ -132,6 +170,7 @@ fn visible(directory: &Directory, caller: Caller, steps: Vec<RouteStep>) -> Vec<
             address: step.address,
             taken_by,
             matched,
+            writers: if is_open { step.writers } else { Writers::Anyone },
             outcome: if is_open { step.outcome } else { wire::RouteOutcome::Hidden },
             account: account.filter(|_| is_own).map(|account| account.username.to_string()),
         });

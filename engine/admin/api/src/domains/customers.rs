@@ -1,4 +1,4 @@
-//! Handlers for `/customers`. Operators change customers, and administrators see their own.
+//! Handlers for `/customers`. Operators and resellers change customers, and administrators see theirs.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -28,7 +28,7 @@ const CUSTOMERS: ShortList<(CustomerId, String)> = ShortList {
     order: wire::Order::Asc,
 };
 
-fn details(api: &Api, caller: Caller, id: CustomerId) -> Result<wire::CustomerInfo, ApiError> {
+pub(crate) fn details(api: &Api, caller: Caller, id: CustomerId) -> Result<wire::CustomerInfo, ApiError> {
     let directory = api.directory();
     let customer = directory.customer(id).ok_or(Refusal::Customer(CustomerRefusal::Unknown))?;
     Ok(directory.customer_info(customer, |domain| caller.administers(&directory, domain)))
@@ -63,6 +63,12 @@ pub(crate) fn page(
             Some(own) => {
                 let mut ids: BTreeSet<_> =
                     own.iter().filter_map(|id| directory.customer_of_domain(*id)).collect();
+                ids.extend(
+                    caller
+                        .reseller(&directory)
+                        .into_iter()
+                        .flat_map(|id| directory.customers_of_reseller(id)),
+                );
                 ids.retain(|id| caller.sees_customer(&directory, *id));
                 ids.into_iter().filter_map(|id| directory.customer(id)).map(entry).collect()
             }
@@ -87,7 +93,7 @@ async fn show(
     details(&api, caller, id).map(Json)
 }
 
-/// Creates a customer without domains.
+/// Creates a customer without domains. A customer that a reseller creates belongs to that reseller.
 #[utoipa::path(
     post, path = "/customers", operation_id = "create_customer", tag = "customers",
     request_body = wire::NewCustomer,
@@ -98,7 +104,7 @@ async fn create(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewCustomer>,
 ) -> Result<(StatusCode, Json<wire::CustomerInfo>), ApiError> {
-    caller.require_operator(&api.directory())?;
+    caller.require_seller(&api.directory())?;
     let wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes } = input;
     let plan = Some(caller.plan(&api.directory(), &plan)?.id);
     let fields =
@@ -121,7 +127,7 @@ async fn change(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::CustomerUpdate>,
 ) -> Result<Json<wire::CustomerInfo>, ApiError> {
-    caller.require_operator(&api.directory())?;
+    caller.require_seller(&api.directory())?;
     let customer = caller.customer(&api.directory(), &name)?.id;
     let wire::CustomerUpdate { name, plan, extra_storage_bytes, extra_mailboxes, suspended } = input;
     let plan = plan.map(|plan| caller.plan(&api.directory(), &plan)).transpose()?.map(|plan| plan.id);
@@ -141,7 +147,7 @@ async fn delete(
     caller: Caller,
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    caller.require_operator(&api.directory())?;
+    caller.require_seller(&api.directory())?;
     let id = caller.customer(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::Customer(CustomerChange::Delete(id))).await?;
     Ok(Json(wire::Empty {}))

@@ -54,11 +54,13 @@ pub(crate) async fn check(
     if keys.iter().any(|key| key.state == DkimState::Pending) {
         keys = api.group.keyring.check(&name).await?.into_iter().map(|checked| checked.key).collect();
     }
-    let domain = caller.domain(&api.directory(), name.as_str())?.id;
-    api.group.certificates.check_own_hosts(domain).await?;
-    let setup = setup(&api, &name, keys);
+    let domain = caller.domain(&api.directory(), name.as_str())?;
+    api.group.certificates.check_own_hosts(domain.id).await?;
+    let (setup, began_ms) = (setup(&api, &name, keys), now_ms());
     let checked = estafette_domain_setup::check(&setup, &api.group.net).await;
-    api.findings.note_dns(&(name, setup.state), Some(&checked));
+    if name == domain.name {
+        crate::checks::dns::note(&api, &domain, began_ms, &checked).await;
+    }
     Ok(Json(checked))
 }
 
@@ -66,6 +68,14 @@ pub(crate) async fn check(
 pub(crate) async fn look_up(api: &DomainApi, name: &Domain) -> Result<wire::DomainDns, ApiError> {
     let setup = setup(api, name, api.group.keyring.keys(name).await?);
     Ok(estafette_domain_setup::check(&setup, &api.group.net).await)
+}
+
+/// Checks the records that mail needs, with the keys that exist. This takes few look-ups and no HTTPS.
+pub(crate) async fn look_up_required(api: &DomainApi, name: &Domain) -> wire::DomainDns {
+    let keys = api.directory().dkim_keys(name).to_vec();
+    let mut setup = setup(api, name, keys);
+    (setup.mx_keys, setup.own_hosts, setup.policy, setup.ports) = Default::default();
+    estafette_domain_setup::check(&setup, &api.group.net).await
 }
 
 /// Parses the name of a domain or domain alias that the caller manages.
@@ -108,7 +118,7 @@ fn mx_keys(api: &DomainApi, host: String) -> Option<MxKeys> {
 }
 
 /// The state of the domain that has `name`.
-pub(super) fn state(api: &Api, name: &Domain) -> DomainState {
+fn state(api: &Api, name: &Domain) -> DomainState {
     api.directory().domain_named(name).map(|domain| domain.state).unwrap_or_default()
 }
 

@@ -1,18 +1,21 @@
 //! Handlers for `/domains`, including domain aliases and the catch-all address.
 
 pub(crate) mod address_test;
+mod alias_files;
 pub(crate) mod aliases;
+pub(crate) mod branding;
 pub(crate) mod certificates;
+mod claims;
 pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;
+mod list_policy;
 pub(crate) mod migration;
 pub(crate) mod overcommit;
 pub(crate) mod plans;
 pub(crate) mod reports;
 pub(crate) mod service_mail;
 pub(crate) mod signing;
-pub(crate) mod warnings;
 
 use crate::accounts::{self, deleted};
 use crate::http::caller::Caller;
@@ -112,7 +115,7 @@ async fn new_administrator(
     new: wire::NewAdministrator,
     shard: ShardId,
 ) -> Result<(Administrator, NewPassword), ApiError> {
-    caller.may_give_role(new.role == wire::Role::Operator)?;
+    caller.may_give_role(new.role.is_provider())?;
     let local = extract::local_part("new_administrator.local", &new.local)?;
     if estafette_types::Address::parse(&new.local).is_ok_and(|address| address.domain != *domain) {
         return Err(estafette_directory::Refusal::OtherDomain.into());
@@ -148,10 +151,12 @@ pub(super) async fn create(
         caller.require_administrator(&directory)?;
         let plan_source = plan_source(&directory, caller, &input)?;
         if !matches!(plan_source, PlanSource::Subdomain { .. }) {
-            caller.require_operator(&directory)?;
+            caller.require_seller(&directory)?;
         }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
+    let state =
+        claims::first_state(&api, caller, &name, plan_source, input.state.unwrap_or_default()).await?;
     let onboarding = Onboarding::parse(input.onboarding)?;
     let existing = match (&input.administrator, plan_source) {
         (Some(account), _) => Some(caller.account(&api.directory(), account)?.id),
@@ -177,7 +182,8 @@ pub(super) async fn create(
         contact,
         default_quota_bytes: input.default_quota_bytes,
         administrator,
-        state: input.state.unwrap_or_default(),
+        state,
+        language: input.language,
     };
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
     let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
@@ -221,9 +227,11 @@ pub(super) async fn change(
             administrator: account.map(|account| account.id),
             state: input.state,
             force: input.force,
+            language: input.language,
         };
         (domain, change)
     };
+    claims::check_state(&api, caller, domain, change.state).await?;
     let hosts = [input.manager_host, input.imap_host, input.pop_host, input.smtp_host];
     let hosts = hosts::changes(&api, caller, domain, hosts)?;
     let address_book = input.address_book.filter(|on| *on != api.directory().has_address_book(domain));
@@ -316,6 +324,7 @@ fn catch_all(
     domain: DomainId,
     to: &str,
 ) -> Result<CatchAll, ApiError> {
+    let to = &crate::http::typed::name(directory, Some(domain), to);
     let alias = Address::parse(to).ok().and_then(|address| directory.alias_at(&address));
     let account = caller.account_for(directory, to, Right::Aliases);
     match (account, alias.filter(|alias| alias.domain == domain)) {

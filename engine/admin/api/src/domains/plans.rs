@@ -55,7 +55,9 @@ pub(crate) async fn list(
 ) -> Result<Json<wire::Page<wire::PlanInfo>>, ApiError> {
     let directory = api.directory();
     caller.require_administrator(&directory)?;
-    let plans = directory.plan_list().into_iter().map(|plan| visible(&directory, caller, plan));
+    let known =
+        directory.plan_list().into_iter().filter(|plan| caller.sees_plan(&directory, PlanId(plan.id)));
+    let plans = known.map(|plan| visible(&directory, caller, plan));
     PLANS.page(plans, &params).map(Json)
 }
 

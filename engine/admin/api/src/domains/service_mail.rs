@@ -1,5 +1,7 @@
 //! Handlers for `/service-mail`: the provider's sender, and the default language. For operators only.
+//! The sender is a part of the provider's branding.
 
+use super::branding::parsed;
 use crate::accounts::deleted;
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -8,8 +10,7 @@ use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::HostingChange;
-use estafette_types::{Address, DomainId};
+use estafette_directory::{BrandingChange, Change, HostingChange, ServiceMail};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -22,23 +23,11 @@ fn describe(api: &DomainApi) -> wire::ServiceMail {
     let signer = directory.closest_hosted(from.domain()).filter(|_| api.group.keyring.signs());
     wire::ServiceMail {
         address: directory.service_address().map(ToString::to_string),
-        name: settings.name.clone(),
+        name: directory.own_branding(None).and_then(|own| own.sender_name.clone()).unwrap_or_default(),
         language: settings.language,
         from: from.address,
         signed_by: signer.map(|(name, _)| name.to_string()),
     }
-}
-
-/// Parses an address that this server can sign for, and that needs no SMTPUTF8.
-fn sender(api: &Api, text: &str) -> Result<(Address, DomainId), ApiError> {
-    let address = extract::address("address", text.trim())?;
-    let domain = api.directory().domain_named(&address.domain).map(|domain| domain.id);
-    let Some(domain) = domain.filter(|_| address.local.as_str().is_ascii()) else {
-        let message =
-            "choose an ASCII address in a domain that is hosted here, so that the mail can be signed";
-        return Err(ApiError::invalid("address", "invalid-service-address", message));
-    };
-    Ok((address, domain))
 }
 
 /// Returns the sender and the default language of invitations, warnings and other service mail.
@@ -63,12 +52,16 @@ async fn change(
     JsonBody(input): JsonBody<wire::ServiceMailUpdate>,
 ) -> Result<Json<wire::ServiceMail>, ApiError> {
     caller.require_operator(&api.directory())?;
-    let mut settings = api.directory().service_mail().clone();
-    if let Some(address) = input.address {
-        settings.sender = address.map(|text| sender(&api, &text)).transpose()?;
+    let sender = BrandingChange {
+        sender: parsed(input.address, |text| extract::address("address", text))?,
+        sender_name: parsed(input.name.map(Some), |text| Ok(text.to_owned()))?,
+        ..BrandingChange::default()
+    };
+    if sender != BrandingChange::default() {
+        api.peers.change(caller.actor, caller.origin, Change::Branding(None, Box::new(sender))).await?;
     }
-    settings.name = input.name.map_or(settings.name, |name| name.trim().to_owned());
-    settings.language = input.language.unwrap_or(settings.language);
-    deleted::change(&api, caller, HostingChange::ServiceMail(settings)).await?;
+    if let Some(language) = input.language {
+        deleted::change(&api, caller, HostingChange::ServiceMail(ServiceMail { language })).await?;
+    }
     Ok(Json(describe(&api)))
 }

@@ -1,13 +1,14 @@
 //! The rules for what a caller may see.
 //!
 //! The control socket and operators see everything, domain administrators their domains and
-//! subdomains, delegates what their rights cover, and owners their own account. Only operators learn
+//! subdomains, resellers those of their customers, delegates what their rights cover, and owners their
+//! own account. Support sees as an operator does on the routes that are open to it. Only these two learn
 //! whether a name exists: all others get 403 where an operator would get 404.
 
 use super::authentication::Credential;
 use estafette_directory::{
     Account, AccountInfo, Actor, Alias, Change, Customer, CustomerRefusal, Destination, Directory,
-    HostedDomain, Origin, Permission, Plan, Refusal, Right, Role,
+    HostedDomain, Origin, Permission, Plan, PlanId, Refusal, Right, Role,
 };
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, Username};
@@ -21,6 +22,8 @@ pub(crate) struct Caller {
     #[n(0)] pub(crate) actor: Actor,
     #[n(1)] pub(crate) origin: Origin,
     #[n(2)] pub(crate) credential: Credential,
+    /// Whether a support account calls a route that is open to it. It then sees all customers.
+    #[n(3)] pub(crate) inspects: bool,
 }
 
 impl Caller {
@@ -39,8 +42,24 @@ impl Caller {
         }
     }
 
+    /// Whether the caller sees the whole server: it is an operator, or it [inspects](Caller::inspects).
     pub(crate) fn is_operator(self, directory: &Directory) -> bool {
-        self.role(directory) == Role::Operator && self.credential.reaches_all()
+        self.inspects || (self.role(directory) == Role::Operator && self.credential.reaches_all())
+    }
+
+    /// The caller's account, if it is a reseller whose credential reaches all its customers.
+    pub(crate) fn reseller(self, directory: &Directory) -> Option<AccountId> {
+        self.own().filter(|_| self.role(directory) == Role::Reseller && self.credential.reaches_all())
+    }
+
+    /// Requires somebody who creates customers: an operator or a reseller.
+    pub(crate) fn require_seller(self, directory: &Directory) -> Result<(), Refusal> {
+        if self.reseller(directory).is_some() { Ok(()) } else { self.require_operator(directory) }
+    }
+
+    /// The account whose rights limit what the caller sees in domains; `None` if there is no limit.
+    fn limited(self) -> Option<AccountId> {
+        self.own().filter(|_| !self.inspects)
     }
 
     pub(crate) fn require_operator(self, directory: &Directory) -> Result<(), Refusal> {
@@ -53,7 +72,7 @@ impl Caller {
 
     /// Requires an operator or the administrator of some domain.
     pub(crate) fn require_administrator(self, directory: &Directory) -> Result<(), Refusal> {
-        if self.own().is_none_or(|id| directory.is_administrator(id)) {
+        if self.limited().is_none_or(|id| directory.is_administrator(id)) {
             Ok(())
         } else {
             Err(Refusal::NotAllowed)
@@ -62,7 +81,7 @@ impl Caller {
 
     /// Requires an operator, or an administrator or delegate of some domain.
     pub(crate) fn require_staff(self, directory: &Directory) -> Result<(), Refusal> {
-        if self.own().is_none_or(|id| directory.is_staff(id)) { Ok(()) } else { Err(Refusal::NotAllowed) }
+        if self.limited().is_none_or(|id| directory.is_staff(id)) { Ok(()) } else { Err(Refusal::NotAllowed) }
     }
 
     /// Requires a right in some domain.
@@ -72,13 +91,13 @@ impl Caller {
     }
 
     pub(crate) fn administers(self, directory: &Directory, domain: DomainId) -> bool {
-        self.own()
+        self.limited()
             .is_none_or(|id| directory.administers(id, domain) && self.credential.reaches(directory, domain))
     }
 
     /// Whether the caller administers a domain, or is a delegate there with this right.
     pub(crate) fn has_right(self, directory: &Directory, domain: DomainId, right: Right) -> bool {
-        self.own().is_none_or(|id| {
+        self.limited().is_none_or(|id| {
             directory.has_right(id, domain, right) && self.credential.reaches(directory, domain)
         })
     }
@@ -92,7 +111,9 @@ impl Caller {
         let id = self.own().filter(|_| !self.is_operator(directory))?;
         let mut domains = match self.role(directory) {
             Role::Operator => directory.all_domains().map(|domain| domain.id).collect(),
-            Role::DomainAdministrator | Role::Owner => directory.domains_with(id, right),
+            Role::Reseller | Role::Support | Role::DomainAdministrator | Role::Owner => {
+                directory.domains_with(id, right)
+            }
         };
         domains.retain(|domain| self.credential.reaches(directory, *domain));
         Some(domains)
@@ -119,10 +140,14 @@ impl Caller {
 
     fn require_open(self, directory: &Directory, account: &Account, right: Right) -> Result<(), Refusal> {
         let Some(id) = self.own() else { return Ok(()) };
+        if self.inspects {
+            let is_open = id == account.id || !account.role.is_provider();
+            return if is_open { Ok(()) } else { Err(Refusal::NotAllowed) };
+        }
         // A token for one domain must not lead to an account with power elsewhere.
         let reaches = |domain| self.credential.reaches(directory, domain);
         let is_within = || {
-            account.role != Role::Operator
+            !account.role.is_provider()
                 && account.domain.is_some_and(reaches)
                 && directory.domains_with(account.id, None).into_iter().all(reaches)
         };
@@ -139,7 +164,7 @@ impl Caller {
 
     /// Whether the caller may see and end the sessions and login blocks of an account.
     pub(crate) fn manages(self, directory: &Directory, id: AccountId) -> bool {
-        self.is_operator(directory)
+        (self.is_operator(directory) && !self.inspects)
             || directory.account(id).is_some_and(|account| self.opens(directory, account, Right::Accounts))
     }
 
@@ -181,16 +206,24 @@ impl Caller {
         }
     }
 
-    /// Finds a plan by name.
-    pub(crate) fn plan(self, directory: &Directory, name: &str) -> Result<Plan, Refusal> {
-        self.require_administrator(directory)?;
-        directory.plan_named(name).cloned().ok_or(Refusal::UnknownPlan)
+    /// Whether the caller may know of a plan; see [`Directory::knows_plan`].
+    pub(crate) fn sees_plan(self, directory: &Directory, plan: PlanId) -> bool {
+        self.is_operator(directory) || self.own().is_none_or(|id| directory.knows_plan(id, plan))
     }
 
-    /// Whether the caller is an operator, or administers a domain of a customer other than a subdomain.
+    /// Finds a plan that the caller [sees](Caller::sees_plan), by its name.
+    pub(crate) fn plan(self, directory: &Directory, name: &str) -> Result<Plan, Refusal> {
+        self.require_administrator(directory)?;
+        let visible = directory.plan_named(name).filter(|plan| self.sees_plan(directory, plan.id));
+        visible.cloned().ok_or(Refusal::UnknownPlan)
+    }
+
+    /// Whether the caller is an operator or the customer's reseller, or administers one of its domains
+    /// other than a subdomain.
     pub(crate) fn sees_customer(self, directory: &Directory, customer: CustomerId) -> bool {
         let mut domains = directory.domains_of_customer(customer).filter_map(|id| directory.domain(id));
         self.is_operator(directory)
+            || self.reseller(directory).is_some_and(|id| directory.reseller_of(customer) == Some(id))
             || domains.any(|one| one.parent.is_none() && self.administers(directory, one.id))
     }
 
@@ -198,6 +231,19 @@ impl Caller {
     pub(crate) fn customer(self, directory: &Directory, name: &str) -> Result<Customer, Refusal> {
         let visible = directory.customer_named(name).filter(|one| self.sees_customer(directory, one.id));
         visible.cloned().ok_or_else(|| self.absent(directory, Refusal::Customer(CustomerRefusal::Unknown)))
+    }
+
+    /// Finds a customer whose own settings the caller may change; see
+    /// [`Directory::administers_customer`]. A token for one domain never may.
+    pub(crate) fn administered_customer(
+        self,
+        directory: &Directory,
+        name: &str,
+    ) -> Result<Customer, Refusal> {
+        let customer = self.customer(directory, name)?;
+        let administers =
+            |id| self.credential.reaches_all() && directory.administers_customer(id, customer.id);
+        if self.own().is_none_or(administers) { Ok(customer) } else { Err(Refusal::NotAllowed) }
     }
 
     fn find_domain(

@@ -5,11 +5,12 @@ use crate::http::caller::Caller;
 use crate::{Api, ApiError};
 use axum::Router;
 use axum::body::HttpBody;
-use axum::extract::Request;
+use axum::extract::{Request, State};
 use axum::middleware;
 use axum::response::{Redirect, Response};
 use axum::routing::any;
 use estafette_dav_server::{Dav, ROOT, User};
+use estafette_directory::Feature;
 use std::sync::Arc;
 
 /// Whether a path is one of DAV's.
@@ -19,7 +20,9 @@ pub(crate) fn owns(path: &str) -> bool {
 
 pub(crate) fn routes(api: &Api, dav: &Arc<Dav>) -> Router<Api> {
     let dav = Arc::clone(dav);
-    let handler = any(move |caller: Caller, request: Request| serve(Arc::clone(&dav), caller, request));
+    let handler = any(move |State(api): State<Api>, caller: Caller, request: Request| {
+        serve(Arc::clone(&dav), api, caller, request)
+    });
     // RFC 6764 §5. With 307, clients repeat the method and the body.
     let redirect = any(async || Redirect::temporary(ROOT));
     Router::new()
@@ -33,9 +36,13 @@ pub(crate) fn routes(api: &Api, dav: &Arc<Dav>) -> Router<Api> {
         .route("/.well-known/carddav/", redirect)
 }
 
-async fn serve(dav: Arc<Dav>, caller: Caller, request: Request) -> Result<Response, ApiError> {
+async fn serve(dav: Arc<Dav>, api: Api, caller: Caller, request: Request) -> Result<Response, ApiError> {
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
+    // The contacts and the calendar of the webmail use DAV too.
+    if caller.session().is_none() || !api.directory().permissions(account).webmail {
+        api.directory().permit_feature(account, Feature::Dav)?;
+    }
     let user = User { account, client: caller.client(), is_read_only: verified.is_read_only() };
     let login = verified.clone();
     let response = dav.serve(user, Box::new(move || verified.confirm().is_ok()), request).await;

@@ -310,6 +310,7 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         Refusal::NotAllowed | Refusal::Denied(Denial::Closed | Denial::Imposed | Denial::NotPermitted(_)) => {
             StatusCode::FORBIDDEN
         }
+        Refusal::Feature(_) => StatusCode::FORBIDDEN,
         Refusal::UnknownAddress { .. } => StatusCode::NOT_FOUND,
         refusal if refusal.is_unknown() => StatusCode::NOT_FOUND,
         Refusal::NameTaken { .. }
@@ -320,7 +321,9 @@ fn refusal_status(refusal: &Refusal) -> StatusCode {
         | Refusal::LastOperator
         | Refusal::Erased
         | Refusal::Customer(_)
+        | Refusal::Role(_)
         | Refusal::Migration(_)
+        | Refusal::Ldap(_)
         | Refusal::DkimKeyActive { .. }
         | Refusal::DkimKeyPending { .. }
         | Refusal::DefaultAddress { .. }

@@ -14,7 +14,7 @@ use axum::http::request::Parts;
 use estafette_api_types as wire;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_directory::{Destination, Directory, PAGE_MAX, Refusal};
-use estafette_types::{Address, LocalPart};
+use estafette_types::{Address, DomainId, LocalPart};
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -128,10 +128,13 @@ pub(crate) fn local_part(field: &'static str, text: &str) -> Result<LocalPart, A
     })
 }
 
+/// Parses the destinations of a list. A bare local part means an address of `domain`.
 pub(crate) fn destinations(
     directory: &Directory,
     caller: Caller,
+    domain: Option<DomainId>,
     texts: &[String],
 ) -> Result<Vec<Destination>, Refusal> {
-    texts.iter().map(|text| caller.destination(directory, text)).collect()
+    let names = texts.iter().flat_map(|text| super::typed::names(directory, domain, text));
+    names.map(|name| caller.destination(directory, &name)).collect()
 }

@@ -14,7 +14,7 @@ use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use estafette_directory::{AccountHome, Directory};
+use estafette_directory::{AccountHome, Directory, Feature};
 use estafette_jmap_server::{EVENTS_PATH, Jmap, Login, PATH_PREFIX, SESSION_PATH, User};
 use estafette_node::admission::{Pool, Shares};
 use estafette_types::AccountId;
@@ -90,13 +90,17 @@ async fn serve(
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
     require_moved(&api.directory(), account)?;
+    let feature = if caller.session().is_some() { Feature::Webmail } else { Feature::Jmap };
+    let owner = api.clone();
+    let permit_feature = move || owner.directory().permit_feature(account, feature);
+    permit_feature()?;
     // Behind a proxy that terminates TLS. A false header misleads only the client that sends it.
     let is_forwarded = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
     let credential = verified.fingerprint(account);
     let login = Login {
         user: User { account, client: caller.client(), is_read_only: verified.is_read_only(), credential },
         is_secure: api.listener == ListenerKind::Internet || is_forwarded,
-        is_valid: Arc::new(move || verified.confirm().is_ok()),
+        is_valid: Arc::new(move || verified.confirm().is_ok() && permit_feature().is_ok()),
     };
     if api.listener == ListenerKind::Internet || !request.uri().path().starts_with(EVENTS_PATH) {
         return Ok(jmap.serve(login, request).await);

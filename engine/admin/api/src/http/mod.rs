@@ -18,4 +18,5 @@ pub(crate) mod public;
 pub(crate) mod socket;
 pub(crate) mod startup;
 pub(crate) mod subresource;
+pub(crate) mod typed;
 pub(crate) mod write_timeout;

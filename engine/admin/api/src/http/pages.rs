@@ -1,5 +1,6 @@
 //! Answers the requests that no route has matched.
 
+use crate::domains::branding;
 use crate::{Api, ApiError, ListenerKind};
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, Uri};
@@ -17,7 +18,13 @@ pub(crate) async fn serve(
         ListenerKind::Network | ListenerKind::Internet if method == "PROPFIND" && uri.path() == "/" => {
             Some(Redirect::temporary(estafette_dav_server::ROOT).into_response())
         }
-        ListenerKind::Network | ListenerKind::Internet => estafette_web::page(&method, &uri, &headers),
+        ListenerKind::Network | ListenerKind::Internet => {
+            let is_read = method == Method::GET || method == Method::HEAD;
+            let is_branding = is_read && uri.path().starts_with(estafette_web::BRANDING_PATH);
+            let logo = is_branding.then(|| branding::logo(&api.directory(), uri.path())).flatten();
+            let look = || branding::look_of_request(&api, &headers);
+            logo.or_else(|| estafette_web::page(&method, &uri, &headers, &look))
+        }
         ListenerKind::LocalSocket | ListenerKind::OtherNode => None,
     }
     .ok_or(ApiError::NoSuchPath)

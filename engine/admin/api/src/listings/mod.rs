@@ -4,6 +4,7 @@
 //! then read from the directory, and the activity of accounts from their shards.
 
 mod index;
+mod suggestions;
 
 pub use index::{Listings, refresh_listings};
 
@@ -55,6 +56,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(list_domains))
         .routes(routes!(usage))
         .routes(routes!(search))
+        .merge(suggestions::routes())
 }
 
 /// Translates a request for the index. A cursor without a sort key is written as the plain ID.

@@ -18,7 +18,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create))
 }
 
-const OPERATORS: ShortList<wire::AccountInfo> = ShortList {
+pub(super) const OPERATORS: ShortList<wire::AccountInfo> = ShortList {
     id: |account| account.id.into(),
     text: |account| {
         let addresses = account.addresses.iter().map(|address| address.address.as_str());

@@ -61,16 +61,22 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
         })
         .collect();
     domains.sort_by(|a, b| a.name.cmp(&b.name));
+    let own =
+        directory.administered_domains(id).into_iter().filter_map(|id| directory.customer_of_domain(id));
+    let customers: std::collections::BTreeSet<_> = own.chain(directory.customers_of_reseller(id)).collect();
+    let customers = customers.into_iter().filter(|customer| directory.administers_customer(id, *customer));
     wire::Access {
+        customers: customers.filter_map(|id| Some(directory.customer(id)?.name.clone())).collect(),
         username: account.username.to_string(),
         address: address(directory, account),
         role: match account.role {
-            Role::Operator => wire::Role::Operator,
+            Role::Operator | Role::Reseller | Role::Support => account.role,
             _ if directory.is_administrator(id) => wire::Role::DomainAdministrator,
             _ => wire::Role::Owner,
         },
         domains,
         permissions: directory.permissions(id),
+        sign_in_method: None,
         on_old_server: directory.account_home(account) != estafette_directory::AccountHome::Here,
     }
 }
@@ -83,7 +89,8 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
 async fn own_access(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Access>, ApiError> {
     let directory = api.directory();
     let account = caller.own().and_then(|id| directory.account(id)).ok_or(Refusal::UnknownAccount)?;
-    Ok(Json(access(&directory, account)))
+    let sign_in_method = caller.method().map(crate::login::sign_in::method_name);
+    Ok(Json(wire::Access { sign_in_method, ..access(&directory, account) }))
 }
 
 /// Returns what an account may do.
@@ -117,7 +124,12 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
         switches: Vec::new(),
         aliases: None,
     });
+    let ceiling = directory.permission_ceiling(scope);
+    let imposed = Permission::ALL.into_iter().filter(|permission| !permission.is_in(ceiling));
+    let not_in_plan = directory.plan_at(scope).into_iter().flat_map(|plan| &plan.disabled_features);
     Json(wire::PermissionSettings {
+        not_in_plan: not_in_plan.copied().collect(),
+        imposed: imposed.map(|permission| permission.name().to_owned()).collect(),
         own: wire::PermissionChoices {
             manager: switch(Permission::Manager),
             change_password: switch(Permission::ChangePassword),
@@ -126,10 +138,17 @@ fn settings(api: &Api, caller: Caller, scope: PermissionScope) -> Json<wire::Per
             change_filter: switch(Permission::ChangeFilter),
             choose_alias_names: switch(Permission::ChooseAliasNames),
             aliases: own.aliases,
+            imap: switch(Permission::Imap),
+            pop3: switch(Permission::Pop3),
+            submission: switch(Permission::Submission),
+            webmail: switch(Permission::Webmail),
+            jmap: switch(Permission::Jmap),
+            dav: switch(Permission::Dav),
+            managesieve: switch(Permission::ManageSieve),
         },
         inherited: directory.inherited_permissions(scope),
         effective,
-        unrestricted: unrestricted && effective.forward_outside,
+        unrestricted,
         editable: caller.require_permission(&directory, &change).is_ok(),
     })
 }
@@ -152,6 +171,13 @@ async fn change_permissions(
         (Permission::SwitchServices, input.switch_services),
         (Permission::ChangeFilter, input.change_filter),
         (Permission::ChooseAliasNames, input.choose_alias_names),
+        (Permission::Imap, input.imap),
+        (Permission::Pop3, input.pop3),
+        (Permission::Submission, input.submission),
+        (Permission::Webmail, input.webmail),
+        (Permission::Jmap, input.jmap),
+        (Permission::Dav, input.dav),
+        (Permission::ManageSieve, input.managesieve),
     ];
     let switches =
         switches.into_iter().filter_map(|(permission, value)| Some((permission, value?))).collect();

@@ -98,6 +98,7 @@ fn options_change(input: &wire::FilterPolicyUpdate) -> Result<FilterOptionsChang
         junk_days: days.map(|days| days.map(|days| u16::try_from(days).unwrap_or(u16::MAX))),
         quota_warning_percent: percent.map(|share| share.map(|share| u8::try_from(share).unwrap_or(u8::MAX))),
         allowlist_on_release: input.allowlist_on_release,
+        quarantine_digest: input.quarantine_digest,
         reject_dmarc: input.reject_dmarc,
         reject_tenths: input.reject_threshold.map(tenths).transpose()?,
         ignore_inherited_allowlists: input.ignore_inherited_allowlists,

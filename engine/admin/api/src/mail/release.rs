@@ -79,6 +79,16 @@ fn find(api: &MailApi, name: &str) -> Option<(u64, Challenge)> {
     Some((arrival_ms, Challenge { secret: secret.into(), ..challenge.clone() }))
 }
 
+/// The brand of the recipient's customer, or that of the host name if the message is gone.
+fn look_for(api: &Api, found: Option<&(u64, Challenge)>, headers: &HeaderMap) -> estafette_web::Look {
+    let directory = api.directory();
+    let customer = match found {
+        Some((_, challenge)) => directory.customer_of_account(AccountId(challenge.account)),
+        None => crate::domains::branding::customer_of_host(&directory, headers),
+    };
+    crate::domains::branding::look(&directory, customer)
+}
+
 /// Returns the HTML page on which a sender releases a quarantined message.
 #[utoipa::path(
     get, path = "/release/{challenge}", operation_id = "show_release_page", tag = "quarantine",
@@ -96,8 +106,12 @@ pub(crate) async fn show(
     headers: HeaderMap,
 ) -> Response {
     let texts = Texts::for_request(&uri, &headers);
-    find(&api, &name)
-        .map_or_else(|| texts.outcome(Outcome::Gone), |(_, challenge)| texts.challenge(&challenge, false))
+    let found = find(&api, &name);
+    let look = look_for(&api, found.as_ref(), &headers);
+    match found {
+        Some((_, challenge)) => texts.challenge(&look, &challenge, false),
+        None => texts.outcome(&look, Outcome::Gone),
+    }
 }
 
 /// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
@@ -119,16 +133,18 @@ pub(crate) async fn release(
     Form(answer): Form<wire::ReleaseForm>,
 ) -> Response {
     let texts = Texts::for_request(&uri, &headers);
-    let Some((arrival_ms, challenge)) = find(&api, &name) else { return texts.outcome(Outcome::Gone) };
+    let found = find(&api, &name);
+    let look = look_for(&api, found.as_ref(), &headers);
+    let Some((arrival_ms, challenge)) = found else { return texts.outcome(&look, Outcome::Gone) };
     let period = now_ms() / PERIOD_MS;
     if !api.attempts.may_try(&challenge.id, period) {
         tracing::info!(queue_id = challenge.trace, "too many attempts at a CAPTCHA");
-        return texts.outcome(Outcome::TooManyAttempts);
+        return texts.outcome(&look, Outcome::TooManyAttempts);
     }
     let given: String = answer.captcha.to_lowercase().split_whitespace().collect();
     if ![period, period.saturating_sub(1)].iter().any(|period| solution(&challenge, *period) == given) {
         tracing::info!(queue_id = challenge.trace, "wrong solution of a CAPTCHA");
-        return texts.challenge(&challenge, true);
+        return texts.challenge(&look, &challenge, true);
     }
     let delivered = match remote_location(&api, AccountId(challenge.account)) {
         // The backend node verifies the solution again and renders the page.
@@ -139,11 +155,11 @@ pub(crate) async fn release(
         None => deliver(&api, arrival_ms, &challenge).await,
     };
     match delivered {
-        Ok(()) => texts.outcome(Outcome::Delivered),
-        Err(ApiError::UnknownMessage) => texts.outcome(Outcome::Gone),
+        Ok(()) => texts.outcome(&look, Outcome::Delivered),
+        Err(ApiError::UnknownMessage) => texts.outcome(&look, Outcome::Gone),
         Err(failure) => {
             tracing::warn!(queue_id = challenge.trace, %failure, "cannot release a quarantined message for its sender");
-            texts.outcome(Outcome::Unavailable)
+            texts.outcome(&look, Outcome::Unavailable)
         }
     }
 }
@@ -194,7 +210,7 @@ async fn render_media(
     kind: &'static str,
     make: impl FnOnce(String) -> Option<Vec<u8>> + Send + 'static,
 ) -> Response {
-    let gone = || Texts::ENGLISH.outcome(Outcome::Gone);
+    let gone = || Texts::ENGLISH.outcome(&estafette_web::Look::default(), Outcome::Gone);
     let Some((_, challenge)) = find(api, name) else { return gone() };
     let permit = api.captcha_rendering.acquire(Claimant::SERVER).await;
     let solution = solution(&challenge, now_ms() / PERIOD_MS);

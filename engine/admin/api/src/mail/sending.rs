@@ -51,6 +51,7 @@ fn shared_limits(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
 
 fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::SendingLimit> {
     let (own, shared) = (own_limits(api, subject), shared_limits(api, subject));
+    let of_plan = subject.plan_rates(&api.directory());
     let describe = |(limit, default): (SendingLimit, u64)| {
         // No domain can exceed the server's size limit.
         let most = if limit == SendingLimit::MessageSize { default } else { UNLIMITED };
@@ -59,6 +60,7 @@ fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::Sen
         let source = match (effective < ceiling, own.operator.contains_key(&limit)) {
             (true, _) => "administrator",
             (false, true) => "operator",
+            (false, false) if limit.in_plan(of_plan).is_some() => "plan",
             (false, false) => "default",
         };
         let lower = shared.iter().filter(|(of, allowed)| *of == limit && *allowed < effective);

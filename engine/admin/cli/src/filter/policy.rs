@@ -68,6 +68,9 @@ pub struct PolicyArguments {
     /// Allowlist a sender who releases a quarantined message: true, false or inherit
     #[arg(long, value_name = "BOOL")]
     allowlist_on_release: Option<String>,
+    /// Send the owner a daily list of the newly quarantined messages: true, false or inherit
+    #[arg(long, value_name = "BOOL")]
+    quarantine_digest: Option<String>,
     /// Ignore the senders on the allowlists of the domain and the server
     #[arg(long, value_name = "BOOL")]
     ignore_inherited_allowlists: Option<bool>,
@@ -76,7 +79,7 @@ pub struct PolicyArguments {
     checks: bool,
 }
 
-const FIELDS: [Column<wire::FilterPolicy>; 17] = [
+const FIELDS: [Column<wire::FilterPolicy>; 18] = [
     ("mode", |v| from(v.effective.mode.as_str(), v.effective.sources.mode)),
     ("threshold", |v| from(format!("{:.1}", v.effective.threshold), v.effective.sources.threshold)),
     ("reject threshold", |v| match v.effective.reject_threshold {
@@ -94,6 +97,7 @@ const FIELDS: [Column<wire::FilterPolicy>; 17] = [
     ("allowlist on release", |v| {
         from(v.effective.allowlist_on_release, v.effective.sources.allowlist_on_release)
     }),
+    ("quarantine digest", |v| from(v.effective.quarantine_digest, v.effective.sources.quarantine_digest)),
     ("stages", |v| optional(serde_json::to_string(&v.stages).ok())),
     ("allowlist", |v| joined(&v.allow)),
     ("denylist", |v| joined(&v.deny)),
@@ -187,6 +191,11 @@ impl PolicyArguments {
                 self.allowlist_on_release.as_deref(),
                 |text| text.parse().ok(),
                 "--allowlist-on-release must be true, false",
+            )?,
+            quarantine_digest: setting(
+                self.quarantine_digest.as_deref(),
+                |text| text.parse().ok(),
+                "--quarantine-digest must be true, false",
             )?,
             ignore_inherited_allowlists: self.ignore_inherited_allowlists,
         })

@@ -225,7 +225,8 @@ impl TableArguments {
             session.change(Method::PATCH, &format!("/aliases/{}", escape(&address)), &update)?;
             return Ok(format!("set the alias to {list}"));
         }
-        let alias = wire::NewAlias { address, destinations: to, options: wire::AliasOptions::default() };
+        let (options, allowed_senders) = (wire::AliasOptions::default(), Vec::new());
+        let alias = wire::NewAlias { address, destinations: to, options, allowed_senders };
         session.change(Method::POST, "/aliases", &alias)?;
         Ok(format!("create an alias to {list}"))
     }

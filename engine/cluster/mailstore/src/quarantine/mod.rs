@@ -251,6 +251,17 @@ impl MailStore {
         Gathered { value: counts.collect(), unreachable }
     }
 
+    /// Returns the quarantines that are not empty in a shard of this node, in no particular order.
+    ///
+    /// # Errors
+    /// If this node lacks the shard, the shard has no quorum, or the store fails.
+    #[crate::boxed]
+    pub async fn shard_quarantine_counts(&self, shard: ShardId) -> Result<Vec<QuarantineCount>, Error> {
+        self.shards.read_barrier(shard).await?;
+        let (store, index) = (self.store.clone(), std::sync::Arc::clone(&self.quarantines));
+        crate::session::blocking(move || index.counts(&store, shard)).await
+    }
+
     /// Lists the first `limit` messages beyond the cursor in the quarantines of `accounts`. Each
     /// account comes with a time that none of its messages exceeds, in ms since 1970.
     #[crate::boxed]

@@ -61,7 +61,9 @@ impl ChangeLimits {
             if directory.account(account).is_some_and(|own| own.role == Role::Operator) {
                 return Ok(());
             }
-            if may_be_refused(&command.change) && !directory.is_staff(account) {
+            // A refusal would drop the record of what support has opened.
+            let is_support = directory.account(account).is_some_and(|own| own.role == Role::Support);
+            if may_be_refused(&command.change) && !is_support && !directory.is_staff(account) {
                 return if self.refused.admit(account) { Ok(()) } else { Err(Error::TooManyChanges) };
             }
             Claimant::account(&directory, account)

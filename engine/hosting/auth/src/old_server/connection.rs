@@ -39,7 +39,7 @@ pub struct OldSession {
 
 /// This node's access to old servers.
 pub(crate) struct Dialer {
-    pub(super) net: Net,
+    pub(crate) net: Net,
     pub(super) hostname: Arc<str>,
 }
 

@@ -191,7 +191,7 @@ impl Authenticator {
             let password = Zeroizing::new(String::from_utf8_lossy(&password).into_owned());
             let master = master.map(|master| master.name.clone());
             target.login = OldLogin { name: directory.old_login(&account), master, password };
-        } else if directory.has_second_factor(account.id)
+        } else if Proof::Password.revocation(&directory, account.id).is_some()
             || (!target.server.by_operator && directory.outranks_its_domain(&account))
         {
             return Route::Here;

@@ -108,6 +108,7 @@ fn label(outcome: &Outcome) -> &'static str {
         Outcome::Accepted(_) => "success",
         Outcome::InvalidCredentials => "wrong",
         Outcome::Disabled => "disabled",
+        Outcome::ServiceDisabled => "service disabled",
         Outcome::NotAuthorized => "not authorized",
         Outcome::RateLimited => "rate limited",
         Outcome::NotMoved => "not moved",

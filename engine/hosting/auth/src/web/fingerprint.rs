@@ -26,6 +26,8 @@ pub enum CredentialId<'a> {
     Token(&'a [u8; 32]),
     /// The web session with this ID.
     Session(u64),
+    /// The access tokens of the account's provider, under this [`Directory::openid_stamp`].
+    OpenId(u64),
 }
 
 /// Identifies a credential of an account without revealing it.
@@ -45,10 +47,14 @@ impl SignIns {
             hasher.update(&number.to_be_bytes());
         }
         match of {
+            CredentialId::Password(verified) if directory.ldap_link(verified).is_some() => {
+                hasher.update(b"l").update(&verified.password_ms.to_be_bytes())
+            }
             CredentialId::Password(verified) => {
                 hasher.update(b"p").update(verified.password_hash.as_ref()?.identity().as_bytes())
             }
             CredentialId::AppPassword(id) => hasher.update(b"a").update(&id.to_be_bytes()),
+            CredentialId::OpenId(stamp) => hasher.update(b"o").update(&stamp.to_be_bytes()),
             CredentialId::Token(hash) => hasher.update(b"t").update(hash),
             CredentialId::Session(id) => hasher.update(b"s").update(&id.to_be_bytes()),
         };
@@ -73,11 +79,17 @@ impl SignIns {
         let has_password = Proof::Password.revocation(&directory, id).is_none();
         let mut all = Vec::from_iter(has_password.then_some(CredentialId::Password(account)));
         all.extend(directory.app_passwords(id).iter().map(|one| CredentialId::AppPassword(one.id)));
+        let is_accepted = |stamp: &u64| Proof::OpenId(*stamp).revocation(&directory, id).is_none();
+        all.extend(directory.openid_stamp(id).filter(is_accepted).map(CredentialId::OpenId));
         let tokens = directory.sign_in(id).into_iter().flat_map(|record| &record.tokens);
         let tokens = tokens.filter(|token| token.expires_ms.is_none_or(|time_ms| now_ms() < time_ms));
         all.extend(tokens.map(|token| CredentialId::Token(&token.hash)));
         let sessions = sessions.iter().filter(|one| one.account == id && one.stage == Stage::SignedIn);
         all.extend(sessions.filter(|one| one.is_valid(&directory)).map(|one| CredentialId::Session(one.id)));
+        let permitted = directory.permissions(id);
+        all.retain(
+            |of| if matches!(of, CredentialId::Session(_)) { permitted.webmail } else { permitted.jmap },
+        );
         all.into_iter().filter_map(|of| self.digest(&directory, account, of)).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Format fixtures of the commands and rows of web sessions.
 
-use super::machine::{Command, Stage, Tables, WebSession, WebSessionMachine};
+use super::machine::{Command, Method, Stage, Tables, WebSession, WebSessionMachine};
 use estafette_fixture as fixture;
 use estafette_mailbox::{SignIn, SignInAttempt, SignInProtocol, SignInResult};
 use estafette_raft::Machine;
@@ -24,6 +24,7 @@ fn open(number: u8, stage: Stage, replaces: Option<u8>) -> Command {
         idle_ms: 70_000,
         expires_ms: 80_000,
         confirmed_ms: Some(7),
+        method: Method::Passkey(2),
     };
     Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
 }

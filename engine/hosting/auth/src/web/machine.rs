@@ -45,13 +45,29 @@ pub enum Stage {
     #[n(2)] SignedIn,
 }
 
+/// The credential that opened a session.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
+pub enum Method {
+    /// The account's password, or that of its shared sign-in.
+    #[default]
+    #[n(0)] Password,
+    /// The passkey with this ID.
+    #[n(1)] Passkey(#[n(0)] u32),
+    /// An identity provider.
+    #[n(2)] OpenId,
+    /// A sign-in link. Somebody else may hold it, so the session opens no mail.
+    #[n(3)] Link,
+}
+
 /// A web session. Times are in milliseconds since the Unix epoch.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct WebSession {
     /// A number that names the session in public, and outlives its tokens.
     #[n(0)] pub id: u64,
-    /// The account whose password, or whose shared sign-in, opened the session.
+    /// The account whose credential, or whose shared sign-in, opened the session.
     #[n(1)] pub home: AccountId,
     /// The account as which the session acts: `home`, or an account that `home` links to.
     #[n(2)] pub account: AccountId,
@@ -79,6 +95,8 @@ pub struct WebSession {
     #[n(13)] pub expires_ms: u64,
     /// The time at which the password or a code was last given again, if it was.
     #[n(14)] pub confirmed_ms: Option<u64>,
+    /// The credential of `home` that opened the session.
+    #[n(15)] pub method: Method,
 }
 
 impl WebSession {
@@ -307,6 +325,7 @@ mod tests {
             idle_ms: 100,
             expires_ms: 250,
             confirmed_ms: None,
+            method: Method::Password,
         };
         Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
     }

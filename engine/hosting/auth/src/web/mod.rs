@@ -10,7 +10,7 @@ mod machine;
 
 pub use fingerprint::{CredentialId, Fingerprint};
 pub use machine::{
-    SESSIONS_PER_ACCOUNT_MAX, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
+    Method, SESSIONS_PER_ACCOUNT_MAX, Stage, TokenHash, WebSession, WebSessionMachine, WebSessionView,
 };
 
 use crate::Authenticator;
@@ -44,9 +44,15 @@ impl WebSession {
     /// be valid, because an account may not log in or the link is gone.
     pub fn current_stamp(&self, directory: &Directory) -> Option<[u8; 16]> {
         let mut hasher = blake3::Hasher::new();
+        hasher.update(&self.credential_stamp(directory)?.to_be_bytes());
         for id in [self.home, self.account] {
             let account = directory.account(id).filter(|account| directory.block(account).is_none())?;
-            hasher.update(account.password_hash.as_ref()?.identity().as_bytes());
+            if directory.requires_openid(account) && (id != self.home || self.method != Method::OpenId) {
+                return None;
+            }
+            if let Some(hash) = &account.password_hash {
+                hasher.update(hash.identity().as_bytes());
+            }
             for epoch in directory.session_epochs(account) {
                 hasher.update(&epoch.to_be_bytes());
             }
@@ -58,6 +64,22 @@ impl WebSession {
             hasher.update(directory.sign_in(self.home)?.shared_password.as_ref()?.as_str().as_bytes());
         }
         hasher.finalize().as_bytes().first_chunk().copied()
+    }
+
+    /// The state of the credential that opened the session; `None` if it no longer admits the account.
+    fn credential_stamp(&self, directory: &Directory) -> Option<u64> {
+        let home = directory.account(self.home)?;
+        match self.method {
+            Method::Password => {
+                (home.password_hash.is_some() || directory.is_ldap_account(home.id)).then_some(0)
+            }
+            Method::Passkey(id) => {
+                Some(directory.passkeys(home.id).iter().find(|key| key.id == id)?.created_ms)
+            }
+            Method::OpenId => directory.openid_stamp(home.id),
+            // A promotion ends the session, because the link was made for an account with less power.
+            Method::Link => (!home.role.is_provider()).then(|| directory.standing(home) as u64),
+        }
     }
 
     /// Whether the session has neither expired nor lost its credentials.

@@ -120,6 +120,8 @@ pub struct ClientHosts {
     pub smtp: String,
     /// The name for HTTPS.
     pub web: String,
+    /// The name of the service in the domain's branding, if it has one.
+    pub service_name: Option<String>,
 }
 
 /// The public names of the server, in lower-case ASCII without a final dot. The methods that read
@@ -228,7 +230,8 @@ impl Public {
             let own = domain.and_then(|domain| directory.working_host(domain, service));
             own.map_or_else(|| self.hostname.clone(), |own| own.name.to_ascii())
         });
-        ClientHosts { imap, pop, smtp, web }
+        let brand = directory.branding(domain.and_then(|domain| directory.customer_of_domain(domain)));
+        ClientHosts { imap, pop, smtp, web, service_name: brand.name.map(str::to_owned) }
     }
 
     /// The host names for a domain or domain alias; `None` if it is not hosted.

@@ -8,7 +8,7 @@
 use super::{Accepted, Acceptor, Incoming, Place, Problem};
 use crate::forwarding::Protected;
 use crate::plan::Plan;
-use estafette_directory::{MailboxTarget, Targets, Via};
+use estafette_directory::{MailboxTarget, Poster, Targets, Via};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, ForwardPath};
 use futures_util::future::BoxFuture;
@@ -57,6 +57,8 @@ pub struct Reception<'a> {
     pub filter: Option<&'a dyn MailboxFilter>,
     /// Whether a login, SPF or DKIM vouches for the envelope sender, so that a DSN is no backscatter.
     pub is_sender_authenticated: bool,
+    /// Whether the envelope sender is also the authenticated author, and so can be an allowed sender.
+    pub is_sender_proven: bool,
     /// The remote addresses for which earlier variants of the message were queued.
     pub queued: &'a [crate::forwarding::Queued],
     /// The accounts whose old servers get an earlier variant.
@@ -64,6 +66,13 @@ pub struct Reception<'a> {
 }
 
 impl Reception<'_> {
+    /// The sender that aliases and groups judge. Mail that the server writes in response to a stranger's
+    /// message has none, because the stranger can choose its recipient and a part of its text.
+    pub(crate) fn poster<'a>(&self, incoming: &'a Incoming) -> Poster<'a> {
+        let account = incoming.submitter.or(incoming.reports_to);
+        Poster::new(account, &incoming.envelope.reverse_path, self.is_sender_proven)
+    }
+
     /// Decides on the mailboxes that were added to the plan since the last call.
     pub(crate) async fn filter_mailboxes(&self, body: &NewBlob, plan: &mut Plan) {
         let Some(filter) = self.filter else { return };

@@ -4,7 +4,7 @@
 
 use super::quota::is_postmaster;
 use super::{Acceptor, Problem};
-use estafette_directory::{Directory, Resolution, Targets};
+use estafette_directory::{Directory, Poster, Resolution, Targets};
 use estafette_types::{AccountId, Address, Domain, ForwardPath, ReversePath};
 use futures_util::future::BoxFuture;
 
@@ -45,6 +45,11 @@ impl Route {
     /// Returns whether the recipient is unknown here, and goes to the old server.
     pub fn is_relayed(&self) -> bool {
         self.targets.as_ref().is_ok_and(|targets| targets.is_relayed)
+    }
+
+    /// Returns whether the recipient leads through an alias or a group that limits its senders.
+    pub fn is_restricted(&self) -> bool {
+        self.targets.as_ref().is_ok_and(|targets| targets.restricted.is_some())
     }
 
     /// Returns whether the recipient goes to the old server, provided that it exists there.
@@ -94,6 +99,23 @@ impl Acceptor {
             None if is_postmaster(path) => self.resolve_from(Start::Here, path, false),
             None => Route { targets: Err(Problem::Unverified), ..route },
         }
+    }
+
+    /// Reduces a route to the targets that `poster` may reach, or to [`Problem::Restricted`]. The result
+    /// can be reduced again for another view of the sender.
+    pub fn for_poster(&self, route: Route, poster: Poster<'_>) -> Route {
+        if !route.is_restricted() {
+            return route;
+        }
+        let targets = route.targets.and_then(|targets| {
+            let resolution = self.directory().read().for_poster(Resolution::Deliver(targets), poster);
+            match resolution {
+                Resolution::Deliver(targets) => self.limit_forwards(targets),
+                Resolution::Suspended => Err(Problem::Suspended),
+                _ => Err(Problem::Restricted),
+            }
+        });
+        Route { targets, ..route }
     }
 
     /// Returns whether `path` is an SRS address and `sender` cannot be that of a bounce.

@@ -13,6 +13,29 @@ quota-warning-body =
     This page shows what takes up the space:
     { $url }
 
+digest-subject = New messages in your quarantine
+digest-body =
+    These messages for { $address } were put in quarantine during the last
+    day. Their senders and subjects come from strangers, and may be forged.
+
+    { $messages }
+
+    You can read, release or delete them here:
+    { $url }
+
+    Messages that you do not release are deleted automatically. You can switch
+    this digest off in the spam settings of your account.
+digest-entry =
+    Sender: { $sender }
+    Subject: { $subject }
+    Reason: { $reason ->
+        [virus] virus or blocked file
+        [denylist] blocked sender
+        [clawback] bulk mail
+       *[spam] spam
+    }
+digest-more = Further messages are not listed here.
+
 forward-kept-subject = Mail could not be forwarded
 forward-kept-body =
     This message could not be forwarded, and goes to your inbox instead:
@@ -170,6 +193,11 @@ security-app-password = An app password was created.
 security-app-password-revoked = One or more app passwords were revoked.
 security-token = An API token was created.
 security-token-revoked = One or more API tokens were revoked.
+security-passkey = A passkey was added.
+security-passkey-removed = One or more passkeys were removed.
+security-sign-in-link = A link was created that signs in to this account once. It opens no mail.
+security-binding = An identity at the single sign-on provider can now sign in to this account.
+security-invitation = A link was created with which the password can be set.
 security-shared-sign-in = The password of the shared sign-in was set or removed.
 security-link = Another account can now switch to this one.
 security-forward = A forward or a copy of incoming mail was set up.

@@ -14,6 +14,29 @@ quota-warning-body =
     Cette page montre ce qui occupe la place :
     { $url }
 
+digest-subject = Nouveaux messages dans votre quarantaine
+digest-body =
+    Ces messages pour { $address } ont été mis en quarantaine depuis un jour.
+    Leurs expéditeurs et leurs objets viennent d’inconnus, et peuvent être faux.
+
+    { $messages }
+
+    Vous pouvez les lire, les libérer ou les supprimer ici :
+    { $url }
+
+    Les messages non libérés sont supprimés automatiquement. Vous pouvez
+    désactiver ce résumé dans les réglages antispam de votre compte.
+digest-entry =
+    Expéditeur : { $sender }
+    Objet : { $subject }
+    Motif : { $reason ->
+        [virus] virus ou fichier bloqué
+        [denylist] expéditeur bloqué
+        [clawback] envoi en masse
+       *[spam] spam
+    }
+digest-more = D’autres messages ne figurent pas dans cette liste.
+
 forward-kept-subject = Du courrier n’a pas pu être transféré
 forward-kept-body =
     Ce message n’a pas pu être transféré, et va dans votre boîte de réception :
@@ -177,6 +200,11 @@ security-app-password = Un mot de passe d’application a été créé.
 security-app-password-revoked = Un ou plusieurs mots de passe d’application ont été révoqués.
 security-token = Un jeton d’API a été créé.
 security-token-revoked = Un ou plusieurs jetons d’API ont été révoqués.
+security-passkey = Une clé d’accès a été ajoutée.
+security-passkey-removed = Une ou plusieurs clés d’accès ont été supprimées.
+security-sign-in-link = Un lien permettant de se connecter une fois à ce compte a été créé. Il n’ouvre pas le courrier.
+security-binding = Une identité du fournisseur d’authentification unique peut désormais se connecter à ce compte.
+security-invitation = Un lien permettant de définir le mot de passe a été créé.
 security-shared-sign-in = Le mot de passe de la connexion commune a été défini ou supprimé.
 security-link = Un autre compte peut désormais basculer vers celui-ci.
 security-forward = Un transfert ou une copie du courrier reçu a été mis en place.

@@ -49,7 +49,8 @@ pub fn english(id: &str, variables: &[(&str, &str)]) -> String {
 /// Returns the language that an account prefers, or else that of the domain, or else the server's.
 pub fn language(directory: &Directory, account: Option<AccountId>, domain: Option<DomainId>) -> Language {
     let preferred = account.and_then(|account| directory.preferences(account).language);
-    let chosen = preferred.or_else(|| directory.domain_sending(domain?).language);
+    let of = |domain: DomainId| directory.domain_sending(domain).language;
+    let chosen = preferred.or_else(|| of(domain?)).or_else(|| of(directory.domain(domain?)?.parent?));
     chosen.unwrap_or(directory.service_mail().language)
 }
 

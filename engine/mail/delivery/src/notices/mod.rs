@@ -10,12 +10,15 @@
 //! - A customer's text leaves under the provider's address only for the provider's own help desk.
 //! - A notice without an author is never held, and may exceed the quota by 1 MiB.
 
+mod digest;
 mod hold;
 mod quota;
+mod quota_events;
 mod security;
 mod text;
 mod undelivered;
 
+pub use digest::{DIGEST_ENTRIES_MAX, DigestEntry};
 pub(crate) use undelivered::Daily;
 
 use crate::generated::{ServiceSender, language};
@@ -66,6 +69,7 @@ pub struct Notifier {
     https_port: u16,
     /// The accounts whose storage use is due for a check.
     received: parking_lot::Mutex<std::collections::HashSet<AccountId>>,
+    quota_events: quota_events::QuotaEvents,
 }
 
 impl Notifier {
@@ -77,6 +81,7 @@ impl Notifier {
             hostname: hostname.to_owned(),
             https_port: https_port.unwrap_or(HTTPS_PORT),
             received: parking_lot::Mutex::default(),
+            quota_events: quota_events::QuotaEvents::new(),
         })
     }
 
@@ -138,18 +143,19 @@ impl Notifier {
     /// Returns the sender of a notice, and whether the notice may be forwarded. An account's text that
     /// could leave the server is sent in the name of that account's domain, or else is removed.
     fn attribute(&self, directory: &Directory, author: Author, notice: &mut Notice) -> (ServiceSender, bool) {
+        let sender = self.sender(directory).for_reader(directory, notice.about);
         let (Author::Account(writer), Some(reader)) = (author, notice.about) else {
-            return (self.sender(directory), true);
+            return (sender, true);
         };
         if stays_here(directory, reader, &notice.to) {
-            return (self.sender(directory), false);
+            return (sender, false);
         }
         let domain = directory.account(writer).and_then(|account| directory.domain(account.domain?));
         if let Some(domain) = domain.filter(|domain| domain.state == DomainState::Live) {
             return (ServiceSender::postmaster(&domain.name.to_ascii()), true);
         }
         notice.template = WITHOUT_TEXT;
-        (self.sender(directory), true)
+        (sender, true)
     }
 
     /// Mailboxes and the queue ignore a notice whose `id` they know.
@@ -167,6 +173,15 @@ impl Notifier {
         incoming.may_forward = may_forward;
         match self.acceptor.accept(incoming).await.problem() {
             Some(problem) if problem.is_transient() => Err(Error::Deferred),
+            // A group that limits its senders must still learn what concerns itself.
+            Some(crate::Problem::Restricted) => {
+                let holder = self.mail.directory().read().account_at(&notice.to).map(|account| account.id);
+                let Some(group) = holder.filter(|_| holder == notice.about) else {
+                    return Err(Error::Rejected(notice.to));
+                };
+                let seed = id.to_string();
+                self.store_in_inbox(group, &notice, language, &seed).await.map_err(|_| Error::Deferred)
+            }
             Some(_) => Err(Error::Rejected(notice.to)),
             None => {
                 tracing::info!(queue_id = %id, template = notice.template, "notice sent");

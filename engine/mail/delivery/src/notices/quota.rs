@@ -41,18 +41,28 @@ impl Notifier {
     async fn check_quotas(self: Arc<Self>, asked: &mut HashMap<AccountId, Instant>) -> JobResult {
         asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
         let received = std::mem::take(&mut *self.received.lock());
-        let due = received.into_iter().filter(|account| !asked.contains_key(account));
-        let (accounts, limits): (Vec<AccountRef>, Vec<(u64, u64)>) =
-            due.filter_map(|account| Some((self.mail.account_ref(account)?, self.limits(account)?))).unzip();
+        let (mut accounts, mut purposes) = (Vec::new(), Vec::new());
+        for account in &received | &self.quota_events.take_waiting() {
+            let may_warn = received.contains(&account) && !asked.contains_key(&account);
+            let limits = if may_warn { self.limits(account) } else { None };
+            let is_reported = self.mail.directory().read().reports_quota(account);
+            if let Some(at) = self.mail.account_ref(account).filter(|_| limits.is_some() || is_reported) {
+                accounts.push(at);
+                purposes.push((limits, is_reported));
+            }
+        }
         let usage = self.mail.usage(&accounts).await;
-        let mut result = Ok(Done);
-        for ((at, (threshold, quota)), usage) in accounts.into_iter().zip(limits).zip(usage) {
-            let Some((used, _)) = usage.filter(|(used, _)| *used >= threshold) else { continue };
+        let (mut result, mut reported): (JobResult, _) = (Ok(Done), Vec::new());
+        for ((at, (limits, is_reported)), usage) in accounts.into_iter().zip(purposes).zip(usage) {
+            let Some((used, _)) = usage else { continue };
+            reported.extend(is_reported.then_some((at.account, used)));
+            let Some((_, quota)) = limits.filter(|(threshold, _)| used >= *threshold) else { continue };
             match self.warn(at, used, quota).await {
                 Ok(()) => _ = asked.insert(at.account, Instant::now()),
                 Err(error) => result = Err(format!("cannot warn account {}: {error}", at.account).into()),
             }
         }
+        self.report_levels(reported).await?;
         result
     }
 

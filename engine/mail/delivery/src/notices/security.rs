@@ -135,7 +135,10 @@ impl Notifier {
         let Some(at) = self.mail.account_ref(account) else { return Ok(()) };
         let mut name = [0; 16];
         blake3::Hasher::new().update(seed.as_bytes()).finalize_xof().fill(&mut name);
-        let from = self.sender(&self.mail.directory().read());
+        let from = {
+            let directory = self.mail.directory().read();
+            self.sender(&directory).for_reader(&directory, Some(account))
+        };
         let (_, pieces) = text::compose(notice, language, &from, EntryId(name));
         let blob = NewBlob::of(pieces);
         let message = NewMessage::of(&blob, Flags::default(), None).map_err(|error| error.to_string())?;

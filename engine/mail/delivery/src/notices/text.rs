@@ -15,7 +15,7 @@ pub(crate) fn compose(notice: &Notice, language: Language, from: &ServiceSender,
     let body: String = part("body").lines().flat_map(|line| [line.trim_end(), "\r\n"]).collect();
     from.compose(&id.to_string(), now_ms(), language, &part("subject"))
         .address("To", "", &header_address(&notice.to))
-        .with_envelope(ForwardPath::Address(notice.to.clone()), Part::text(&body))
+        .with_envelope(ForwardPath::Address(notice.to.clone()), Part::text(&(body + &from.signature())))
 }
 
 #[cfg(test)]

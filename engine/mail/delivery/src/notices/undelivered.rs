@@ -69,6 +69,7 @@ impl Acceptor {
         let notice = Notice { to, about, domain, template, values };
         let language = language(&directory, about, domain);
         let from = ServiceSender::of(&directory, &self.hostname().unwrap_or(&notice.to.domain).to_ascii());
+        let from = from.for_reader(&directory, about);
         Some(NewBlob::of(text::compose(&notice, language, &from, id).1))
     }
 }

@@ -15,7 +15,7 @@ use crate::edits::{self, Version};
 use crate::log::party_of;
 use crate::loops::Forwarded;
 use crate::plan::Plan;
-use estafette_directory::{Destination, Resolution, Services, Targets, UserRules, Via};
+use estafette_directory::{Destination, Poster, Resolution, Services, Targets, UserRules, Via};
 use estafette_mailbox::Target;
 use estafette_queue::{AutoReply, FileTarget, LocalAction};
 use estafette_sieve::{Notification, Rejection};
@@ -59,6 +59,7 @@ impl Acceptor {
         let mut evaluation = Evaluation {
             acceptor: self,
             filter: reception.filter,
+            poster: reception.poster(incoming),
             incoming,
             forwarded,
             message: &message,
@@ -110,6 +111,8 @@ impl Acceptor {
 struct Evaluation<'a> {
     acceptor: &'a Acceptor,
     filter: Option<&'a dyn MailboxFilter>,
+    /// The original sender, whom the lists behind a redirect judge.
+    poster: Poster<'a>,
     incoming: &'a Incoming,
     forwarded: &'a Forwarded,
     message: &'a Message<'a>,
@@ -244,7 +247,7 @@ impl Evaluation<'_> {
         let directory = self.acceptor.directory().read();
         directory.account(by).filter(|account| directory.may_forward_to(account, to))?;
         let address = directory.destination_address(to)?;
-        match directory.resolve_redirect(&address) {
+        match directory.for_poster(directory.resolve_redirect(&address), self.poster) {
             Resolution::Deliver(targets) => Some((address, targets)),
             Resolution::NotLocal | Resolution::OldServer => Some((address, Targets::default())),
             _ => None,

@@ -184,6 +184,7 @@ impl Job<'_> {
         if let Some(mail) = dsn::compose(&inputs, &returned) {
             let incoming = Incoming::generated(inputs.name(), self.key.shard, Author::Nobody, mail)
                 .caused_by(entry.message);
+            let incoming = Incoming { reports_to: entry.submitter, ..incoming };
             match self.context.acceptor.accept(incoming).await.problem() {
                 Some(problem) if problem.is_transient() && !self.is_stale(entry) => {
                     return Err(Error::Dsn(problem));

@@ -130,6 +130,7 @@ impl Node {
             default_quota_bytes: None,
             administrator: Administrator::New(account("admin", 1)),
             state: estafette_directory::DomainState::Live,
+            language: None,
         };
         let Reply::Domain { id, .. } = self.change(Change::CreateDomain(domain)).await else { panic!() };
         for (name, shard) in [("a", 1), ("b", 2), ("c", 1)] {
@@ -200,6 +201,7 @@ impl Node {
             ]),
             submitter: submitted.then(|| self.account("a").0),
             place: Place::Inbox,
+            reports_to: None,
             may_auto_reply: true,
             may_forward: true,
             part: 0,

@@ -294,7 +294,7 @@ impl Dav {
         let mut recipients = BTreeMap::<AccountId, Vec<&String>>::new();
         for to in &open {
             person
-                .colleagues_at(to)
+                .recipients_at(to)
                 .into_iter()
                 .for_each(|account| recipients.entry(account).or_default().push(to));
         }

@@ -6,7 +6,7 @@
 
 use crate::Dav;
 use crate::context::Context;
-use estafette_directory::{Directory, SenderPattern};
+use estafette_directory::{Directory, Poster, SenderPattern};
 use estafette_mailbox::ObjectKind;
 use estafette_mailstore::MailStore;
 use estafette_types::{AccountId, Address};
@@ -66,8 +66,18 @@ impl Person<'_> {
 
     /// The other colleagues that an address reaches. A group of another customer reaches none.
     pub(crate) fn colleagues_at(self, address: &str) -> Vec<AccountId> {
+        self.colleagues_for(address, None)
+    }
+
+    /// Those of them that the account's mail reaches, if aliases or groups limit their senders.
+    pub(crate) fn recipients_at(self, address: &str) -> Vec<AccountId> {
+        self.colleagues_for(address, Some(Poster { account: Some(self.account), address: None }))
+    }
+
+    fn colleagues_for(self, address: &str, poster: Option<Poster<'_>>) -> Vec<AccountId> {
         let directory = self.mail.directory().read();
-        let members = Address::parse(address).ok().and_then(|address| directory.members(&address));
+        let members =
+            Address::parse(address).ok().and_then(|address| directory.members_for(&address, poster));
         let mut accounts = members.unwrap_or_default().0;
         accounts.retain(|other| *other != self.account && are_colleagues(&directory, self.account, *other));
         accounts
@@ -108,7 +118,8 @@ impl Context {
         let added = added.into_iter().filter(|address| directory.may_send_as(id, address));
         let renamed = domain.former_names.iter().rev().flat_map(|(name, _)| at(name.clone()));
         let renamed = renamed.filter(|address| directory.owns(id, address)).take(FORMER_ADDRESSES_MAX);
-        let own = at(domain.name.clone()).chain(directory.own_aliases(id).take(ALIASES_MAX));
+        let aliases = directory.own_aliases(id).chain(directory.addresses_as_member(id));
+        let own = at(domain.name.clone()).chain(aliases.take(ALIASES_MAX));
         let mut seen = BTreeSet::new();
         let all = own.chain(granted).chain(added).chain(renamed).map(|address| address.to_string());
         all.filter(|address| seen.insert(address.to_lowercase())).collect()

@@ -45,6 +45,7 @@ impl ImapService {
             Outcome::NotAuthorized => Refusal::Authorization,
             Outcome::InvalidCredentials => Refusal::Credentials,
             Outcome::Disabled => Refusal::Disabled,
+            Outcome::ServiceDisabled => Refusal::ServiceDisabled,
             Outcome::RateLimited => Refusal::TooMany,
             Outcome::Unavailable | Outcome::NotMoved => return Ok(Response::Failed(Failure::Unavailable)),
         };

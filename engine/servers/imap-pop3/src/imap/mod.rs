@@ -21,7 +21,7 @@ pub(crate) use shared::GuestAcceptor;
 
 use crate::ImapPop3;
 use bytes::Bytes;
-use estafette_auth::{Purpose, ScramOutcome, SessionLogin};
+use estafette_auth::{Purpose, SaslOutcome, SessionLogin};
 use estafette_imap::codec::order::Order;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
@@ -53,6 +53,7 @@ impl Protocol for ImapProtocol {
     fn open(&self, peer: Peer) -> (Session, ImapService) {
         let mut session = Session::new(Arc::clone(&self.config));
         session.hide_scram(self.imap_pop3.auth.hides_scram(None));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(None));
         (session, self.service(peer, None))
     }
 
@@ -138,11 +139,12 @@ impl Service<Session> for ImapService {
 
     fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
         session.hide_scram(self.imap_pop3.auth.hides_scram(name));
+        session.offer_bearer(self.imap_pop3.auth.offers_bearer(name));
     }
 
     fn request_kind(request: &Request) -> usize {
         match request {
-            Request::Authenticate { .. } | Request::Scram(_) => 0,
+            Request::Authenticate { .. } | Request::Sasl(_) => 0,
             Request::Mailboxes { .. } => 1,
             Request::Create { .. } => 2,
             Request::Delete { .. } => 3,
@@ -177,10 +179,13 @@ impl Service<Session> for ImapService {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await
             }
-            (Request::Scram(step), _) => {
-                match self.imap_pop3.auth.login_scram(&mut self.login, self.name, &self.peer, step).await {
-                    ScramOutcome::Challenge(challenge) => Ok(Response::Challenge(challenge)),
-                    ScramOutcome::Done(outcome) => Box::pin(self.complete_login(outcome)).await,
+            (Request::Sasl(step), _) => {
+                match self.imap_pop3.auth.login_sasl(&mut self.login, self.name, &self.peer, step).await {
+                    SaslOutcome::Challenge(challenge) => Ok(Response::Challenge(challenge)),
+                    SaslOutcome::Password(name, password) => {
+                        Box::pin(self.login("", &name, password.0.as_bytes())).await
+                    }
+                    SaslOutcome::Done(outcome) => Box::pin(self.complete_login(outcome)).await,
                 }
             }
             (Request::Unauthenticate, session) => {

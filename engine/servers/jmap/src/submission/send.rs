@@ -94,9 +94,13 @@ pub(crate) fn set_error(rejected: &Rejected, context: &Context) -> Error {
     }
 }
 
-/// The SMTP reply that keeps the message of `sender` from leaving the account, if the sender is a guest.
+/// The SMTP reply that keeps the message of `sender` from leaving the account.
 fn obstacle(context: &Context, sender: AccountId) -> Result<Option<&'static str>, Error> {
     let account = context.at.account;
+    let may_send = |id| context.mail().directory().read().permissions(id).submission;
+    if !may_send(account) || !may_send(sender) {
+        return Ok(Some("550 5.7.1 Sending is disabled for this account"));
+    }
     if sender == account {
         return Ok(None);
     }
@@ -279,7 +283,16 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
     let date = estafette_jmap::date::utc(record.send_ms);
     let text =
         |id| translate(language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
-    let from = context.jmap.inbound.get().notifier.sender(&context.jmap.mail.directory().read());
+    let from = {
+        let directory = context.jmap.mail.directory().read();
+        context
+            .jmap
+            .inbound
+            .get()
+            .notifier
+            .sender(&directory)
+            .for_reader(&directory, Some(context.at.account))
+    };
     let pieces = from
         .compose(
             &format!("{:032x}", u128::from_be_bytes(queue_id)),

@@ -228,7 +228,9 @@ impl Directory {
     /// mailbox. A hold on that account suspends the right.
     pub(crate) fn posts_as(&self, user: AccountId, address: &Address) -> bool {
         let may_post = |owner: AccountId| {
-            self.rights_on(owner, &Shared::Mail, user).has(Rights::POST) && !self.is_sending_stopped(owner)
+            self.rights_on(owner, &Shared::Mail, user).has(Rights::POST)
+                && !self.is_sending_stopped(owner)
+                && self.permissions(owner).submission
         };
         self.owners(address).into_iter().any(|owner| owner != user && may_post(owner))
     }

@@ -108,10 +108,17 @@ pub(crate) fn translate_grants(grants: &mut Grants, ids: &dyn IdMap) -> bool {
 
 impl Directory {
     /// Whether an account may use an address in MAIL FROM and in From: it owns the address (see
-    /// [`Directory::owners`]), has a grant for it, or has the right `p` on the whole mailbox of its owner.
-    /// No grant covers a suspended domain.
+    /// [`Directory::owners`]), has a grant for it, or has the right `p` on the whole mailbox of its owner,
+    /// or is a member of its alias or group, which allows that. No grant covers a suspended domain, and
+    /// only an operator's grant of all addresses covers an [unproven](Directory::is_unproven) one.
     pub fn may_send_as(&self, account: AccountId, address: &Address) -> bool {
-        self.is_granted(account, address) || self.owns(account, address) || self.posts_as(account, address)
+        if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven(domain)) {
+            return self.send_as.get(&account).is_some_and(|grants| grants.contains_key(&SenderPattern::Any));
+        }
+        self.is_granted(account, address)
+            || self.owns(account, address)
+            || self.posts_as(account, address)
+            || self.sends_as_member(account, address)
     }
 
     /// The aliases that name an account as a destination and that it owns, oldest first. An alias

@@ -2,11 +2,10 @@
 
 use super::{Customer, CustomerChange, CustomerFields, CustomerRefusal};
 use crate::command::{Actor, Reply};
-use crate::decide::limits::check_usage;
+use crate::decide::limits::check_fits;
 use crate::decide::{Draft, Write, check_text};
 use crate::model::{Account, HostedDomain, PlanId};
 use crate::refusal::Refusal;
-use crate::store::indexes::Usage;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_types::{AccountId, CustomerId, Domain, DomainId};
@@ -95,7 +94,10 @@ impl Draft<'_> {
         new.plan = fields.plan.unwrap_or(new.plan);
         new.extra_storage_bytes = fields.extra_storage_bytes.unwrap_or(new.extra_storage_bytes);
         new.extra_mailboxes = fields.extra_mailboxes.unwrap_or(new.extra_mailboxes);
-        new.suspended = fields.suspended.unwrap_or(new.suspended);
+        if let Some(suspended) = fields.suspended {
+            self.track_suspension(new.id, Owner::Customer(new.id), new.suspended, suspended)?;
+            new.suspended = suspended;
+        }
         let plan = directory.need_plan(&new)?;
         let may_shrink = |old: &Customer| {
             new.plan != old.plan
@@ -103,8 +105,7 @@ impl Draft<'_> {
                 || new.extra_mailboxes < old.extra_mailboxes
         };
         if old.is_some_and(may_shrink) {
-            let nothing = Usage::default();
-            check_usage(&new.limits(plan), nothing, nothing, directory.customer_usage(&new))?;
+            check_fits(&new.limits(plan), directory.customer_usage(&new))?;
         }
         if new.suspended && old.is_some_and(|old| !old.suspended) {
             self.suspend(&directory.domains_of_customer(new.id).collect())?;

@@ -46,7 +46,7 @@ pub struct Customer {
     #[n(10)] pub pool: Option<String>,
 }
 
-/// The argument of [`crate::Change::Customer`]. Only operators may make these changes.
+/// The argument of [`crate::Change::Customer`]. Only operators and resellers may make these changes.
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]

@@ -46,6 +46,16 @@ pub(crate) fn check_usage(
     }
 }
 
+/// Checks that the new limits of a customer cover all that it uses.
+pub(crate) fn check_fits(plan: &PlanFields, usage: Usage) -> Result<(), Refusal> {
+    check_usage(plan, Usage::default(), Usage::default(), usage).map_err(|refusal| match refusal {
+        Refusal::PlanLimit { limit, allowed, asked, .. } => {
+            Refusal::PlanTooSmall { limit, allowed, used: asked, domains: usage.domains }
+        }
+        other => other,
+    })
+}
+
 impl Draft<'_> {
     /// Checks that the plan of a domain's customer allows it to replace `before` with `after`.
     pub(crate) fn check_growth(&self, domain: DomainId, before: Usage, after: Usage) -> Result<(), Refusal> {

@@ -64,6 +64,9 @@ impl View {
     /// which readers see a part of them. So a command that keeps an object writes its new record before
     /// it removes the old one.
     pub(crate) fn apply(&self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
+        if let Some(parts) = command.parts() {
+            return apply_each(parts, |part| self.apply(at, part, rows));
+        }
         let decided = self.read().decide_all(at, command);
         let (mut writes, conclusion) = match decided {
             Ok(decided) => decided,
@@ -112,6 +115,18 @@ impl View {
     }
 }
 
+/// Applies the parts of a batch, each of which sees the effects of the earlier ones.
+fn apply_each(
+    parts: impl Iterator<Item = (u32, Command)>,
+    mut apply: impl FnMut(&Command) -> Result<Applied, Error>,
+) -> Result<Applied, Error> {
+    let mut refused = Vec::new();
+    for (position, part) in parts {
+        refused.extend(apply(&part)?.is_err().then_some(position));
+    }
+    Ok(Ok(Reply::Refused(refused)))
+}
+
 /// The pending writes of a command.
 pub(crate) struct Draft<'a> {
     pub(crate) directory: &'a Directory,
@@ -119,6 +134,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) actor: String,
     /// Whether the actor has the permissions of an operator.
     pub(crate) by_operator: bool,
+    /// The actor, if it is a reseller.
+    pub(crate) reseller: Option<AccountId>,
     /// Whether the actor has presented an API token.
     pub(crate) by_token: bool,
     pub(crate) counters: Counters,
@@ -142,6 +159,9 @@ impl Directory {
     /// If a row cannot be written. Memory and rows may then differ, so the directory
     /// must be loaded again.
     pub fn apply(&mut self, at: &At, command: &Command, rows: &mut impl Rows) -> Result<Applied, Error> {
+        if let Some(parts) = command.parts() {
+            return apply_each(parts, |part| self.apply(at, part, rows));
+        }
         let (writes, conclusion) = match self.decide_all(at, command) {
             Ok(decided) => decided,
             Err(refusal) => return Ok(Err(refusal)),
@@ -152,7 +172,8 @@ impl Directory {
     }
 
     pub(crate) fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
-        let (Draft { counters, writes, audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
+        let (Draft { counters, writes, mut audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
+        audit.events.extend(self.events_of(&writes));
         let names = self.name_changes(&writes);
         Ok((writes, Conclusion { counters, names, actor, audit, reply }))
     }
@@ -203,7 +224,8 @@ impl Directory {
         if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
-        if command.change.is_webmail_preference() {
+        let is_progress = matches!(&command.change, Change::Webhook(change) if change.is_bookkeeping());
+        if is_progress || command.change.is_webmail_preference() {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {
@@ -219,6 +241,7 @@ impl Directory {
             object: audit.object,
             domain: audit.domain,
             fields: audit.fields,
+            events: self.with_resellers(audit.events),
         };
         counters.audit = counters.audit.saturating_add(1);
         let (key, value) = audit_row(&entry);
@@ -263,17 +286,34 @@ impl Directory {
         }
         let audit = self.audit_draft(&command.change);
         let by_operator = match command.actor {
+            _ if matches!(&command.change, Change::Ldap(_, change) if change.is_of_sync()) => false,
             Actor::System | Actor::Console => true,
             Actor::Account(_) if matches!(command.origin, Origin::DomainToken(_)) => false,
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
         };
+        let reseller = match command.actor {
+            Actor::Account(id) => self.allowance(id).map(|_| id),
+            Actor::System | Actor::Console => None,
+        };
         let (counters, writes) = (self.counters, Vec::new());
         let by_token = matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
-        let mut draft =
-            Draft { directory: self, time_ms, actor, by_operator, by_token, counters, writes, audit };
+        let mut draft = Draft {
+            directory: self,
+            time_ms,
+            actor,
+            by_operator,
+            reseller,
+            by_token,
+            counters,
+            writes,
+            audit,
+        };
         draft.check_forward_outside(&command.change)?;
         let reply = draft.change(&command.change)?;
+        draft.track_roles(&command.change)?;
+        draft.check_member_senders(command)?;
         draft.track_restrictions(command)?;
+        draft.follow_ldap(&command.change)?;
         draft.track_redirects(&command.change);
         draft.check_last_administrator(command.actor)?;
         draft.end_powers();
@@ -286,6 +326,7 @@ impl Directory {
         draft.track_administrators(command);
         draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);
+        draft.end_openid_bindings(&command.change);
         draft.announce(command);
         draft.keep_identities();
         draft.check_token(&command.change)?;
@@ -356,7 +397,11 @@ impl Draft<'_> {
             Change::Hosting(change) => self.change_hosting(change),
             Change::Permissions(change) => self.change_access(change),
             Change::Customer(change) => self.change_customer(change),
+            Change::Role(change) => self.change_role(change),
             Change::Migration(change) => self.change_migration(change),
+            Change::Webhook(change) => self.change_webhook(change),
+            Change::Ldap(customer, change) => self.change_ldap(*customer, change),
+            Change::OpenId(change) => self.change_openid(change),
             Change::Erasure(subject, step) => self.change_erasure(*subject, step),
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
@@ -392,6 +437,7 @@ impl Draft<'_> {
                 self.change_alias(*alias, destinations, *options)
             }
             Change::DeleteAlias { alias } => self.delete_alias(*alias),
+            Change::List(change) => self.change_list(change),
             Change::SetCatchAll { domain, to } => self.set_catch_all(*domain, *to),
             Change::Dkim { name, change } => self.change_dkim(name, change),
             Change::Srs(change) => self.change_srs(change),
@@ -440,6 +486,7 @@ impl Draft<'_> {
                 self.confirm_mailing(*account, *since_ms, *end)
             }
             Change::SetCustomerPool(customer, pool) => self.set_customer_pool(*customer, pool.as_deref()),
+            Change::Branding(customer, change) => self.change_branding(*customer, change),
             Change::ReleaseSending { account } => self.release_sending(*account),
             Change::ImapImport { account, change } => self.change_imap_import(*account, change),
             Change::RenameDomain { domain, name } => self.rename_domain(*domain, name),
@@ -521,11 +568,13 @@ pub(crate) fn at(local: &LocalPart, domain: &HostedDomain) -> String {
 }
 
 impl Directory {
-    /// Whether an account can take an address: no account has it, nor an alias without local delivery.
+    /// Whether an account can take an address: no account has it, nor an alias without local delivery,
+    /// nor one whose members send from it.
     pub(crate) fn is_free(&self, entry: &DomainEntry, local: &LocalPart) -> bool {
         let holder = self.holder_in(entry, local);
         let alias = holder.alias.and_then(|id| self.alias(id));
-        holder.account.is_none() && alias.is_none_or(|alias| alias.options.deliver_locally)
+        holder.account.is_none()
+            && alias.is_none_or(|alias| alias.options.deliver_locally && !alias.options.members_send_as)
     }
 
     pub(crate) fn holder_in(&self, entry: &DomainEntry, local: &LocalPart) -> LocalPartEntry {

@@ -7,6 +7,7 @@
 //! - A binding to an alias outlives the alias. It is then dead, and never passes to a later holder.
 //! - A binding to a default alias passes to an account that takes the address while the alias exists.
 
+mod arriving;
 pub(crate) mod follow;
 pub(crate) mod names;
 pub(crate) mod recovery;
@@ -80,7 +81,7 @@ impl Directory {
         let Actor::Account(actor) = actor else { return true };
         let customer = self.customer_of_account(id);
         self.account(actor).is_some_and(|account| account.role == Role::Operator)
-            || self.customer_of_account(actor) == customer
+            || (customer.is_some() && self.customer_of_account(actor) == customer)
             || self.domains_with(actor, None).into_iter().any(|id| self.customer_of_domain(id) == customer)
     }
 

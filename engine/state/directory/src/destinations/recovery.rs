@@ -22,8 +22,12 @@ impl Directory {
         (is_colleague && self.recovery_holders(&present) == all.recovery_holders).then_some(present)
     }
 
-    /// The account or alias that takes an address, and the accounts that such an alias lists.
+    /// The account or alias that takes an address, and the accounts that such an alias lists. An unproven
+    /// domain has none: by claiming a name, a reseller could otherwise end everybody's addresses there.
     pub(crate) fn recovery_holders(&self, address: &Address) -> Vec<Node> {
+        if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven(domain)) {
+            return Vec::new();
+        }
         let overlay = Overlay::saving(self);
         let Some(node) = overlay.node_at(address) else { return Vec::new() };
         let listed = overlay.listed_accounts(node).into_iter().flatten().map(Node::Account);

@@ -3,4 +3,5 @@
 pub(crate) mod certificates;
 pub(crate) mod decide;
 pub(crate) mod dkim;
+pub(crate) mod prefix;
 pub(crate) mod srs;

@@ -182,6 +182,11 @@ impl ErasedNames {
         for text in values.chain([&mut entry.object]) {
             *text = self.without_names(text);
         }
+        for event in &mut entry.events {
+            for (name, is_erased) in event.names_mut(|owner| self.members.contains(&owner)) {
+                *name = if is_erased { ERASED.to_owned() } else { self.without_names(name) };
+            }
+        }
         entry
     }
 

@@ -6,6 +6,7 @@
 //! - Records that are keyed by its ID stay in place until it is purged. IDs are never reused, so
 //!   they affect nobody else.
 
+pub(crate) mod branding;
 pub(crate) mod decide;
 mod deleted;
 mod hosts;

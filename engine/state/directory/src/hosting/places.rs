@@ -20,6 +20,7 @@ impl Place {
     pub(crate) fn holder(&self) -> Owner {
         match self {
             Place::Alias { alias, .. } => Owner::Domain(alias.domain),
+            Place::AllowedSender { holder, .. } => *holder,
             Place::CatchAll { domain, .. }
             | Place::Administrator { domain }
             | Place::Delegate { domain, .. } => Owner::Domain(*domain),
@@ -41,6 +42,7 @@ impl References for Place {
         match self {
             Place::Alias { alias, .. } => alias.id.translate(ids) && alias.domain.translate(ids),
             Place::CatchAll { domain, to } => domain.translate(ids) && to.translate(ids),
+            Place::AllowedSender { list, holder } => list.translate(ids) && holder.translate(ids),
             Place::Administrator { domain } | Place::Delegate { domain, .. } => domain.translate(ids),
             Place::SendAs { holder, grant, .. } => {
                 holder.translate(ids) && required(&mut grant.domain, ids) && required(&mut grant.binding, ids)
@@ -96,6 +98,14 @@ pub(crate) fn places_in(record: &Record, goes: &impl Fn(AccountId) -> bool) -> F
             }
             None => Vec::new(),
         },
+        Record::AllowedSenders(list, ref all) => {
+            Vec::from_iter(all.entries.iter().filter_map(|sender| match *sender {
+                crate::AllowedSender::Account(id) => {
+                    at(id, Place::AllowedSender { list, holder: all.holder })
+                }
+                _ => None,
+            }))
+        }
         Record::Delegated(from, ref set) => going(&set.forwards, goes, &Place::DelegatedForward { from }),
         _ => Vec::new(),
     }
@@ -144,6 +154,7 @@ impl Directory {
             Place::Member { .. } => format!("the membership of {name} in {holder}"),
             Place::Share { on, .. } => format!("a grant to {name} on {} of {holder}", on.kind()),
             Place::SendAs { pattern, .. } => format!("the grant to {holder} to send as {pattern}"),
+            Place::AllowedSender { .. } => format!("the place of {name} as an allowed sender in {holder}"),
             Place::Bcc { .. } => format!("the Bcc from {holder} to {name}"),
             Place::Forward { .. }
             | Place::AutoReplyRule { .. }
@@ -190,6 +201,7 @@ impl Directory {
                 paused.to.push(to);
                 Some(Record::OwnerSettings(from, settings))
             }
+            Place::AllowedSender { list, .. } => self.with_allowed_sender(list, id),
             Place::DelegatedForward { from } => {
                 let mut set = self.delegated.get(&from).cloned().unwrap_or_default();
                 set.forwards.insert(to);

@@ -45,6 +45,7 @@ pub(crate) enum Place {
     #[n(10)] Redirect { #[n(0)] of: AccountId, #[n(1)] address: Address },
     #[n(11)] PausedForward { #[n(0)] from: AccountId, #[n(1)] keep_copy: bool },
     #[n(12)] DelegatedForward { #[n(0)] from: AccountId },
+    #[n(20)] AllowedSender { #[n(0)] list: crate::resolve::Node, #[n(1)] holder: Owner },
 }
 
 /// A destination that waits for the restore of its account.

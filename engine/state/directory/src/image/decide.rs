@@ -30,7 +30,7 @@ impl<'a> Draft<'a> {
                 }
             }
             InstallStep::Customer { customer, plan, records } => {
-                self.install_customer(Customer::clone(customer), plan.as_ref(), records)?;
+                self.install_customer(Customer::clone(customer), plan.as_deref(), records)?;
             }
             InstallStep::Domain { domain, next_number } => self.stage_domain(run, domain, *next_number)?,
             InstallStep::DomainRecords(id, image) => {
@@ -180,6 +180,12 @@ impl<'a> Draft<'a> {
                 | Record::RetiredLogin((id, _), ()) => owner == Owner::Domain(*id),
                 Record::Dkim(name, _) => {
                     matches!(owner, Owner::Domain(_)) && !directory.is_local_domain(name)
+                }
+                Record::AllowedSenders(crate::resolve::Node::Alias(id), all) => {
+                    matches!(owner, Owner::Domain(_)) && owner == all.holder && directory.alias(*id).is_none()
+                }
+                Record::LdapAlias(id, _) => {
+                    matches!(owner, Owner::Domain(_)) && directory.alias(*id).is_none()
                 }
                 Record::Disposable(_, one) => owner == Owner::Account(one.owner),
                 Record::Detached(id, _) => owner == Owner::Account(*id),

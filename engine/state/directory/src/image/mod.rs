@@ -13,7 +13,9 @@
 mod decide;
 mod extract;
 mod ids;
+pub(crate) mod ldap;
 pub(crate) mod migration;
+pub(crate) mod openid;
 mod planner;
 pub(crate) mod provenance;
 pub(crate) mod readable;
@@ -46,7 +48,7 @@ pub enum InstallStep {
         /// The customer.
         #[n(0)] customer: Box<Customer>,
         /// A plan to create for it.
-        #[n(1)] plan: Option<PlanFields>,
+        #[n(1)] plan: Option<Box<PlanFields>>,
         /// Its other records.
         #[n(2)] records: Image,
     },

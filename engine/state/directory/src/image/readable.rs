@@ -46,7 +46,7 @@ fn filter(policy: &FilterPolicy) -> Value {
         "stages": policy.stages, "allow": policy.allow, "deny": policy.deny, "no_warning": policy.no_warning,
         "subject_tag": options.subject_tag, "warning_text": options.warning_text,
         "junk_days": options.junk_days, "quota_warning_percent": options.quota_warning_percent,
-        "allowlist_on_release": options.allowlist_on_release,
+        "allowlist_on_release": options.allowlist_on_release, "quarantine_digest": options.quarantine_digest,
         "ignore_inherited_allowlists": options.ignore_inherited_allowlists,
     })
 }
@@ -58,8 +58,11 @@ fn credentials(all: &AccountCredentials) -> Value {
             "used_ms": one.used_ms,
         })
     });
+    let passkeys = all.passkeys.iter().map(|one| {
+        json!({"name": one.name, "host": one.host, "created_ms": one.created_ms, "used_ms": one.used_ms})
+    });
     json!({
-        "app_passwords": Value::from_iter(app_passwords),
+        "app_passwords": Value::from_iter(app_passwords), "passkeys": Value::from_iter(passkeys),
         "recovery_address": all.recovery_address.as_ref().map(ToString::to_string),
         "must_change_password": all.must_change_password,
     })
@@ -143,6 +146,15 @@ impl Directory {
             Record::Migration(_, row) => json!({"phase": row.phase, "login": row.login}),
             Record::Redirects(_, all) => json!({"addresses": texts(all.keys())}),
             Record::Restrictions(_, all) => json!({"restrictions": texts(all)}),
+            Record::AllowedSenders(_, all) => json!({"senders": self.sender_names(all.entries.iter())}),
+            Record::GroupPolicy(_, one) => {
+                json!({"writers": one.writers, "members_send_as": one.members_send_as})
+            }
+            Record::OpenIdBinding(_, one) => {
+                json!({"issuer": one.issuer, "subject": one.subject, "created_ms": one.created_ms})
+            }
+            Record::LdapLink(_, link) => json!({"has_left": link.has_left, "names": link.names}),
+            Record::QuotaState(..) => return None,
             // These describe pending work of the server, and may name the records of others.
             Record::Announcements(..) | Record::ShardMove(..) | Record::Detached(..) => return None,
             other => format!("{other:?}").into(),

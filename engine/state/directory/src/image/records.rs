@@ -130,7 +130,7 @@ impl Planner<'_> {
         let live =
             now.plan(customer.plan).filter(|_| customer.id == id).or_else(|| now.plan_named(&fields.name));
         customer.plan = live.map_or(customer.plan, |plan| plan.id);
-        let plan = live.is_none().then(|| fields.clone());
+        let plan = live.is_none().then(|| Box::new(fields.clone()));
         self.plan.created.extend(plan.iter().map(|plan| format!("plan {}", plan.name)));
         self.plan.created.push(format!("customer {}", customer.name));
         self.plan.steps.push(InstallStep::Customer {
@@ -304,7 +304,9 @@ impl Planner<'_> {
                 self.problem(owner, "its old server is not imported; use `estafette migration server`");
                 false
             }
-            Record::Alias(alias, _) => self.ids.aliases.contains_key(alias),
+            Record::Alias(alias, _)
+            | Record::LdapAlias(alias, _)
+            | Record::AllowedSenders(Node::Alias(alias), _) => self.ids.aliases.contains_key(alias),
             Record::FormerName(_, former) if id != old.id => {
                 former.alias = None;
                 former.owner.translate(&self.ids)
@@ -358,6 +360,8 @@ impl Planner<'_> {
                     }
                 }
                 Record::LoginNames(_, names) => return self.select_login_names(old, names),
+                // All customers share the subjects of the server's identity provider.
+                Record::OpenIdBinding(_, one) => return !(one.of_server && self.request.is_import),
                 Record::Disposable(alias, _) => return self.ids.aliases.contains_key(alias),
                 Record::SignIn(_, sign_in) if !sign_in.links.is_empty() => {
                     sign_in.links.clear();
@@ -410,7 +414,7 @@ impl Planner<'_> {
     /// Removes the parts of a record that belong to the account's former ID or cluster.
     fn survives_new_id(&mut self, owner: Owner, record: &mut Record) -> bool {
         match record {
-            Record::Account(_, account) if account.role == Role::Operator => {
+            Record::Account(_, account) if account.role.is_provider() => {
                 account.role = Role::Owner;
                 self.problem(owner, "it does not become an operator");
             }

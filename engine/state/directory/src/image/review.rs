@@ -14,6 +14,7 @@ use crate::account::user_rules::{SieveScript, UserRules};
 use crate::customer::Customer;
 use crate::domain::dkim::{DkimAlgorithm, DkimKey, DkimState};
 use crate::hosting::Place;
+use crate::lists::{AllowedSender, AllowedSenders, GroupPolicy, Writers};
 use crate::login::credentials::AccountCredentials;
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
@@ -21,6 +22,7 @@ use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain,
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{DomainAccess, Permission, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending, SendingHold, SendingLimit, SendingLimits};
+use crate::resolve::Node;
 use crate::store::table::Owner;
 use estafette_types::{AccountId, CustomerId, Domain, DomainId};
 use std::collections::BTreeSet;
@@ -118,6 +120,41 @@ pub(crate) fn alias(id: &AliasId, slot: &mut Option<Alias>, review: &mut Review<
     options.everyone =
         options.everyone && review.keeps(("everyone", id), format_args!("the alias {local}@ for everyone"));
     options.bounce = review.restricts(("bounce", id), options.bounce, format_args!("{local}@ was disabled"));
+    let name = format!("{local}@");
+    list_policy(Node::Alias(*id), &name, (&mut options.writers, &mut options.members_send_as), review);
+}
+
+/// Keeps the latest limit on who may write to a list, and the right of its members only if that lasted.
+fn list_policy(list: Node, name: &str, policy: (&mut Writers, &mut bool), review: &mut Review<'_>) {
+    let (writers, members_send_as) = policy;
+    let (before, what) = (*writers, format!("the senders to {name} were limited"));
+    for limit in [Writers::Domain, Writers::Members, Writers::Listed] {
+        if review.restricts(("writers", list, limit), before == limit, &what) && before != limit {
+            *writers = limit;
+        }
+    }
+    *members_send_as = *members_send_as
+        && review.keeps(("members send", list), format_args!("the right of members to send as {name}"));
+}
+
+pub(crate) fn group_policy(&id: &AccountId, slot: &mut Option<GroupPolicy>, review: &mut Review<'_>) {
+    edit(slot, |policy| {
+        list_policy(
+            Node::Account(id),
+            "the group",
+            (&mut policy.writers, &mut policy.members_send_as),
+            review,
+        );
+    });
+}
+
+pub(crate) fn allowed_senders(&list: &Node, slot: &mut Option<AllowedSenders>, review: &mut Review<'_>) {
+    let Some(all) = slot else { return };
+    let place = Place::AllowedSender { list, holder: all.holder };
+    all.entries.retain(|sender| match sender {
+        AllowedSender::Account(id) => review.keeps_place(*id, &place),
+        _ => review.keeps(("allowed sender", list, sender), "an allowed sender"),
+    });
 }
 
 pub(crate) fn disposable(id: &AliasId, slot: &mut Option<Disposable>, review: &mut Review<'_>) {
@@ -240,6 +277,11 @@ pub(crate) fn credentials(&id: &AccountId, slot: &mut Option<AccountCredentials>
         let last = review.latest("last app", Some(u64::from(all.last_app_password)).filter(|last| *last > 0));
         all.last_app_password =
             last.and_then(|last| u32::try_from(last).ok()).unwrap_or(all.last_app_password);
+        all.passkeys.retain(|one| {
+            review.keeps(("passkey", one.id, one.created_ms), format_args!("the passkey '{}'", one.name))
+        });
+        let last = review.latest("last passkey", Some(u64::from(all.last_passkey)).filter(|last| *last > 0));
+        all.last_passkey = last.and_then(|last| u32::try_from(last).ok()).unwrap_or(all.last_passkey);
         all.links.retain(|link| review.held(("link", link.digest), true) && !is_weaker);
         all.recovery_address
             .take_if(|to| !review.keeps(("recovery", &*to, is_weaker), "the recovery address"));
@@ -307,8 +349,7 @@ pub(crate) fn acl(&owner: &AccountId, slot: &mut Option<AclRecord>, review: &mut
 }
 
 fn choices(table: &str, all: &mut PermissionChoices, review: &mut Review<'_>) {
-    use Permission::*;
-    for one in [Manager, ChangePassword, ForwardOutside, SwitchServices, ChangeFilter, ChooseAliasNames] {
+    for one in Permission::ALL {
         let (choice, name) = (all.switches.get(&one).copied(), one.name());
         if review.restricts(
             (table, one),

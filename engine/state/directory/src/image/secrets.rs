@@ -17,6 +17,7 @@ pub(crate) fn account(account: &mut Account) -> bool {
 
 pub(crate) fn credentials(all: &mut AccountCredentials) -> bool {
     (all.second_factor, all.links) = (None, Vec::new());
+    all.passkeys.iter_mut().for_each(|one| (one.handle, one.credential) = ([0; 16], String::new()));
     all.app_passwords.iter_mut().for_each(|one| one.digest = Digest([0; 32]));
     true
 }

@@ -1,5 +1,5 @@
-//! The credentials of an account besides its password: the second factor, app passwords, the
-//! recovery address and single-use links.
+//! The credentials of an account besides its password: the second factor, passkeys, app passwords,
+//! the recovery address and single-use links.
 //!
 //! Invariants:
 //! - Only the account itself or the console adds a credential. Whoever may set the account's
@@ -8,6 +8,7 @@
 //! - A link or a recovery code is deleted by the command that uses it, so it works once.
 
 use crate::command::Change;
+use crate::login::passkeys::Passkey;
 use crate::login::password::PasswordHash;
 use crate::login::scram::{ScramChange, ScramParameters};
 use crate::model::Role;
@@ -107,6 +108,10 @@ pub struct AccountCredentials {
     #[n(5)] pub links: Vec<SingleUseLink>,
     /// The holders of `recovery_address` when it was confirmed; empty for an external address.
     #[n(6)] pub(crate) recovery_holders: Vec<Node>,
+    /// The passkeys, oldest first.
+    #[cbor(n(7), default)] pub passkeys: Vec<Passkey>,
+    /// The ID of the newest passkey ever added.
+    #[cbor(n(8), default)] pub last_passkey: u32,
 }
 
 impl AccountCredentials {
@@ -156,6 +161,8 @@ pub enum CredentialChange {
     /// Records attempts to send [`crate::Announcements`], each with the sequence number of the last
     /// event that was announced, or with `None` after a failure.
     #[n(7)] Announced(#[n(0)] Vec<(AccountId, Option<u64>)>),
+    /// Records that the passkey with this ID was used now, and its new [`Passkey::credential`].
+    #[n(10)] PasskeyUsed(#[n(0)] AccountId, #[n(1)] u32, #[n(2)] String),
 }
 
 /// A change to the credentials of one account.
@@ -228,6 +235,14 @@ pub enum CredentialEdit {
         /// The time of the account's password before the old server was asked. A newer password stays.
         #[n(1)] replaces_ms: u64,
     },
+    /// Adds a passkey, after the proposer has verified its registration.
+    #[n(30)] AddPasskey(#[n(0)] Passkey),
+    /// Deletes the passkey with this ID.
+    #[n(31)] RemovePasskey(#[n(0)] u32),
+    /// Creates a sign-in link, which replaces an earlier one.
+    #[n(32)] CreateSignInLink(#[n(0)] Digest),
+    /// Deletes a sign-in link, or is refused if the account does not have it.
+    #[n(33)] UseSignInLink(#[n(0)] Digest),
 }
 
 impl CredentialChange {
@@ -246,6 +261,7 @@ impl CredentialChange {
             CredentialChange::RecordUse(_)
                 | CredentialChange::UpgradePassword(..)
                 | CredentialChange::Announced(_)
+                | CredentialChange::PasskeyUsed(..)
                 | CredentialChange::Scram(ScramChange::Init(_) | ScramChange::Store(..))
         )
     }
@@ -254,6 +270,7 @@ impl CredentialChange {
         let edit = match self {
             CredentialChange::Account(_, edit) => edit,
             CredentialChange::RecordUse(_) => return "account.app-password.use",
+            CredentialChange::PasskeyUsed(..) => return "account.passkey.use",
             CredentialChange::Announced(_) => return "account.announce",
             CredentialChange::UpgradePassword(..) => return "account.password",
             CredentialChange::RequireSecondFactor(_) => return "cluster.second-factor",
@@ -283,6 +300,10 @@ impl CredentialChange {
             CredentialEdit::AddLoginName(_) => "account.login-name.add",
             CredentialEdit::RemoveLoginName(_) => "account.login-name.remove",
             CredentialEdit::LearnPassword { .. } => "account.password.learn",
+            CredentialEdit::AddPasskey(_) => "account.passkey.add",
+            CredentialEdit::RemovePasskey(_) => "account.passkey.remove",
+            CredentialEdit::CreateSignInLink(_) => "account.sign-in-link.create",
+            CredentialEdit::UseSignInLink(_) => "account.sign-in-link.use",
         }
     }
 }
@@ -329,6 +350,15 @@ pub enum CredentialRefusal {
     /// The old server still decides on the account's password.
     #[error("the account is still on its previous server; change the password there")]
     #[n(9)] PasswordOnOldServer,
+    /// The account has no passkey with this ID.
+    #[error("the account has no such passkey")]
+    #[n(20)] UnknownPasskey,
+    /// The account belongs to the provider's staff, or must sign in at its identity provider.
+    #[error("operators, resellers, support staff and accounts that require single sign-on get no sign-in links")]
+    #[n(21)] NoSignInLink,
+    /// A server of the customer decides who signs in to the account that is to hold a link.
+    #[error("an account that signs in through a customer's identity provider or LDAP server cannot link to others")]
+    #[n(22)] NoAccountLinks,
 }
 
 impl CredentialRefusal {
@@ -345,6 +375,9 @@ impl CredentialRefusal {
             CredentialRefusal::InvalidLoginName => "invalid-login-name",
             CredentialRefusal::UnknownLoginName => "unknown-login-name",
             CredentialRefusal::PasswordOnOldServer => "password-on-old-server",
+            CredentialRefusal::UnknownPasskey => "unknown-passkey",
+            CredentialRefusal::NoSignInLink => "no-sign-in-link",
+            CredentialRefusal::NoAccountLinks => "no-account-links",
         }
     }
 }
@@ -391,12 +424,12 @@ impl Directory {
         &self.cluster_credentials.second_factor_roles
     }
 
-    /// Whether the account must use a second factor. A delegate counts as an administrator, and
-    /// everyone with a mailbox as an owner.
+    /// Whether the account must use a second factor. Delegates and resellers count as administrators,
+    /// and everyone with a mailbox as an owner.
     pub fn second_factor_required(&self, account: AccountId) -> bool {
         let Some(account) = self.account(account) else { return false };
         self.second_factor_roles().iter().any(|role| match role {
-            Role::Operator => account.role == Role::Operator,
+            Role::Operator | Role::Reseller | Role::Support => account.role == *role,
             Role::DomainAdministrator => {
                 account.role != Role::Operator
                     && (self.is_administrator(account.id) || self.is_delegate(account.id))
@@ -448,10 +481,14 @@ impl Directory {
                     | UsePasswordLink { .. }
                     | ProposeRecoveryAddress(..)
                     | AnnounceIdentity(_)
+                    | AddPasskey(_)
+                    | UseSignInLink(_)
                     | ConfirmRecoveryAddress(_) => own,
                     RemoveSecondFactor | RevokeAppPassword(_) | RemoveRecoveryAddress | RevokeInvitation => {
                         own || manages
                     }
+                    RemovePasskey(_) => own || manages,
+                    CreateSignInLink(_) => manages,
                     // An invitation to oneself would replace the password without the current one.
                     RequirePasswordChange(_) | Invite(..) | TakeBack(_) => manages,
                     ReplacePassword(_) => return self.allowed(actor, &set_password),
@@ -471,6 +508,7 @@ impl Directory {
             | CredentialChange::Scram(_)
             | CredentialChange::UpgradePassword(..)
             | CredentialChange::Announced(_)
+            | CredentialChange::PasskeyUsed(..)
             | CredentialChange::CreateSetupLink(_)
             | CredentialChange::UseSetupLink { .. } => false,
         };

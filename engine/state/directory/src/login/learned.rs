@@ -10,13 +10,16 @@ use estafette_types::Domain;
 impl Directory {
     /// Whether an account has rights that an administrator of its domain lacks.
     pub fn outranks_its_domain(&self, account: &Account) -> bool {
-        let is_closed = |home| self.administrators_of(home).into_iter().any(|id| self.is_closed(id, account));
+        let is_closed = |home| {
+            let mut all = self.administrators_of(home).into_iter().chain(self.reseller_of_domain(home));
+            all.any(|id| self.is_closed(id, account))
+        };
         account.role == Role::Operator || account.domain.is_none_or(is_closed)
     }
 
     /// Whether no password was set for an account, or learned from its old server, since its creation.
     pub fn awaits_password(&self, account: &Account) -> bool {
-        account.password_ms <= account.created_ms
+        account.password_ms <= account.created_ms && self.ldap_link(account).is_none()
     }
 
     /// Whether a password that the old server accepts becomes the account's password.
@@ -26,6 +29,7 @@ impl Directory {
             && (self.account_home(account) != AccountHome::Here
                 || (self.awaits_password(account) && was_copied()))
             && self.block(account).is_none()
+            && self.ldap_link(account).is_none()
             && !self.outranks_its_domain(account)
     }
 

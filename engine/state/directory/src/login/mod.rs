@@ -6,6 +6,7 @@ pub(crate) mod decide;
 pub(crate) mod imported_password;
 mod learned;
 pub(crate) mod names;
+pub(crate) mod passkeys;
 pub mod password;
 pub(crate) mod scram;
 pub(crate) mod sign_in;

@@ -27,8 +27,8 @@ pub const ACCOUNT_LINKS_MAX: usize = 20;
 pub struct TokenScope {
     /// Whether only `GET` and `HEAD` are allowed.
     #[n(0)] pub read_only: bool,
-    /// The allowed areas; `None` allows all but [`TokenArea::Mail`], [`TokenArea::Jmap`] and
-    /// [`TokenArea::Dav`].
+    /// The allowed areas; `None` allows all but [`TokenArea::Mail`], [`TokenArea::Jmap`],
+    /// [`TokenArea::Dav`] and [`TokenArea::Billing`].
     #[n(1)] pub areas: Option<BTreeSet<TokenArea>>,
     /// The only domain, with its subdomains, that the token reaches.
     #[n(2)] pub domain: Option<DomainId>,
@@ -194,10 +194,17 @@ impl Directory {
     pub fn standing(&self, account: &Account) -> Standing {
         match account.role {
             Role::Operator => Standing::Operator,
+            Role::Support => Standing::Delegate,
             _ if self.is_administrator(account.id) => Standing::Administrator,
             _ if self.is_delegate(account.id) => Standing::Delegate,
             _ => Standing::Owner,
         }
+    }
+
+    /// Whether a customer's identity provider or LDAP server can admit anybody to an account, and so to
+    /// all that it links to. A binding without effect counts, because the customer can revive it.
+    pub(crate) fn is_vouched_for_by_customer(&self, id: AccountId) -> bool {
+        self.is_ldap_account(id) || self.openid_binding(id).is_some_and(|binding| !binding.of_server)
     }
 
     /// Whether a link can be used: the other account has not risen since, and may log in.

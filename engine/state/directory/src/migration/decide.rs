@@ -76,10 +76,12 @@ impl Draft<'_> {
         parent: Option<DomainId>,
     ) -> Result<DomainState, Refusal> {
         let is_preparing = parent.is_some_and(|id| self.directory.domain_state(id) == DomainState::Preparing);
+        let is_resold = self.reseller.or_else(|| self.directory.reseller_of_domain(parent?)).is_some();
         match asked {
             _ if self.by_operator => Ok(asked),
             DomainState::Live | DomainState::Preparing if is_preparing => Ok(DomainState::Preparing),
             DomainState::Live => Ok(asked),
+            DomainState::Preparing if is_resold => Ok(asked),
             _ => Err(Refusal::NotAllowed),
         }
     }
@@ -109,7 +111,13 @@ impl Draft<'_> {
         state: DomainState,
         force: bool,
     ) -> Result<(), Refusal> {
-        if !self.by_operator && (domain.state, state) != (DomainState::Migrating, DomainState::Live) {
+        let is_open = match (domain.state, state) {
+            (DomainState::Migrating, DomainState::Live) => true,
+            // The proposer has checked the MX records of a reseller's domain.
+            (DomainState::Preparing, DomainState::Live) => self.reseller.is_some(),
+            _ => false,
+        };
+        if !self.by_operator && !is_open {
             return Err(Refusal::NotAllowed);
         }
         self.need_old_server_right(domain.id)?;

@@ -67,6 +67,10 @@ impl Directory {
     pub fn may_recover_through(&self, account: &Account, address: &Address) -> bool {
         let Some(domain) = self.names.get(&address.domain).copied() else { return true };
         let holder = self.account_at(address).filter(|_| self.alias_at(address).is_none());
+        // A billing token can set the password of any mailbox but an operator's.
+        if account.role.is_provider() && holder.is_none_or(|holder| !holder.role.is_provider()) {
+            return false;
+        }
         let reads = |id: &AccountId| {
             let rights = [Right::Accounts, Right::Aliases, Right::Quarantine];
             rights.into_iter().any(|right| self.has_right(*id, domain, right))
@@ -77,6 +81,7 @@ impl Directory {
             .administrators_of(domain)
             .into_iter()
             .chain(delegates)
+            .chain(self.reseller_of_domain(domain))
             .filter(reads)
             .any(|id| self.is_closed(id, account))
     }

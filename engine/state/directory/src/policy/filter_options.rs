@@ -35,6 +35,8 @@ pub struct FilterOptions {
     #[n(6)] pub reject_dmarc: Option<bool>,
     /// The score from which spam is rejected during SMTP, in tenths. 0 rejects none.
     #[n(7)] pub reject_tenths: Option<u16>,
+    /// Whether the owner gets a daily list of the newly quarantined messages.
+    #[n(8)] pub quarantine_digest: Option<bool>,
 }
 
 /// The options to update. `None` leaves a field unchanged, and `Some(None)` inherits it.
@@ -57,6 +59,8 @@ pub struct FilterOptionsChange {
     #[cbor(n(6), with = "nested_option")] pub reject_dmarc: Option<Option<bool>>,
     /// The new [`FilterOptions::reject_tenths`].
     #[cbor(n(7), with = "nested_option")] pub reject_tenths: Option<Option<u16>>,
+    /// The new [`FilterOptions::quarantine_digest`].
+    #[cbor(n(8), with = "nested_option")] pub quarantine_digest: Option<Option<bool>>,
 }
 
 impl Directory {
@@ -74,6 +78,16 @@ impl Directory {
             Some(FilterScope::Cluster),
         ];
         scopes.into_iter().flatten().filter_map(|scope| self.filter_policy(scope))
+    }
+
+    /// Whether an account has chosen or inherited the daily digest of its quarantine.
+    pub fn wants_quarantine_digest(&self, account: AccountId) -> bool {
+        self.filter_policies(account).find_map(|policy| policy.options.quarantine_digest) == Some(true)
+    }
+
+    /// Whether any policy switches the digest on.
+    pub fn has_quarantine_digests(&self) -> bool {
+        self.filters.values().any(|policy| policy.options.quarantine_digest == Some(true))
     }
 
     /// The share of its quota, in percent, at which an account is warned; 0 if it is never warned.

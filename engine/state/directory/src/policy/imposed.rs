@@ -107,7 +107,7 @@ impl Directory {
     }
 
     /// The most that the operator's choices allow at a scope.
-    pub(crate) fn permission_ceiling(&self, scope: PermissionScope) -> Permissions {
+    pub fn permission_ceiling(&self, scope: PermissionScope) -> Permissions {
         let all = all_permissions();
         if self.permission_ceilings.is_empty() {
             return all;
@@ -126,8 +126,9 @@ impl Directory {
     }
 
     /// Whether creating a domain anew would rid it of something that an operator has imposed.
-    fn is_restricted_domain(&self, id: DomainId) -> bool {
-        self.is_suspended(id)
+    fn is_restricted_domain(&self, id: DomainId, by_reseller: bool) -> bool {
+        let is_bound = if by_reseller { self.binds_reseller(id) } else { self.is_suspended(id) };
+        is_bound
             || self.restrictions.contains_key(&Owner::Domain(id))
             || self.has_withheld_permission(Owner::Domain(id))
             || !self.domain_sending(id).limits.operator.is_empty()
@@ -247,7 +248,9 @@ impl Draft<'_> {
             Write::Remove(RecordName::Account(id)) => {
                 directory.restrictions(Owner::Account(*id)).any(|one| matches!(one, Restriction::Address(_)))
             }
-            Write::Remove(RecordName::Domain(id)) => directory.is_restricted_domain(*id),
+            Write::Remove(RecordName::Domain(id)) => {
+                directory.is_restricted_domain(*id, self.reseller.is_some())
+            }
             _ => false,
         })
     }

@@ -38,7 +38,7 @@ pub struct Delegation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Encode, Decode)]
 #[cbor(index_only)]
 pub enum Permission {
-    /// Using the web pages and the API.
+    /// Using the settings pages and the API.
     #[n(0)] Manager,
     /// Changing the password.
     #[n(1)] ChangePassword,
@@ -50,9 +50,40 @@ pub enum Permission {
     #[n(4)] ChangeFilter,
     /// Giving a disposable alias a name that does not contain the owner's.
     #[n(5)] ChooseAliasNames,
+    /// [`crate::Feature::Imap`].
+    #[n(6)] Imap,
+    /// [`crate::Feature::Pop3`].
+    #[n(7)] Pop3,
+    /// [`crate::Feature::Submission`].
+    #[n(8)] Submission,
+    /// [`crate::Feature::Webmail`].
+    #[n(9)] Webmail,
+    /// [`crate::Feature::Jmap`].
+    #[n(10)] Jmap,
+    /// [`crate::Feature::Dav`].
+    #[n(11)] Dav,
+    /// [`crate::Feature::ManageSieve`].
+    #[n(12)] ManageSieve,
 }
 
 impl Permission {
+    /// All permissions.
+    pub const ALL: [Permission; 13] = [
+        Permission::Manager,
+        Permission::ChangePassword,
+        Permission::ForwardOutside,
+        Permission::SwitchServices,
+        Permission::ChangeFilter,
+        Permission::ChooseAliasNames,
+        Permission::Imap,
+        Permission::Pop3,
+        Permission::Submission,
+        Permission::Webmail,
+        Permission::Jmap,
+        Permission::Dav,
+        Permission::ManageSieve,
+    ];
+
     /// The name in the API and the audit log.
     pub fn name(self) -> &'static str {
         match self {
@@ -62,6 +93,13 @@ impl Permission {
             Permission::SwitchServices => "switch-services",
             Permission::ChangeFilter => "change-filter",
             Permission::ChooseAliasNames => "choose-alias-names",
+            Permission::Imap => "imap",
+            Permission::Pop3 => "pop3",
+            Permission::Submission => "submission",
+            Permission::Webmail => "webmail",
+            Permission::Jmap => "jmap",
+            Permission::Dav => "dav",
+            Permission::ManageSieve => "managesieve",
         }
     }
 }
@@ -134,6 +172,8 @@ pub enum Activity {
     #[n(1)] Changed(#[n(0)] AccountId, #[n(1)] String),
     /// Acted on a part of the server, such as `queue`, with this request.
     #[n(2)] Operated(#[n(0)] String, #[n(1)] String),
+    /// Made this request as support, about a customer, domain or account, or else about the server.
+    #[n(3)] Inspected(#[n(0)] Option<crate::Owner>, #[n(1)] String),
 }
 
 impl PermissionsChange {
@@ -150,6 +190,7 @@ impl PermissionsChange {
             PermissionsChange::Note(Activity::Opened(..)) => "account.open",
             PermissionsChange::Note(Activity::Changed(..)) => "account.contents",
             PermissionsChange::Note(Activity::Operated(..)) => "cluster.operation",
+            PermissionsChange::Note(Activity::Inspected(..)) => "support.open",
         }
     }
 }
@@ -234,10 +275,12 @@ impl Directory {
     /// and a change of role would give it the domain.
     fn seats(&self, account: &Account) -> impl Iterator<Item = DomainId> {
         let home = account.domain.filter(|_| account.role == Role::DomainAdministrator);
-        home.into_iter().chain(self.appointments(account.id)).chain(self.led_by(account))
+        let resold = self.customers_of_reseller(account.id).flat_map(|id| self.domains_of_customer(id));
+        home.into_iter().chain(self.appointments(account.id)).chain(self.led_by(account)).chain(resold)
     }
 
-    /// Whether an account has all rights in a domain. An operator has them in every domain.
+    /// Whether an account has all rights in a domain. An operator has them in every domain, and a
+    /// reseller in those of its customers.
     pub fn administers(&self, actor: AccountId, domain: DomainId) -> bool {
         let head = |id| self.domain(id).map(|domain| domain.administrator);
         self.account(actor).is_some_and(|account| self.administers_with(account, domain, head))
@@ -256,6 +299,7 @@ impl Directory {
                 && (account.domain == Some(id) || head(id) == Some(account.id))
         };
         account.role == Role::Operator
+            || (account.role == Role::Reseller && self.reseller_of_domain(domain) == Some(account.id))
             || self.lineage(domain).any(|id| by_role(id) || self.is_assigned(account.id, id))
     }
 
@@ -290,9 +334,9 @@ impl Directory {
         domains
     }
 
-    /// Whether an account is an operator or administers at least one domain.
+    /// Whether an account is an operator or a reseller, or administers at least one domain.
     pub fn is_administrator(&self, id: AccountId) -> bool {
-        self.account(id).is_some_and(|account| account.role != Role::Owner)
+        self.account(id).is_some_and(|account| !matches!(account.role, Role::Owner | Role::Support))
             || self.appointments(id).any(|domain| self.is_assigned(id, domain))
     }
 
@@ -301,13 +345,13 @@ impl Directory {
         self.appointments(id).any(|domain| self.delegations(id, domain).next().is_some())
     }
 
-    /// Whether an account is an operator, an administrator or a delegate.
+    /// Whether an account is an operator, a reseller, an administrator or a delegate.
     pub fn is_staff(&self, id: AccountId) -> bool {
         self.is_administrator(id) || self.appointments(id).next().is_some()
     }
 
-    /// The administrators of a domain, without operators. It examines all accounts of the domain
-    /// and of its parent.
+    /// The administrators of a domain, without operators and its reseller. It examines all accounts
+    /// of the domain and of its parent.
     pub fn administrators_of(&self, domain: DomainId) -> BTreeSet<AccountId> {
         let mut found = BTreeSet::new();
         for entry in self.lineage(domain).filter_map(|id| self.domains.get(&id)) {
@@ -357,7 +401,10 @@ impl Directory {
     /// [`Refusal::NotAllowed`] if the actor lacks the right, and else a [`Denial`].
     pub fn opens(&self, actor: AccountId, target: &Account, right: Right) -> Result<(), Refusal> {
         if actor == target.id {
-            return self.permit(actor, Permission::Manager);
+            // An owner who has only the webmail must still be able to complete a sign-in.
+            let has_duty = self.must_change_password(actor) || self.must_set_up_second_factor(actor);
+            let permitted = self.permit(actor, Permission::Manager);
+            return if has_duty { permitted.or_else(|_| self.permit_web(actor)) } else { permitted };
         }
         if self.role_of(actor) == Some(Role::Operator) {
             return Ok(());
@@ -380,7 +427,8 @@ impl Directory {
 
     /// The permissions that a scope has unless it sets others.
     pub fn inherited_permissions(&self, scope: PermissionScope) -> Permissions {
-        self.domain_above(scope).map_or_else(Permissions::default, |domain| self.default_permissions(domain))
+        let of_plan = || self.within_plan(scope, Permissions::default());
+        self.domain_above(scope).map_or_else(of_plan, |domain| self.default_permissions(domain))
     }
 
     /// The domain from which a scope inherits its permissions.
@@ -396,23 +444,19 @@ impl Directory {
         self.chosen_permissions(PermissionScope::Domain(domain))
     }
 
-    /// The permissions that a scope sets or inherits, as far as the operator allows them.
+    /// The permissions that a scope sets or inherits, as far as the operator and the plan allow them.
     fn chosen_permissions(&self, scope: PermissionScope) -> Permissions {
-        let chosen = overridden(self.inherited_permissions(scope), self.permission_choices(scope));
-        let ceiling = self.permission_ceiling(scope);
-        Permissions {
-            manager: chosen.manager && ceiling.manager,
-            change_password: chosen.change_password && ceiling.change_password,
-            forward_outside: chosen.forward_outside && ceiling.forward_outside,
-            switch_services: chosen.switch_services && ceiling.switch_services,
-            change_filter: chosen.change_filter && ceiling.change_filter,
-            choose_alias_names: chosen.choose_alias_names && ceiling.choose_alias_names,
-            aliases: chosen.aliases.min(ceiling.aliases),
+        let mut chosen = overridden(self.inherited_permissions(scope), self.permission_choices(scope));
+        let ceiling = self.within_plan(scope, self.permission_ceiling(scope));
+        for permission in Permission::ALL {
+            *permission.slot(&mut chosen) &= permission.is_in(ceiling);
         }
+        Permissions { aliases: chosen.aliases.min(ceiling.aliases), ..chosen }
     }
 
-    /// Whether an account could change its own permissions, and therefore has them all, except that an
-    /// operator can withhold [`Permission::ForwardOutside`].
+    /// Whether an account could change its own permissions, and therefore has them all. The exceptions
+    /// are the protocols, which stay as chosen, and [`Permission::ForwardOutside`], which an operator or
+    /// the plan can withhold.
     pub fn is_unrestricted(&self, account: &Account) -> bool {
         account.domain.is_none_or(|home| self.administers(account.id, home))
     }
@@ -421,13 +465,17 @@ impl Directory {
     /// manager.
     pub fn permissions(&self, id: AccountId) -> Permissions {
         let scope = PermissionScope::Account(id);
+        let permissions = self.chosen_permissions(scope);
         if let Some(account) = self.account(id).filter(|account| self.is_unrestricted(account)) {
             // The other permissions cover changes that an administrator can make to any account.
             let forward_outside =
                 account.role == Role::Operator || self.permission_ceiling(scope).forward_outside;
-            return Permissions { forward_outside, ..all_permissions() };
+            let mut all = all_permissions();
+            for feature in crate::Feature::ALL.map(Permission::from) {
+                *feature.slot(&mut all) = feature.is_in(permissions);
+            }
+            return self.within_plan(scope, Permissions { forward_outside, ..all });
         }
-        let permissions = self.chosen_permissions(scope);
         Permissions { manager: permissions.manager || self.is_staff(id), ..permissions }
     }
 
@@ -470,7 +518,7 @@ impl Directory {
         if self.permissions(account.id).forward_outside {
             return true;
         }
-        self.customer_of_destination(to) == self.customer_of_account(account.id)
+        account.domain.is_some_and(|domain| self.stays_inside(domain, to))
     }
 }
 
@@ -481,7 +529,7 @@ impl From<Denial> for Refusal {
 }
 
 impl Permission {
-    fn slot(self, of: &mut Permissions) -> &mut bool {
+    pub(crate) fn slot(self, of: &mut Permissions) -> &mut bool {
         match self {
             Permission::Manager => &mut of.manager,
             Permission::ChangePassword => &mut of.change_password,
@@ -489,6 +537,13 @@ impl Permission {
             Permission::SwitchServices => &mut of.switch_services,
             Permission::ChangeFilter => &mut of.change_filter,
             Permission::ChooseAliasNames => &mut of.choose_alias_names,
+            Permission::Imap => &mut of.imap,
+            Permission::Pop3 => &mut of.pop3,
+            Permission::Submission => &mut of.submission,
+            Permission::Webmail => &mut of.webmail,
+            Permission::Jmap => &mut of.jmap,
+            Permission::Dav => &mut of.dav,
+            Permission::ManageSieve => &mut of.managesieve,
         }
     }
 

@@ -22,6 +22,7 @@ impl Directory {
             | Change::ChangePlan { .. }
             | Change::DeletePlan { .. }
             | Change::Customer(_)
+            | Change::Role(_)
             | Change::CreateOperator { .. }
             | Change::SetShards { .. }
             | Change::SetSettings(_)
@@ -58,6 +59,7 @@ impl Directory {
                 | PermissionsChange::SetDelegate { domain, .. }
                 | PermissionsChange::ChangePermissions { scope: PermissionScope::Domain(domain), .. },
             ) => Some(*domain),
+            Change::Ldap(_, crate::LdapChange::Step(_, step)) => self.domain_of_ldap_step(step),
             Change::CreateAlias(alias) => Some(alias.domain),
             Change::ChangeAlias { alias, .. } | Change::DeleteAlias { alias } => {
                 self.alias(*alias).map(|alias| alias.domain)
@@ -80,8 +82,28 @@ impl Directory {
         if self.block(account).is_some() {
             return Err(Refusal::NotAllowed);
         }
+        if account.role == Role::Reseller
+            && let Some(verdict) = self.allowed_to_reseller(actor, change)
+        {
+            return verdict;
+        }
+        if let Change::OpenId(change) = change {
+            return self.allowed_openid(account, change);
+        }
+        if let Change::Webhook(change) = change {
+            return self.allowed_webhook(account, change);
+        }
         if let Change::Credential(change) = change {
             return self.allowed_credential(actor, change);
+        }
+        if let Change::Branding(Some(customer), _) = change {
+            return require(self.administers_customer(actor, *customer));
+        }
+        if let Change::Ldap(customer, change) = change {
+            return require(!change.is_of_sync() && self.administers_customer(actor, *customer));
+        }
+        if let Change::List(change) = change {
+            return self.allowed_list(actor, change);
         }
         if let Change::Hosting(change) = change {
             return self.allowed_hosting(actor, change);
@@ -102,7 +124,7 @@ impl Directory {
             return self.check_permission(account, change);
         }
         if matches!(change, Change::Permissions(PermissionsChange::Note(_))) {
-            return require(self.is_staff(actor));
+            return require(self.is_staff(actor) || account.role == Role::Support);
         }
         let domain = self.domain_of(change).ok_or(Refusal::NotAllowed)?;
         let right = if self.administers(actor, domain) {
@@ -115,7 +137,7 @@ impl Directory {
             let held = delegated_rights(change).iter().find(|right| self.has_right(actor, domain, **right));
             *held.ok_or(Refusal::NotAllowed)?
         };
-        require(!makes_operator(change))?;
+        require(!gives_provider_role(change))?;
         if let Some(target) = account_of(change).and_then(|id| self.account(id)) {
             self.opens(actor, target, right)?;
         }
@@ -132,6 +154,12 @@ impl Directory {
             return Ok(());
         }
         if change.is_webmail_preference() {
+            return Ok(());
+        }
+        // The webmail, too, offers the choice of the language and the theme.
+        if matches!(change, Change::Owner { change: OwnerChange::SetPreferences(_), .. })
+            && permit(Permission::Webmail).is_ok()
+        {
             return Ok(());
         }
         permit(Permission::Manager)?;
@@ -233,13 +261,13 @@ fn require(is_allowed: bool) -> Result<(), Refusal> {
     if is_allowed { Ok(()) } else { Err(Refusal::NotAllowed) }
 }
 
-fn makes_operator(change: &Change) -> bool {
+fn gives_provider_role(change: &Change) -> bool {
     match change {
         Change::CreateAccount { account, .. }
         | Change::CreateDomain(NewDomain { administrator: Administrator::New(account), .. }) => {
-            account.role == Role::Operator
+            account.role.is_provider()
         }
-        Change::ChangeAccount { change, .. } => change.role == Some(Role::Operator),
+        Change::ChangeAccount { change, .. } => change.role.is_some_and(Role::is_provider),
         _ => false,
     }
 }
@@ -281,6 +309,8 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::ChangeMembers { group: account, .. } => Some(*account),
         Change::Credential(change) => change.account(),
         Change::Migration(change) => change.account(),
+        Change::Ldap(_, change) => change.account(),
+        Change::OpenId(change) => change.account(),
         _ => None,
     }
 }

@@ -250,8 +250,8 @@ impl Directory {
         self.customer_sending.get(&customer).unwrap_or(&NO_LIMITS)
     }
 
-    /// The lowest limit on submissions that is set for an account, its domain, that domain's parent or
-    /// the customer; `None` if only the defaults of the settings apply.
+    /// The lowest limit on submissions that is set for an account, its domain, that domain's parent, the
+    /// customer or its plan; `None` if only the defaults of the settings apply.
     pub fn lowest_own_limit(&self, domain: DomainId, account: Option<AccountId>) -> Option<u64> {
         use SendingLimit::{ForwardedRecipientsPerDay, ForwardedRecipientsPerHour};
         let domain = self.domain(domain)?;
@@ -260,10 +260,13 @@ impl Directory {
         let rates = SendingLimit::RATES
             .into_iter()
             .filter(|limit| !matches!(limit, ForwardedRecipientsPerHour | ForwardedRecipientsPerDay));
+        let plans = self.customer_plan(domain.customer).into_iter();
+        let of_plan = plans.flat_map(|plan| [plan.account_limits, plan.customer_limits]);
         domains
             .chain(own)
             .chain([self.customer_limits(domain.customer)])
             .flat_map(|limits| rates.clone().map(|limit| limits.effective(limit, UNLIMITED)))
+            .chain(of_plan.flat_map(|plan| rates.clone().filter_map(move |limit| limit.in_plan(plan))))
             .filter(|allowed| *allowed != UNLIMITED)
             .min()
     }

@@ -5,6 +5,8 @@
 
 use super::{DEPTH_MAX, Found, Name, Node, Overlay, Resolution};
 use crate::AccountHome;
+use crate::lists::Writers;
+use crate::lists::gate::{Gate, Poster};
 use crate::model::{Account, Alias, Destination, Pass};
 use crate::store::tables::Directory;
 pub use estafette_model::{RouteMatch, RouteOutcome, RouteReason};
@@ -32,10 +34,13 @@ pub struct RouteStep {
     pub account: Option<AccountId>,
     /// The hosted domain, unless the address is external.
     pub domain: Option<DomainId>,
+    /// Who may write to the alias or group of this step.
+    pub writers: Writers,
 }
 
 struct Explanation<'a> {
     overlay: Overlay<'a>,
+    gate: Option<Gate<'a>>,
     steps: Vec<RouteStep>,
     path: Vec<Node>,
     done: HashSet<Node>,
@@ -50,23 +55,31 @@ struct Explanation<'a> {
 impl Directory {
     /// The steps by which mail to an address reaches its recipients, and whether some are left out.
     pub fn explain(&self, address: &Address) -> (Vec<RouteStep>, bool) {
-        self.explain_from(address, true)
+        self.explain_for(address, true, None)
     }
 
-    /// Like [`Directory::explain`], for an address that no other server takes.
-    pub fn explain_here(&self, address: &Address) -> (Vec<RouteStep>, bool) {
-        self.explain_from(address, false)
-    }
-
-    fn explain_from(&self, address: &Address, by_state: bool) -> (Vec<RouteStep>, bool) {
+    /// Like [`Directory::explain`], for the mail of `poster` if that is given. `by_state` is false for an
+    /// address that no other server takes.
+    pub fn explain_for(
+        &self,
+        address: &Address,
+        by_state: bool,
+        poster: Option<Poster<'_>>,
+    ) -> (Vec<RouteStep>, bool) {
         let find = |overlay: &Overlay<'_>| Overlay { by_state, ..*overlay }.find(address);
-        let resolution = self.expand_found(&find, false);
+        let mut resolution = self.expand_found(&find, false);
+        if let Resolution::Deliver(targets) = &resolution
+            && let Some((start, poster)) = targets.restricted.as_deref().zip(poster)
+        {
+            resolution = self.expand_restricted(start, poster).unwrap_or(Resolution::Unknown);
+        }
         let stored = match &resolution {
             Resolution::Deliver(targets) => targets.mailboxes.iter().map(|target| target.account).collect(),
             _ => HashSet::new(),
         };
         let mut walk = Explanation {
             stored,
+            gate: poster.map(|poster| Gate::new(self, poster)),
             overlay: Overlay {
                 past_suspension: matches!(resolution, Resolution::Deliver(_)),
                 by_state: true,
@@ -113,6 +126,7 @@ impl<'a> Explanation<'a> {
             outcome,
             account: None,
             domain: None,
+            writers: Writers::Anyone,
         });
         Some(self.steps.len() - 1)
     }
@@ -201,7 +215,12 @@ impl<'a> Explanation<'a> {
         };
         let domain = account.and_then(|account| account.domain).or(alias.map(|alias| alias.domain));
         self.update(step, |step| (step.account, step.domain) = (account.map(|account| account.id), domain));
-        let outcome = if self.path.contains(&node) {
+        let of_group = account.map(|account| self.overlay.directory.writers_of(account));
+        let writers = alias.map(|alias| alias.options.writers).or(of_group).unwrap_or_default();
+        self.update(step, |step| step.writers = writers);
+        let outcome = if self.gate.as_mut().is_some_and(|gate| !gate.admits(node, writers)) {
+            RouteOutcome::Restricted
+        } else if self.path.contains(&node) {
             RouteOutcome::Loop
         } else if !self.done.insert(node) {
             RouteOutcome::Duplicate

@@ -228,6 +228,8 @@ pub(super) fn account(directory: &mut Directory, &id: &AccountId, account: &Acco
     }
     step.name(&mut directory.usernames, account.username.as_str(), id.0);
     step.apply(&mut directory.operators, (account.role == Role::Operator).then_some(id));
+    let has_fixed_role = matches!(account.role, Role::Reseller | Role::Support);
+    step.apply(&mut directory.resellers_and_support, has_fixed_role.then_some(id));
     if let Some(shard) = account.shard {
         let load = directory.shard_load.entry(shard).or_default();
         *load = load.saturating_add_signed(if step == Indexing::Add { 1 } else { -1 });
@@ -246,6 +248,8 @@ pub(super) fn alias(directory: &mut Directory, &id: &AliasId, alias: &Alias, ste
     }
     step.name(&mut directory.alias_addresses, (alias.domain, alias.local.folded().as_str()), id.0);
     step.destinations(directory, alias.destinations.iter(), Referrer::Alias(id));
+    let is_for_all = alias.options.everyone && alias.options.members_send_as;
+    step.apply(&mut directory.aliases_for_all, is_for_all.then_some((alias.domain, id)));
 }
 
 pub(super) fn user_rules(directory: &mut Directory, &id: &AccountId, rules: &UserRules, step: Indexing) {

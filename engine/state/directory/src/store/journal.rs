@@ -102,7 +102,8 @@ impl Directory {
                     self.journal.push_aliases(self.referrers.get(&account.id));
                 }
             }
-            Record::Credentials(id, _) => self.journal.push(Touched::Account(*id)),
+            Record::Credentials(id, _) | Record::LdapLink(id, _) => self.journal.push(Touched::Account(*id)),
+            Record::OpenIdBinding(id, _) => self.journal.push(Touched::Account(*id)),
             Record::Alias(_, alias) => self.journal.push(Touched::Alias(alias.id)),
             Record::DomainAlias(_, id) => self.journal.push(Touched::Domain(*id)),
             Record::Plan(_, plan) => self.journal.push(Touched::Plan(plan.id)),
@@ -129,6 +130,7 @@ impl Directory {
     pub(crate) fn note_removal(&mut self, name: &RecordName) {
         match name {
             RecordName::Account(id) => self.journal.push(Touched::Account(*id)),
+            RecordName::OpenIdBinding(id) => self.journal.push(Touched::Account(*id)),
             RecordName::Alias(id) => self.journal.push(Touched::Alias(*id)),
             RecordName::Domain(id) => self.journal.push(Touched::Domain(*id)),
             RecordName::DomainAlias(name) => {

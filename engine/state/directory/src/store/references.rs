@@ -92,7 +92,8 @@ references! {
     Forwarding => |forward, ids| forward.to.translate(ids) && !forward.to.is_empty();
     Group => |group, ids| group.members.translate(ids) && (group.keep_copy || !group.members.is_empty());
     (DomainId, String) => |name, ids| name.0.translate(ids);
-    Binding => |binding, ids| match &mut binding.target {
+    Binding => |binding, ids| binding.target.translate(ids);
+    Node => |node, ids| match node {
         Node::Account(id) => id.translate(ids),
         Node::Alias(id) => id.translate(ids),
     };

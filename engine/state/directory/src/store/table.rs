@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// An object that owns records. The server owns all other records.
 #[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(flat)]
 pub enum Owner {
     /// A domain. Its accounts are owners of their own.

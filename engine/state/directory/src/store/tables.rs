@@ -21,12 +21,17 @@ use crate::domain::dkim::DkimKey;
 use crate::domain::srs::SrsSettings;
 use crate::erasure::Erasure;
 use crate::error::Error;
+use crate::hosting::branding::Branding;
 use crate::hosting::{DeletedAccount, DeletedDomain, Reference};
+use crate::image::ldap;
 use crate::image::migration::{review_move, review_server, without_master};
+use crate::image::openid::{review_binding, review_provider, without_client_secret};
 use crate::image::provenance::Provenance;
 use crate::image::review;
 use crate::image::secrets::{self, only_secrets};
 use crate::image::tombstone::{Review, Tombstone};
+use crate::ldap::{LdapAliasKind, LdapId, LdapLink, LdapSource};
+use crate::lists::{AllowedSenders, GroupPolicy};
 use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
 use crate::login::names::{self as login_names, LoginNames};
@@ -34,10 +39,13 @@ use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
 use crate::migration::{AccountMigration, OldPassword, OldServer, retired_in};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
+use crate::openid::{self, OpenIdBinding, OpenIdProvider};
 use crate::policy::filter::{FilterPolicy, FilterScope};
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending, SendingLimits};
+use crate::resolve::Node;
+use crate::roles::{Allowance, Resale};
 use crate::seal::Sealed;
 use crate::store::compact::{NameIndex, Packed};
 use crate::store::indexes::{self as index, DomainEntry, Referrer};
@@ -47,6 +55,7 @@ use crate::store::rows::{read_row, row_key, table_of};
 use crate::store::table::Lifetime::{SetAside, UntilDeletion, UntilMove, UntilPurge};
 use crate::store::table::Restore::{Copied, Never, Recreated, WithServer};
 use crate::store::table::{Indexing, Lifetime, Memory, Owner, Restore, Selection, Table, tables};
+use crate::webhook::{QuotaState, Webhook};
 use estafette_raft::NodeId;
 use estafette_record::encode;
 use estafette_types::{AccountId, CustomerId, Domain, DomainId, ShardId};
@@ -81,10 +90,15 @@ tables! {
         pub(crate) alias_addresses: NameIndex,
         /// All operators, with or without a mailbox.
         pub(crate) operators: BTreeSet<AccountId>,
+        pub(crate) resellers_and_support: BTreeSet<AccountId>,
+        /// Each reseller with its customers.
+        pub(crate) resold: BTreeSet<(AccountId, CustomerId)>,
         /// For each account, the records that name it as a destination.
         pub(crate) referrers: BTreeMap<AccountId, BTreeSet<Referrer>>,
         /// For each alias, which may be deleted, the records that are bound to it.
         pub(crate) alias_referrers: BTreeMap<AliasId, BTreeSet<Referrer>>,
+        /// The aliases from which everyone in their domain may send.
+        pub(crate) aliases_for_all: BTreeSet<(DomainId, AliasId)>,
         /// The accounts that have members or a forward.
         pub(crate) forwarders: BTreeSet<AccountId>,
         pub(crate) former_names_by_age: FormerNamesByAge,
@@ -95,6 +109,8 @@ tables! {
         pub(crate) references: BTreeSet<(AccountId, RecordName)>,
         /// The time at which each record of announcements is due.
         pub(crate) announcement_times: BTreeSet<(u64, AccountId)>,
+        /// Each user handle of a passkey with its account, which may be deleted.
+        pub(crate) passkey_holders: BTreeSet<([u8; 16], AccountId)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that has made grants, under each of its grantees. Its domain stands for `anyone`.
@@ -108,6 +124,12 @@ tables! {
         pub(crate) erased: BTreeSet<(Owner, u64, Owner)>,
         pub(crate) owners_by_provenance: BTreeMap<Provenance, BTreeSet<Owner>>,
         pub(crate) unfinished_erasures: BTreeSet<Owner>,
+        /// Each LDAP entry with its account, which may be deleted.
+        pub(crate) ldap_entries: BTreeSet<(CustomerId, LdapId, AccountId)>,
+        /// The issuer of each customer's identity provider whose access tokens are accepted.
+        pub(crate) token_issuers: BTreeSet<(String, CustomerId)>,
+        /// The issuer and the subject of each binding, with its account, which may be deleted.
+        pub(crate) openid_subjects: BTreeSet<(String, String, AccountId)>,
     }
 
     singletons {
@@ -117,6 +139,7 @@ tables! {
         4 Options(ClusterOptions) in options;
         5 Srs(SrsSettings) in srs;
         6 ClusterCredentials(ClusterCredentials) in cluster_credentials;
+        7 ProviderBranding(Branding) in provider_branding;
     }
 
     tables {
@@ -149,10 +172,33 @@ tables! {
             references: fields!(id), index: Some(index::customer),
             secrets: None, review: Some(review::customer),
         }
+        /// An image must not choose a reseller, so a customer that returns from one has none.
+        31 Resale(CustomerId => Resale) in resales: BTreeMap<CustomerId, Resale> {
+            owner: customer, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: Some(Resale::index), secrets: None, review: None,
+        }
+        35 Webhook(String => Webhook) by id in webhooks: Shared<String, Webhook> {
+            references: Some(Webhook::translate), ..Table::SERVER
+        }
+        37 ServerOpenId(() => OpenIdProvider) in server_openid: Shared<(), OpenIdProvider> { ..Table::SERVER }
         40 CustomerSending(CustomerId => SendingLimits)
         in customer_sending: BTreeMap<CustomerId, SendingLimits> {
             owner: customer, lifetime: UntilPurge, restore: Copied,
             references: None, index: None, secrets: None, review: Some(review::customer_sending),
+        }
+        41 CustomerBranding(CustomerId => Branding) in customer_brandings: BTreeMap<CustomerId, Branding> {
+            owner: customer, lifetime: UntilPurge, restore: Copied,
+            references: fields!(sender), index: None, secrets: None, review: None,
+        }
+        45 CustomerOpenId(CustomerId => OpenIdProvider)
+        in customer_openid: Shared<CustomerId, OpenIdProvider> {
+            owner: customer, lifetime: UntilPurge, restore: Copied,
+            references: Some(OpenIdProvider::translate), index: Some(openid::index_provider),
+            secrets: Some(without_client_secret), review: Some(review_provider),
+        }
+        47 LdapSource(CustomerId => LdapSource) in ldap_sources: BTreeMap<CustomerId, LdapSource> {
+            owner: customer, lifetime: UntilPurge, restore: Copied, references: None, index: None,
+            secrets: Some(ldap::without_password), review: Some(ldap::review_source),
         }
 
         /// An undo takes the record from [`DeletedDomain::domain`].
@@ -211,6 +257,11 @@ tables! {
             owner: retired_in, lifetime: UntilPurge, restore: Copied,
             references: None, index: None, secrets: None, review: None,
         }
+        /// The aliases that the sync with an LDAP server maintains.
+        73 LdapAlias(AliasId => LdapAliasKind) in ldap_aliases: BTreeMap<AliasId, LdapAliasKind> {
+            owner: domain_by_alias, lifetime: SetAside, restore: Copied,
+            references: None, index: None, secrets: None, review: None,
+        }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
@@ -263,7 +314,7 @@ tables! {
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
             owner: account, lifetime: UntilPurge, restore: Copied,
-            references: None, index: None,
+            references: None, index: Some(crate::login::passkeys::index),
             secrets: Some(secrets::credentials), review: Some(review::credentials),
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.
@@ -348,6 +399,35 @@ tables! {
             references: None, index: Some(login_names::index),
             secrets: None, review: Some(review::login_names),
         }
+        132 OpenIdBinding(AccountId => OpenIdBinding) in openid_bindings: BTreeMap<AccountId, OpenIdBinding> {
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: None, index: Some(openid::index_binding), secrets: None, review: Some(review_binding),
+        }
+        134 LdapLink(AccountId => LdapLink) in ldap_links: BTreeMap<AccountId, LdapLink> {
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: fields!(customer), index: Some(crate::ldap::index),
+            secrets: None, review: Some(ldap::review_link),
+        }
+        /// Every reseller has one.
+        136 Allowance(AccountId => Allowance) in allowances: BTreeMap<AccountId, Allowance> {
+            owner: account, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: None, secrets: None, review: None,
+        }
+        /// The allowed senders of each alias and group that has a list of them.
+        137 AllowedSenders(Node => AllowedSenders) in allowed_senders: BTreeMap<Node, AllowedSenders> {
+            owner: list, lifetime: SetAside, restore: Copied,
+            references: fields!(holder, entries), index: None,
+            secrets: None, review: Some(review::allowed_senders),
+        }
+        138 GroupPolicy(AccountId => GroupPolicy) in group_policies: BTreeMap<AccountId, GroupPolicy> {
+            owner: account, lifetime: UntilPurge, restore: Copied,
+            references: None, index: None, secrets: None, review: Some(review::group_policy),
+        }
+        /// The mailboxes that were last reported to webhooks as nearly full, or as full.
+        139 QuotaState(AccountId => QuotaState) in quota_states: BTreeMap<AccountId, QuotaState> {
+            owner: account, lifetime: UntilPurge, restore: WithServer,
+            references: None, index: None, secrets: None, review: None,
+        }
     }
 }
 
@@ -384,6 +464,11 @@ fn domain_by_name(directory: &Directory, owner: Owner) -> Vec<Domain> {
 fn domain_by_alias(directory: &Directory, owner: Owner) -> Vec<AliasId> {
     let entry = domain(directory, owner).into_iter().filter_map(|id| directory.domains.get(&id));
     entry.flat_map(|entry| &entry.aliases).copied().collect()
+}
+
+fn list(directory: &Directory, owner: Owner) -> Vec<Node> {
+    let groups = account(directory, owner).into_iter().map(Node::Account);
+    groups.chain(domain_by_alias(directory, owner).into_iter().map(Node::Alias)).collect()
 }
 
 fn filter_scope(_: &Directory, owner: Owner) -> Vec<FilterScope> {

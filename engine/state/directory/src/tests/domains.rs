@@ -161,7 +161,8 @@ fn plans_limit() {
     let tiny = bench.plan("tiny", Some(79), None, None, None);
     let change = DomainChange { plan: Some(tiny), ..DomainChange::default() };
     let refused = bench.ask(Change::ChangeDomain { domain: id, change });
-    assert_eq!(refused, limit(LimitKind::Storage, 79, 0, 80));
+    let too_small = Refusal::PlanTooSmall { limit: LimitKind::Storage, allowed: 79, used: 80, domains: 1 };
+    assert_eq!(refused, Err(too_small));
     assert_eq!(bench.ask(Change::DeletePlan { plan }), Err(Refusal::PlanInUse { domains: 1 }));
     assert_eq!(bench.ask(Change::DeletePlan { plan: tiny }), Ok(Reply::Done));
     assert_eq!(bench.reloaded(), bench.directory);

@@ -4,9 +4,16 @@
 //! run the tests with `ESTAFETTE_WRITE_FIXTURES=1` and review the difference.
 
 mod administration;
+mod branding;
 mod customers;
 mod erasure;
+mod ldap;
+mod lists;
 mod migration;
+mod openid;
+mod responses;
+mod roles;
+mod webhooks;
 
 use super::*;
 use crate::account::send_as::SenderPattern;
@@ -123,6 +130,9 @@ fn plan_fields() -> PlanFields {
         aliases: None,
         overcommit: true,
         max_domains: Some(3),
+        disabled_features: crate::Feature::ALL.into(),
+        account_limits: crate::PlanRates { messages_per_day: Some(300), ..Default::default() },
+        customer_limits: crate::PlanRates { forwarded_recipients_per_day: Some(7), ..Default::default() },
     }
 }
 
@@ -136,7 +146,13 @@ fn alias() -> Alias {
         domain: DomainId(3),
         local: local("info"),
         destinations: vec![Destination::Account(AccountId(258)), to("Out.Side@example.net")],
-        options: AliasOptions { deliver_locally: true, bounce: false, everyone: true },
+        options: AliasOptions {
+            deliver_locally: true,
+            bounce: false,
+            everyone: true,
+            writers: crate::Writers::Listed,
+            members_send_as: true,
+        },
         created_ms: 8,
     }
 }
@@ -180,6 +196,8 @@ fn records() -> Vec<Record> {
         Record::from(customers::customer()),
         customers::restrictions(),
         customers::ceiling(),
+        roles::resale(),
+        roles::allowance_record(),
     ]
 }
 
@@ -372,8 +390,13 @@ fn all_records() -> Vec<Record> {
         sending(),
         signing(),
         administration::records(),
+        branding::records(),
         erasure::records(),
         migration::records(),
+        ldap::records(),
+        webhooks::records(),
+        lists::records(),
+        openid::records(),
     ]
     .concat()
 }
@@ -408,6 +431,7 @@ fn rows() {
         object: "info@example.org".into(),
         domain: Some(DomainId(3)),
         fields: vec![AuditField { name: "to".into(), before: None, after: Some("x".into()) }],
+        events: vec![webhooks::event()],
     };
     let mut rows = Vec::new();
     for record in all_records() {
@@ -448,6 +472,7 @@ fn changes_of_domains() -> Vec<Change> {
         default_quota_bytes: Some(300),
         administrator: Administrator::Existing(AccountId(9)),
         state: crate::DomainState::Preparing,
+        language: Some(Language::Fr),
         ..new_domain("sub.example.org", PlanSource::Subdomain { of: DomainId(3) })
     };
     let change = DomainChange {
@@ -459,6 +484,7 @@ fn changes_of_domains() -> Vec<Change> {
         administrator: Some(AccountId(9)),
         state: Some(crate::DomainState::Live),
         force: true,
+        language: Some(None),
     };
     vec![
         Change::CreatePlan(plan_fields()),
@@ -639,8 +665,14 @@ fn commands() {
         vec![Change::Certificate(crate::CertificateChange::Remove { name: "a".into() })],
         changes_of_manager(),
         customers::changes(),
+        roles::changes(),
+        branding::changes(),
         erasure::changes(),
         migration::changes(),
+        ldap::changes(),
+        webhooks::changes(),
+        lists::changes(),
+        openid::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();
@@ -656,128 +688,5 @@ fn commands() {
     same(&commands.iter().map(line).collect::<Vec<_>>(), "commands");
     for command in commands {
         assert_eq!(Command::decode(&command.encode()).unwrap(), command);
-    }
-}
-
-fn replies() -> Vec<Reply> {
-    let name = username("example0001");
-    vec![
-        Reply::Done,
-        Reply::Plan(PlanId(300)),
-        Reply::Domain { id: DomainId(3), administrator: AccountId(258), username: name.clone() },
-        Reply::Account { id: AccountId(258), username: name },
-        Reply::Alias(AliasId(300)),
-        Reply::Removed(vec![
-            Removed { account: AccountId(258), shard: Some(ShardId(2)) },
-            Removed { account: AccountId(1), shard: None },
-        ]),
-        Reply::Node(NodeId(300)),
-        Reply::Customer(customers::customer().id),
-        Reply::Shards(vec![ShardId(1), ShardId(300)]),
-    ]
-}
-
-fn limit(limit: LimitKind) -> Refusal {
-    Refusal::PlanLimit { limit, allowed: 1, used: 300, asked: u64::MAX }
-}
-
-fn a() -> String {
-    "a".to_owned()
-}
-
-fn refusals() -> Vec<Refusal> {
-    use Refusal::*;
-    let mut all = vec![
-        UnknownPlan,
-        UnknownDomain,
-        UnknownAccount,
-        UnknownAlias,
-        UnknownAddress { address: a() },
-        UnknownShard { shard: 300 },
-        UnknownDestination { text: a() },
-        NameTaken { name: a() },
-        PrefixTaken { prefix: a() },
-        InvalidPrefix,
-        InvalidOperatorName,
-        InvalidDomain { name: a() },
-        InvalidText { field: a() },
-        limit(LimitKind::Mailboxes),
-        limit(LimitKind::Storage),
-        limit(LimitKind::Subdomains),
-        limit(LimitKind::Aliases),
-        limit(LimitKind::Domains),
-        PlanInUse { domains: 300 },
-        HasSubdomains,
-        NotSubdomain { name: a(), parent: "b".into() },
-        SubdomainPlan,
-        AliasLoop { path: vec![a(), "b".into(), a()] },
-        TooManyTargets,
-        TooMany { field: a(), max: 300 },
-        NoDestinations,
-        PrimaryAddress,
-        DefaultAddress { name: a() },
-        AdministratorNeeded { domain: a() },
-        LastOperator,
-        OtherDomain,
-        NoMailbox,
-        ShardInUse { shard: 300, accounts: 5 },
-        PasswordHash,
-        NotAllowed,
-        Exhausted,
-        IsCluster,
-        NoCluster,
-        UnknownNode { node: 300 },
-        NodeRemoved { node: 300 },
-        UnknownToken,
-        TokenUsed { node: 300 },
-        TokenExpired,
-        InvalidNodeAddress { address: a() },
-        NodeInUse { node: 300, shards: 5 },
-        NodeDead { node: 300 },
-        LastNode,
-        NoReplicas,
-        NodeTwice { node: 300 },
-        OutOfRange { field: a(), min: 1, max: 300 },
-        ShardMoveInProgress { shard: 300 },
-        NoShardMove,
-        UnknownResponder { name: a() },
-        UnknownGrant { sender: a() },
-        UnknownDkimKey { selector: a() },
-        DkimKeyActive { selector: a() },
-        DkimKeyPending { selector: a() },
-        InvalidSelector,
-        Credential(crate::CredentialRefusal::InvalidLink),
-        Owner(crate::OwnerRefusal::ReservedName { name: a() }),
-        Denied(crate::Denial::ForwardOutside(a())),
-        FormatNotActive { format: 300 },
-        UnknownRecipient { text: a(), suggestion: Some(a()) },
-        InvalidSuccessor,
-        Erased,
-    ];
-    all.extend(customer_refusals().map(Customer).into_iter().chain(migration::refusals()));
-    all
-}
-
-fn customer_refusals() -> [crate::CustomerRefusal; 4] {
-    use crate::CustomerRefusal::*;
-    [Unknown, HasDomain { domain: a() }, HoldsPlan { name: a() }, LastAdministrator { domain: a() }]
-}
-
-#[test]
-fn responses() {
-    let replies: Vec<Reply> = replies();
-    let kinds: HashSet<_> = replies.iter().map(discriminant).collect();
-    assert_eq!(kinds.len(), variants::<Reply>(), "a reply has no line");
-    let refusals = refusals();
-    let kinds: HashSet<_> = refusals.iter().map(discriminant).collect();
-    assert_eq!(kinds.len(), variants::<Refusal>(), "a refusal has no line");
-    let all: Vec<Applied> = replies.into_iter().map(Ok).chain(refusals.into_iter().map(Err)).collect();
-    let line = |applied: &Applied| {
-        let word = applied.as_ref().map_or_else(Refusal::code, |_| "done");
-        format!("{word} {}", hex::encode(Reply::encode_applied(applied)))
-    };
-    same(&all.iter().map(line).collect::<Vec<_>>(), "responses");
-    for applied in all {
-        assert_eq!(Reply::decode_applied(&Reply::encode_applied(&applied)).unwrap(), applied);
     }
 }

@@ -32,7 +32,7 @@ impl Bench {
             subdomains: None,
             aliases: None,
             overcommit: false,
-            max_domains: None,
+            ..PlanFields::default()
         };
         self.done(Change::ChangePlan { plan: PlanId(1), fields });
     }

@@ -15,15 +15,19 @@ mod encoding;
 mod fixtures;
 mod hosting;
 mod image;
+mod lists;
 mod machine;
 mod migration;
 mod moving_in;
+mod openid;
 mod owner;
 mod permissions;
 mod placement;
+mod plans;
 mod properties;
 mod resolution;
 mod rights;
+mod roles;
 mod scram;
 mod scripts;
 mod send_as;
@@ -32,6 +36,7 @@ mod shard_moves;
 mod sign_in;
 mod signing;
 mod user_rules;
+mod webhooks;
 
 use crate::command::{
     Actor, Administrator, At, Change, Command, NewAccount, NewAlias, NewDomain, Origin, Reply,
@@ -139,7 +144,7 @@ impl Bench {
             subdomains,
             aliases,
             overcommit: false,
-            max_domains: None,
+            ..PlanFields::default()
         };
         match self.ask(Change::CreatePlan(fields)) {
             Ok(Reply::Plan(id)) => id,
@@ -296,5 +301,6 @@ pub(crate) fn new_domain(domain: &str, plan_source: PlanSource) -> NewDomain {
         default_quota_bytes: None,
         administrator: Administrator::New(new_account("admin")),
         state: crate::DomainState::Live,
+        language: None,
     }
 }

@@ -32,7 +32,8 @@ fn destination(directory: &Directory, [a, b]: [u8; 2]) -> Destination {
 }
 
 fn alias_options([a, b, c]: [u8; 3]) -> AliasOptions {
-    AliasOptions { deliver_locally: a & 64 != 0, bounce: b & 192 == 192, everyone: c & 192 == 192 }
+    let (deliver_locally, bounce, everyone) = (a & 64 != 0, b & 192 == 192, c & 192 == 192);
+    AliasOptions { deliver_locally, bounce, everyone, ..AliasOptions::default() }
 }
 
 /// `None` when there is nothing to change yet. Below [`FIRST_REMOVAL`], nothing is taken away.

@@ -21,7 +21,7 @@ fn commands() -> Vec<Command> {
         add(2, TicketAction::Escalate),
         add(3, TicketAction::Close),
         add(4, TicketAction::Reopen),
-        Command::Configure(SupportSettings { url: Some("u".into()), address: Some("a".into()) }),
+        Command::Configure(SupportSettings { url: None, address: Some("a".into()) }),
         Command::Forget(AccountId(9)),
     ]
 }

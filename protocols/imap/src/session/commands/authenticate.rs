@@ -10,7 +10,8 @@ use crate::codec::response::Code;
 use estafette_sasl::{self as sasl, Credentials, Exchange, Step};
 
 pub(super) fn start(core: &mut Core, tag: Tag, what: Authenticate) -> Next {
-    let mechanism = sasl::Mechanism::from_name(&what.mechanism, core.config.offer_scram);
+    let mechanism =
+        sasl::Mechanism::from_name(&what.mechanism, core.config.offer_scram, core.config.offer_bearer);
     let Some(exchange) = mechanism.map(Exchange::new) else {
         return Outcome::no(Some(Code::Cannot), "Unsupported authentication mechanism").of(tag);
     };
@@ -44,7 +45,8 @@ fn advance(core: &mut Core, tag: Tag, exchange: Exchange, message: &[u8]) -> Nex
                 if mechanism == sasl::Mechanism::Login { Mechanism::Login } else { Mechanism::Plain };
             login::verify(core, tag, mechanism, &authzid, &authcid, Secret(password.0.into()))
         }
-        Ok(Step::Scram(request)) => login::ask(tag, Request::Scram(request)),
+        Ok(Step::Scram(step)) => login::ask(tag, Request::Sasl(sasl::Request::Scram(step))),
+        Ok(Step::Bearer(step)) => login::ask(tag, Request::Sasl(sasl::Request::Bearer(step))),
         Err(_) => Outcome::bad("Invalid SASL response").of(tag),
     }
 }

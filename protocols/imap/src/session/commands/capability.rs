@@ -73,7 +73,7 @@ pub(in super::super) fn names(core: &Core) -> Vec<String> {
     }
     if core.may_log_in() {
         names.extend(
-            Mechanism::names(core.config.offer_scram && !core.config.hide_scram)
+            Mechanism::names(core.config.offer_scram && !core.config.hide_scram, core.config.offer_bearer)
                 .iter()
                 .map(|name| format!("AUTH={name}")),
         );

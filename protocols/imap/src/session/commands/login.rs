@@ -71,6 +71,7 @@ fn reject_login(core: &mut Core, tag: Tag, why: Refusal) -> Next {
         Refusal::Credentials => (Code::AuthenticationFailed, "Authentication failed"),
         Refusal::Authorization => (Code::AuthorizationFailed, "Authorization failed"),
         Refusal::Disabled => (Code::ContactAdmin, "Account disabled, contact the administrator"),
+        Refusal::ServiceDisabled => (Code::ContactAdmin, "IMAP is disabled for this account"),
         Refusal::TooMany => (Code::Limit, "Too many failed login attempts, try again later"),
     };
     core.login_failures = core.login_failures.saturating_add(1);

@@ -129,7 +129,7 @@ impl Driver {
                 let username = Username::parse("test").unwrap();
                 Response::LoggedIn(Identity { account: AccountId(1), username })
             }
-            Request::Authenticate { .. } | Request::Scram(_) => Response::Refused(Reply::login_failed()),
+            Request::Authenticate { .. } | Request::Sasl(_) => Response::Refused(Reply::login_failed()),
             Request::Mail { envelope, .. } => match &envelope.reverse_path {
                 ReversePath::Address(from) if from.local.as_str() == "full" => {
                     Response::Refused(Reply::new(452, (4, 3, 1), "insufficient system storage"))

@@ -9,8 +9,8 @@ use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Destination, OwnerChange, Refusal, SendingLimit};
-use estafette_types::{FolderNaming, NamingError};
+use estafette_directory::{Destination, Directory, Feature, OwnerChange, Refusal, SendingLimit};
+use estafette_types::{AccountId, FolderNaming, NamingError};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use utoipa_axum::router::OpenApiRouter;
 
@@ -55,6 +55,15 @@ fn check_time_zone(name: &str) -> Result<(), Coded> {
     ))
 }
 
+/// Finds the account whose preferences are meant. The webmail needs them without the settings pages.
+fn preferences_of(directory: &Directory, caller: Caller, name: &str) -> Result<AccountId, Refusal> {
+    let own = directory.login(name).map(|login| login.account).filter(|one| caller.own() == Some(one.id));
+    match own.filter(|own| directory.has_feature(own, Feature::Webmail)) {
+        Some(own) => Ok(own.id),
+        None => Ok(caller.account(directory, name)?.id),
+    }
+}
+
 /// Returns the language, the time zone and the theme of an account.
 #[utoipa::path(
     get, path = "/accounts/{account}/preferences", operation_id = "show_preferences", tag = "accounts",
@@ -66,7 +75,7 @@ async fn show_preferences(
     PathParams(name): PathParams<String>,
 ) -> Result<Json<wire::Preferences>, ApiError> {
     let directory = api.directory();
-    Ok(Json(directory.preferences(caller.account(&directory, &name)?.id).clone()))
+    Ok(Json(directory.preferences(preferences_of(&directory, caller, &name)?).clone()))
 }
 
 /// Changes the language, the time zone or the theme of an account.
@@ -81,7 +90,7 @@ async fn change_preferences(
     PathParams(name): PathParams<String>,
     JsonBody(input): JsonBody<wire::PreferencesUpdate>,
 ) -> Result<Json<wire::Preferences>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
+    let account = preferences_of(&api.directory(), caller, &name)?;
     let before = api.directory().preferences(account).clone();
     input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
     let after = before.clone().updated(input);
@@ -142,8 +151,8 @@ async fn set_folder_naming(
     Ok(describe_naming(&naming))
 }
 
-/// Returns the forward and the group of an account, even if they are switched off, and the groups
-/// that the account is in.
+/// Returns the forward and the group of an account, even if they are switched off, the groups that
+/// the account is in, and the addresses whose mail arrives in it.
 #[utoipa::path(
     get, path = "/accounts/{account}/delivery", operation_id = "show_delivery", tag = "accounts",
     responses((status = 200, description = "Success.", body = wire::AccountDelivery)),
@@ -164,7 +173,19 @@ async fn show_delivery(
     let forward = forward.map(|forward| list(account.forwarding.is_some(), &forward.to, forward.keep_copy));
     let group = account.group.as_deref().cloned().unwrap_or_default();
     let groups = directory.groups_of(account.id).into_iter().filter(|group| group.services.group);
+    let (arriving, arriving_truncated) = directory.arriving_addresses(&account);
+    let mut forwarded = account.forwarding.as_deref().map(|forward| forward.to.clone()).unwrap_or_default();
+    forwarded.retain(|to| account.services.forward && directory.may_forward_to(&account, to));
+    let redirected = directory.forwards_of(&account).into_iter().filter(|(kind, _, is_on)| {
+        *is_on
+            && account.services.forward
+            && matches!(kind, wire::ForwardKind::Rule | wire::ForwardKind::AutoReply)
+    });
     Ok(Json(wire::AccountDelivery {
+        redirected_to: redirected.map(|(_, to, _)| to).collect(),
+        arriving,
+        arriving_truncated,
+        forwarded_to: directory.destination_names(&forwarded),
         forward: forward.unwrap_or_default(),
         group: list(account.services.group, &group.members, group.keep_copy),
         member_of: groups.filter_map(|group| Some(directory.primary_address(&group)?.to_string())).collect(),
@@ -188,16 +209,20 @@ async fn show_client_settings(
         account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
     let (address, ports) = (address.to_string(), api.public.ports());
     let hosts = api.public.client_hosts(&directory, Some(domain));
+    let permitted = directory.permissions(account.id);
     let offered = [
-        (Imap, &hosts.imap, ports.imaps, false),
-        (Pop3, &hosts.pop, ports.pop3s, false),
-        (Smtp, &hosts.smtp, ports.submissions, false),
-        (Smtp, &hosts.smtp, ports.submission, true),
+        (Imap, &hosts.imap, ports.imaps.filter(|_| permitted.imap), false),
+        (Pop3, &hosts.pop, ports.pop3s.filter(|_| permitted.pop3), false),
+        (Smtp, &hosts.smtp, ports.submissions.filter(|_| permitted.submission), false),
+        (Smtp, &hosts.smtp, ports.submission.filter(|_| permitted.submission), true),
     ];
     let servers = offered.into_iter().filter_map(|(protocol, host, port, starttls)| {
         Some(wire::ClientServer { protocol, host: host.clone(), port: port?, starttls })
     });
-    let has_profile = ports.imaps.or(ports.pop3s).and(ports.submissions.or(ports.submission)).is_some();
+    // The profile is the same for all accounts of a domain.
+    let has_profile = ports.imaps.or(ports.pop3s).and(ports.submissions.or(ports.submission)).is_some()
+        && permitted.submission
+        && if ports.imaps.is_some() { permitted.imap } else { permitted.pop3 };
     let escaped = utf8_percent_encode(&address, NON_ALPHANUMERIC).to_string();
     let limits = &directory.domain_sending(domain).limits;
     Ok(Json(wire::ClientSettings {
@@ -208,7 +233,7 @@ async fn show_client_settings(
             .min(api.message_max_bytes),
         needs_app_password: directory.has_second_factor(account.id),
         apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
-        dav_url: api.public.url_at(&hosts.web, estafette_dav_server::ROOT),
+        dav_url: api.public.url_at(&hosts.web, estafette_dav_server::ROOT).filter(|_| permitted.dav),
         address,
     }))
 }

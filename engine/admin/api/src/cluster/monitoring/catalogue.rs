@@ -57,11 +57,22 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Backups", BACKUPS),
     ("Background jobs", JOBS),
     ("Fair shares", ADMISSION),
+    ("Webhooks", WEBHOOKS),
 ];
 
 pub(super) fn all() -> impl Iterator<Item = &'static Metric> {
     SECTIONS.iter().flat_map(|(_, metrics)| *metrics)
 }
+
+const WEBHOOKS: &[Metric] = &[
+    counter(
+        "estafette_webhook_attempts_total",
+        &[("result", &["delivered", "rejected", "unavailable"])],
+        "Requests to the receivers of webhooks, without test events.",
+    ),
+    counter("estafette_webhook_given_up_total", &[], "Events that a webhook will never get."),
+    gauge("estafette_webhooks_failing", &[], "Webhooks whose receivers fail, or that await a new secret."),
+];
 
 const ADMISSION: &[Metric] = &[
     gauge("estafette_admission_used_ratio", &[POOL], "The part of a pool that is in use, from 0 to 1."),
@@ -86,6 +97,15 @@ const NODE: &[Metric] = &[
         "estafette_directory_longest_write_seconds",
         &[],
         "The longest time for which a change has locked the directory, since the start.",
+    ),
+    gauge(
+        "estafette_health_check",
+        &[
+            ("check", &[]),
+            ("severity", &["notice", "warning", "critical"]),
+            ("status", &["passed", "unknown", "failed"]),
+        ],
+        "Always 1. The labels give the result of a check of `estafette health`, renewed every 30 seconds.",
     ),
     gauge("estafette_purging_accounts", &[], "Deleted accounts whose mail this node is still removing."),
     counter(
@@ -186,6 +206,7 @@ const SESSIONS: &[Metric] = &[
                     "success",
                     "invalid_credentials",
                     "invalid_token",
+                    "service_disabled",
                     "account_disabled",
                     "authorization_failed",
                     "rate_limited",
@@ -196,6 +217,14 @@ const SESSIONS: &[Metric] = &[
         "Login attempts, including those of HTTP API requests.",
     ),
     counter(
+        "estafette_openid_requests_total",
+        &[
+            ("endpoint", &["discovery", "keys", "token", "userinfo", "introspection"]),
+            ("result", &["answered", "failed"]),
+        ],
+        "Requests to identity providers. A failed one got no response, or a server error.",
+    ),
+    counter(
         "estafette_sessions_revoked_total",
         &[(
             "reason",
@@ -204,6 +233,7 @@ const SESSIONS: &[Metric] = &[
                 "account_deleted",
                 "domain_suspended",
                 "mailbox_disabled",
+                "service_disabled",
                 "moving",
                 "password_changed",
                 "requested",
@@ -216,6 +246,17 @@ const SESSIONS: &[Metric] = &[
         &[("result", &["hit", "retained", "miss"])],
         "Lookups in the cache of verified credentials. A miss costs one Argon2 hash, and a retained entry 1/64 of one.",
     ),
+    counter(
+        "estafette_ldap_password_checks_total",
+        &[("result", &["accepted", "cached", "rejected", "remembered", "unavailable"])],
+        "Password checks of LDAP accounts. A cached or a remembered result needs no bind of the user.",
+    ),
+    counter(
+        "estafette_ldap_syncs_total",
+        &[("result", &["complete", "unconfirmed", "failed"])],
+        "Syncs with the LDAP servers of customers, without dry runs.",
+    ),
+    counter("estafette_ldap_sync_changes_total", &[("action", &[])], "Changes that LDAP syncs have made."),
     counter(
         "estafette_proxy_sessions_total",
         &[LISTENER, ("result", &["success", "failure"])],
@@ -368,6 +409,7 @@ const LIMITS: &[Metric] = &[
 ];
 
 const FILTER: &[Metric] = &[
+    counter("estafette_quarantine_digests_total", &[], "Digests that were due, including repetitions."),
     counter(
         "estafette_filter_verdicts_total",
         &[STAGE, ("verdict", &["ham", "spam", "virus"])],

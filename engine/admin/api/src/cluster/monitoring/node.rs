@@ -20,6 +20,7 @@ pub(super) fn record(api: &ClusterApi) {
     gauge!("estafette_directory_longest_write_seconds")
         .set(api.peers.directory().longest_write().as_secs_f64());
     gauge!("estafette_cluster_format").set(api.directory().format());
+    gauge!("estafette_webhooks_failing").set(api.directory().failing_webhooks().count() as f64);
     gauge!("estafette_purging_accounts").set(api.mail.purging_accounts() as f64);
     // The directory lists no nodes until a cluster is initialized.
     gauge!("estafette_cluster_nodes").set(nodes.max(1) as f64);
@@ -34,6 +35,7 @@ pub(super) fn record(api: &ClusterApi) {
     for group in api.peers.raft().groups() {
         record_group(api, &api.peers.without_stale_leader(group.status()));
     }
+    crate::checks::record_metrics(api);
     api.peers.jobs().list().into_iter().for_each(record_job);
     api.group.cluster.local_failed_commands().into_iter().for_each(record_failed_command);
 }

@@ -1,8 +1,10 @@
 //! Authentication of API requests: by the control socket, a session cookie, an API token, or HTTP
 //! Basic. What the caller may then do is decided in `caller`, within the limits of [`scope`].
 
+pub(crate) mod billing;
 pub(crate) mod cookie;
 pub(crate) mod scope;
+mod support;
 pub(crate) mod token;
 
 use crate::http::anonymous::AnonymousLimits;
@@ -17,8 +19,10 @@ use axum::middleware::Next;
 use axum::response::Response;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types::SignInState;
+use estafette_auth::request::TOKEN_PREFIX;
 use estafette_auth::{
-    CredentialId, Fingerprint, Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession, revocation,
+    CredentialId, Fingerprint, Method, Outcome, Purpose, Stage, TokenAttempt, TokenHash, WebSession,
+    revocation,
 };
 use estafette_directory::{Account, Actor, Change, Command, Directory, Origin, Reply};
 use estafette_mailbox::{SignInProtocol, SignInResult};
@@ -32,6 +36,8 @@ use std::sync::Arc;
 
 /// The maximum length of an `Authorization` header.
 const AUTHORIZATION_MAX_BYTES: usize = 2048;
+/// The same for a bearer token. Those of identity providers can be long.
+const BEARER_MAX_BYTES: usize = 8200;
 
 /// How a caller has proved its identity.
 #[rustfmt::skip]
@@ -42,11 +48,11 @@ pub(crate) enum Credential {
     #[n(0)] Console,
     /// With the account's password, in HTTP Basic.
     #[n(1)] Password,
-    /// With an app password, in HTTP Basic.
+    /// With an app password in HTTP Basic, or with the access token of an identity provider.
     #[n(2)] AppPassword,
-    /// With a session cookie. `direct` is false unless the account's own password opened it, and
+    /// With a session cookie. `direct` is false unless a credential of the account opened it, and
     /// `recent` says whether it may take sensitive actions.
-    #[n(3)] Session { #[n(0)] id: u64, #[n(1)] direct: bool, #[n(2)] recent: bool },
+    #[n(3)] Session { #[n(0)] id: u64, #[n(1)] direct: bool, #[n(2)] recent: bool, #[n(3)] method: Method },
     /// With an API token, which may be restricted to one domain.
     #[n(4)] Token { #[n(0)] domain: Option<DomainId> },
 }
@@ -93,6 +99,7 @@ impl VerifiedLogin {
         let credential = match &self.proof {
             Proof::Password(verified, estafette_auth::Proof::Password) => CredentialId::Password(verified),
             Proof::Password(_, estafette_auth::Proof::AppPassword(id)) => CredentialId::AppPassword(*id),
+            Proof::Password(_, estafette_auth::Proof::OpenId(stamp)) => CredentialId::OpenId(*stamp),
             Proof::Session(hash) => CredentialId::Session(self.api.sign_ins.get(hash)?.id),
             Proof::Token(presented) => CredentialId::Token(presented.hash.as_bytes()),
         };
@@ -142,7 +149,12 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         }
         if api.listener == ListenerKind::LocalSocket {
             let credential = Credential::Console;
-            return Ok(Caller { actor: Actor::Console, origin: Origin::LocalSocket, credential });
+            return Ok(Caller {
+                actor: Actor::Console,
+                origin: Origin::LocalSocket,
+                credential,
+                inspects: false,
+            });
         }
         let (from, route) = (client(parts), Route::of(parts).await);
         // JMAP is open to other sites, unless the browser may have supplied the credentials. A cookie
@@ -156,7 +168,11 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
         }
         let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
         let (account, credential, proof) = if let Some(text) = authorization(parts, "bearer") {
-            by_token(api, &route, text, from).await?
+            let is_foreign = !text.starts_with(TOKEN_PREFIX) && api.directory().accepts_access_tokens();
+            match is_foreign {
+                true => by_access_token(api, &route, host(&parts.headers), text, from).await?,
+                false => by_token(api, &route, text, from).await?,
+            }
         } else if cookie::is_application(&parts.headers) || !has_authorization {
             // A browser adds Basic credentials that it has cached, which would outlive a sign-out.
             by_session(api, &route, parts, from).await?
@@ -172,7 +188,8 @@ fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<
             Credential::Token { domain: None } => Origin::Token(from),
             _ => Origin::Client(from),
         };
-        Ok(Caller { actor: Actor::Account(account), origin, credential })
+        let caller = Caller { actor: Actor::Account(account), origin, credential, inspects: false };
+        Ok(support::admit(api, &route, parts, caller).await)
     })
 }
 
@@ -190,8 +207,33 @@ async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<
     let scope = presented.scope(&directory).ok_or_else(token::invalid)?;
     attempt.accept();
     api.auth.record_sign_in(presented.account, SignInProtocol::Token, from, SignInResult::Success);
-    route.allow_token(&directory, scope)?;
+    route.allow_token(&directory, presented.account, scope)?;
     Ok((presented.account, Credential::Token { domain: scope.domain }, Proof::Token(presented)))
+}
+
+/// Checks the access token of an identity provider, which may do what an app password may.
+async fn by_access_token(
+    api: &Api,
+    route: &Route,
+    host: &str,
+    text: &str,
+    from: IpAddr,
+) -> Result<Authenticated, ApiError> {
+    let listener = match route.is_jmap() {
+        true => "jmap",
+        false if route.is_dav() => "dav",
+        false => "http",
+    };
+    let (outcome, proof) = api.auth.login_bearer(listener, host, text, from).await;
+    if matches!(outcome, Outcome::InvalidCredentials) {
+        let message = "the access token is expired, revoked, for another service, or leads to no account";
+        return Err(Coded::new(StatusCode::UNAUTHORIZED, "invalid-access-token", message).into());
+    }
+    let account = accepted(outcome)?;
+    if !route.is_jmap() && !route.is_dav() {
+        route.allow_app_password(&api.directory(), account.id)?;
+    }
+    Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)))
 }
 
 async fn by_session(
@@ -207,11 +249,13 @@ async fn by_session(
         return Err(incomplete(state, StatusCode::UNAUTHORIZED));
     }
     api.sign_ins.touch(hash, &session, from);
-    let recent = api.sign_ins.is_recent(&session);
-    if !recent && route.is_sensitive(&directory, session.account) {
+    let (recent, method) = (is_recent(api, &session), session.method);
+    if method == Method::Link {
+        route.allow_link(&parts.method)?;
+    } else if !recent && route.is_sensitive(&directory, session.account) {
         return Err(not_recent());
     }
-    let credential = Credential::Session { id: session.id, direct: is_direct(&session), recent };
+    let credential = Credential::Session { id: session.id, direct: is_direct(&session), recent, method };
     Ok((session.account, credential, Proof::Session(hash)))
 }
 
@@ -248,7 +292,7 @@ pub(crate) fn accepted(outcome: Outcome) -> Result<Arc<Account>, ApiError> {
     match outcome {
         Outcome::Accepted(account) => Ok(account),
         Outcome::InvalidCredentials | Outcome::NotAuthorized => Err(ApiError::AuthenticationFailed),
-        Outcome::Disabled => Err(ApiError::AccountDisabled),
+        Outcome::Disabled | Outcome::ServiceDisabled => Err(ApiError::AccountDisabled),
         Outcome::RateLimited => Err(ApiError::TooManyFailures),
         Outcome::Unavailable | Outcome::NotMoved => Err(ApiError::AuthenticationUnavailable),
     }
@@ -263,7 +307,11 @@ pub(crate) async fn find_session(api: &Api, parts: &Parts) -> Result<(TokenHash,
     cookie::require_application(parts)?;
     api.peers.require_current_directory(true).await?;
     let current = api.sign_ins.barrier().await;
-    let find = || api.sign_ins.get(&hash).filter(|session| session.is_valid(&api.directory()));
+    let is_usable = |session: &Arc<WebSession>| {
+        let directory = api.directory();
+        session.is_valid(&directory) && directory.permit_web(session.account).is_ok()
+    };
+    let find = || api.sign_ins.get(&hash).filter(is_usable);
     if let Some(session) = find() {
         return Ok((hash, session));
     }
@@ -272,9 +320,14 @@ pub(crate) async fn find_session(api: &Api, parts: &Parts) -> Result<(TokenHash,
     find().map(|session| (hash, session)).ok_or_else(session_ended)
 }
 
-/// Whether the password of the session's present account opened it.
+/// Whether the owner of the session's present account opened it, with a credential of that account.
 pub(crate) fn is_direct(session: &WebSession) -> bool {
-    session.account == session.home && !session.shared
+    session.account == session.home && !session.shared && session.method != Method::Link
+}
+
+/// Whether the session may take sensitive actions. A sign-in link does not prove who uses it.
+pub(crate) fn is_recent(api: &Api, session: &WebSession) -> bool {
+    session.method != Method::Link && api.sign_ins.is_recent(session)
 }
 
 /// What a session may do now.
@@ -282,15 +335,26 @@ pub(crate) fn state(directory: &Directory, session: &WebSession) -> SignInState 
     match session.stage {
         Stage::SecondFactor => SignInState::SecondFactorDue,
         Stage::Choice => SignInState::AccountChoiceDue,
-        Stage::SignedIn => duty(directory, session.account),
+        Stage::SignedIn => match duty(directory, session.account) {
+            // The user may not know the password, and has not used it.
+            SignInState::MustChangePassword if matches!(session.method, Method::OpenId | Method::Link) => {
+                second_factor_duty(directory, session.account)
+            }
+            state => state,
+        },
     }
 }
 
 /// What the owner of an account must do before anything else.
 pub(crate) fn duty(directory: &Directory, account: AccountId) -> SignInState {
-    if directory.must_change_password(account) {
-        SignInState::MustChangePassword
-    } else if directory.must_set_up_second_factor(account) {
+    match directory.must_change_password(account) {
+        true => SignInState::MustChangePassword,
+        false => second_factor_duty(directory, account),
+    }
+}
+
+fn second_factor_duty(directory: &Directory, account: AccountId) -> SignInState {
+    if directory.must_set_up_second_factor(account) {
         SignInState::MustSetUpSecondFactor
     } else {
         SignInState::Active
@@ -309,7 +373,7 @@ pub(crate) fn incomplete(state: SignInState, status: StatusCode) -> ApiError {
     ApiError::Coded(Coded::new(status, code, message))
 }
 
-fn not_recent() -> ApiError {
+pub(crate) fn not_recent() -> ApiError {
     let message = "this needs a recent sign-in; give the password or a code to POST /session/confirmation";
     ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "recent-sign-in-required", message))
 }
@@ -339,10 +403,17 @@ pub(crate) fn client(parts: &Parts) -> IpAddr {
     info.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip().to_canonical())
 }
 
+/// The name in the `Host` header, without its port. It is empty if there is none.
+pub(crate) fn host(headers: &HeaderMap) -> &str {
+    let text = headers.get(header::HOST).and_then(|value| value.to_str().ok());
+    text.and_then(|text| text.split(':').next()).unwrap_or_default()
+}
+
 /// Returns the credentials of the `Authorization` header if it has this scheme (RFC 9110 §11.6.2).
 fn authorization<'a>(parts: &'a Parts, wanted: &str) -> Option<&'a str> {
     let text = parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
-    let (scheme, rest) = text.split_once(' ').filter(|_| text.len() <= AUTHORIZATION_MAX_BYTES)?;
+    let max_bytes = if wanted == "bearer" { BEARER_MAX_BYTES } else { AUTHORIZATION_MAX_BYTES };
+    let (scheme, rest) = text.split_once(' ').filter(|_| text.len() <= max_bytes)?;
     scheme.eq_ignore_ascii_case(wanted).then(|| rest.trim())
 }
 
@@ -387,13 +458,20 @@ impl Caller {
 
     /// Refuses a token that would give a role, because it can know the password of a new account.
     pub(crate) fn may_give_role(self, gives_role: bool) -> Result<(), ApiError> {
-        let is_token = matches!(self.credential, Credential::Token { .. });
-        if is_token && gives_role { Err(scope::out_of_scope()) } else { Ok(()) }
+        match self.credential {
+            Credential::Token { .. } if gives_role => Err(scope::out_of_scope()),
+            _ => Ok(()),
+        }
     }
 
     /// The ID of the caller's web session.
     pub(crate) fn session(self) -> Option<u64> {
         if let Credential::Session { id, .. } = self.credential { Some(id) } else { None }
+    }
+
+    /// The credential that opened the caller's web session.
+    pub(crate) fn method(self) -> Option<Method> {
+        if let Credential::Session { method, .. } = self.credential { Some(method) } else { None }
     }
 
     /// The client's address; the loopback address on the control socket.

@@ -16,8 +16,9 @@ use estafette_types::{AccountId, Address, Domain, DomainId};
 use std::collections::HashMap;
 
 /// A route manages credentials or roles if a segment of its template contains one of these.
-const CREDENTIAL_WORDS: [&str; 10] = [
+const CREDENTIAL_WORDS: [&str; 11] = [
     "password",
+    "passkey",
     "take-back",
     "credential",
     "second-factor",
@@ -30,8 +31,18 @@ const CREDENTIAL_WORDS: [&str; 10] = [
 ];
 /// A token may read the routes with these segments, but not change them. A login name chooses whose
 /// password on the old server becomes the account's.
-const ROLE_SEGMENTS: [&str; 5] =
-    ["operators", "administrators", "delegates", "shared-sign-in", "login-names"];
+const ROLE_SEGMENTS: [&str; 10] = [
+    "ldap",
+    "resellers",
+    "reseller",
+    "support-accounts",
+    "operators",
+    "administrators",
+    "delegates",
+    "shared-sign-in",
+    "login-names",
+    "oidc",
+];
 
 /// A change needs no recent sign-in if its template has one of these segments.
 /// Login blocks are not among them, because they limit the guesses of a stolen session too.
@@ -40,7 +51,7 @@ const EVERYDAY: [&str; 8] =
 /// Further such routes. A new token needs the password itself.
 const EVERYDAY_ROUTES: [&str; 3] = ["/api-tokens", "/queue/{id}/retry", "/queue/destinations/{name}/resume"];
 /// Further such routes below the caller's own account, by their beginning.
-const EVERYDAY_OWN: [&str; 17] = [
+const EVERYDAY_OWN: [&str; 18] = [
     "/dav-import",
     "/filter",
     "/files",
@@ -57,6 +68,7 @@ const EVERYDAY_OWN: [&str; 17] = [
     // The handlers ask for the password themselves, unless they only revoke.
     "/password",
     "/app-passwords",
+    "/passkeys",
     "/second-factor",
     "/recovery-address",
     "/shared-sign-in",
@@ -66,10 +78,19 @@ const EVERYDAY_OWN: [&str; 17] = [
 const AREAS: [(TokenArea, &[&str]); 10] = [
     (
         TokenArea::Accounts,
-        &["accounts", "operators", "sessions", "login-blocks", "account-imports", "imap-imports"],
+        &[
+            "accounts",
+            "operators",
+            "resellers",
+            "support-accounts",
+            "sessions",
+            "login-blocks",
+            "account-imports",
+            "imap-imports",
+        ],
     ),
-    (TokenArea::Aliases, &["aliases", "catch-all", "address-test"]),
-    (TokenArea::Domains, &["customers", "domains", "plans", "srs", "service-mail"]),
+    (TokenArea::Aliases, &["aliases", "alias-imports", "alias-export", "catch-all", "address-test"]),
+    (TokenArea::Domains, &["customers", "domains", "plans", "srs", "service-mail", "branding"]),
     (TokenArea::Filter, &["filter", "quarantine"]),
     (TokenArea::Logs, &["traces", "statistics", "audit", "reports"]),
     (TokenArea::Mail, &["mailboxes", "messages", "files", "storage", "mail-history", "dav-import"]),
@@ -107,10 +128,10 @@ const DAV: &str = "/dav";
 
 /// The route of a request.
 pub(crate) struct Route {
-    is_read: bool,
+    pub(super) is_read: bool,
     /// The template without the base path, such as `/accounts/{account}`.
-    template: String,
-    names: HashMap<String, String>,
+    pub(super) template: String,
+    pub(super) names: HashMap<String, String>,
 }
 
 pub(crate) fn out_of_scope() -> ApiError {
@@ -143,7 +164,7 @@ impl Route {
         Route { is_read: matches!(parts.method, Method::GET | Method::HEAD), template, names }
     }
 
-    fn segments(&self) -> impl DoubleEndedIterator<Item = &str> {
+    pub(super) fn segments(&self) -> impl DoubleEndedIterator<Item = &str> {
         self.template.split('/').filter(|segment| !segment.starts_with('{'))
     }
 
@@ -158,7 +179,7 @@ impl Route {
         })
     }
 
-    fn area(&self) -> Option<TokenArea> {
+    pub(super) fn area(&self) -> Option<TokenArea> {
         match self.template.as_str() {
             "/domains/{domain}/aliases/{alias}" => return Some(TokenArea::Domains),
             "/domains/{domain}/quarantine/accounts" => return Some(TokenArea::Filter),
@@ -240,17 +261,24 @@ impl Route {
         if allowed { Ok(()) } else { Err(out_of_scope()) }
     }
 
-    pub(crate) fn allow_token(&self, directory: &Directory, scope: &TokenScope) -> Result<(), ApiError> {
+    pub(crate) fn allow_token(
+        &self,
+        directory: &Directory,
+        holder: AccountId,
+        scope: &TokenScope,
+    ) -> Result<(), ApiError> {
         // A token for the management API must not send mail, even if it has all areas of that API.
         if self.is_jmap() || self.is_dav() {
             let area = if self.is_dav() { TokenArea::Dav } else { TokenArea::Jmap };
             let is_listed = scope.areas.as_ref().is_some_and(|areas| areas.contains(&area));
             return if is_listed && scope.domain.is_none() { Ok(()) } else { Err(out_of_scope()) };
         }
+        let bills = scope.areas.as_ref().is_some_and(|areas| areas.contains(&TokenArea::Billing));
+        let is_covered = (bills && self.is_for_billing(directory, holder))
+            || (!self.manages_credentials() && self.is_in_areas(scope));
         let allowed = !self.template.is_empty()
-            && !self.manages_credentials()
             && (self.is_read || !scope.read_only)
-            && self.is_in_areas(scope)
+            && is_covered
             && scope.domain.is_none_or(|domain| self.stays_in(directory, domain));
         if allowed || self.is_identity() { Ok(()) } else { Err(out_of_scope()) }
     }

@@ -57,10 +57,31 @@ impl ApiError {
     }
 }
 
+/// Adds the values by which a translation tells a change that `needs` more than a plan has (`growth`)
+/// from a plan that is too small for what exists (`excess`). Sizes are given in GiB too.
+fn plan_values(plain: Coded, case: &str, allowed: u64, needs: u64) -> Coded {
+    let gib = |bytes: u64| f64::from(u32::try_from(bytes >> 20).unwrap_or(u32::MAX)) / 1024.0;
+    plain
+        .value("case", if needs == u64::MAX { "unlimited" } else { case })
+        .value("needed", needs)
+        .value("allowed_gib", gib(allowed))
+        .value("needed_gib", gib(needs))
+}
+
 /// Takes the named fields of a refusal as the values.
 fn refused(plain: Coded, refusal: &Refusal) -> Coded {
+    let plain = match *refusal {
+        Refusal::PlanLimit { allowed, used, asked, .. } => {
+            plan_values(plain, "growth", allowed, used.saturating_add(asked))
+        }
+        Refusal::PlanTooSmall { allowed, used, .. } => plan_values(plain, "excess", allowed, used),
+        _ => plain,
+    };
     if let Refusal::AliasLoop { path } = refusal {
         return plain.value("path", path.join(" → "));
+    }
+    if *refusal == Refusal::Ldap(estafette_directory::LdapRefusal::BindPasswordRequired) {
+        return plain.field("bind_password");
     }
     if *refusal == Refusal::InvalidSuccessor {
         return plain.field("successor");
@@ -126,6 +147,9 @@ fn possible_fields(error: &ErrorBody) -> Vec<String> {
         }
         "plan-limit" => &["plan", "customer", "extra_mailboxes"],
         "unknown-customer" => &["customer"],
+        "unknown-reseller" => &["reseller"],
+        "fixed-role" => &["role"],
+        "foreign-name" => &["name"],
         "unknown-domain" => &["subdomain_of", "domain", "address"],
         "unknown-account" | "other-domain" | "no-mailbox" => &["administrator", "account", "to"],
         "unknown-address" => &["primary"],
@@ -138,6 +162,15 @@ fn possible_fields(error: &ErrorBody) -> Vec<String> {
         "unknown-shard" => &["to", "without"],
         "invalid-node-address" => &["address"],
         "impersonal-name" => &["name"],
+        "address-pattern" => &["address", "new_administrator.local", "name"],
+        "must-stay-open" => &["writers", "options.writers"],
+        "shared-with-account" => &["members_send_as", "options.members_send_as"],
+        "not-in-plan" => return vec![text("feature").replace('-', "_"), "destinations".to_owned()],
+        "invalid-brand-name" => return vec![text("field").to_owned(), "name".to_owned()],
+        "logo-type" | "logo-size" => &["logo"],
+        "invalid-help-url" => &["help_url"],
+        "invalid-service-address" | "foreign-service-address" => &["sender_address", "address"],
+        "ldap-password" => &["password"],
         "invalid-selector" => &["selector"],
         code if code.starts_with("password-") => &["password", "new_administrator.password"],
         _ => &[],

@@ -171,6 +171,7 @@ async fn check_code(api: &Api, account: &Arc<Account>, code: &str, origin: Origi
         Guarded::Right => Ok(()),
         Guarded::Wrong => Err(wrong_code().into()),
         Guarded::RateLimited => Err(ApiError::TooManyFailures),
+        Guarded::Unavailable => Err(ApiError::AuthenticationUnavailable),
     }
 }
 

@@ -6,6 +6,7 @@
 
 mod app_passwords;
 mod links;
+mod passkeys;
 mod password;
 mod second_factor;
 mod take_back;
@@ -16,7 +17,7 @@ pub use links::first_setup_link;
 pub(crate) use throttle::Throttles;
 pub(crate) use welcome::Onboarding;
 
-use crate::http::authentication::Credential;
+use crate::http::authentication::{Credential, not_recent};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
@@ -25,7 +26,7 @@ use crate::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_auth::Guarded;
+use estafette_auth::{Guarded, Method};
 use estafette_directory::{
     Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
 };
@@ -41,16 +42,18 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(show))
         .merge(app_passwords::routes())
         .merge(links::routes())
+        .merge(passkeys::routes())
         .merge(password::routes())
         .merge(second_factor::routes())
         .merge(take_back::routes())
         .merge(welcome::routes())
 }
 
-/// Starts the jobs that send quota warnings, and announce changes to credentials and forwards.
+/// Starts the jobs that send quota warnings and digests, and announce changes to credentials and forwards.
 pub fn send_notices(services: &Services, jobs: &mut Jobs) {
     let auth = Arc::clone(&services.auth);
     services.notifier.start(jobs);
+    crate::mail::quarantine::digest::start(services, jobs);
     services.notifier.start_announcements(Arc::new(move || auth.announces_changes()), jobs);
 }
 
@@ -81,11 +84,13 @@ fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiE
     };
     Ok(Json(wire::CredentialStatus {
         password_ms: account.password_hash.as_ref().map(|_| account.password_ms),
+        ldap: directory.ldap_state(account),
         must_change_password: all.must_change_password,
         second_factor_ms: all.second_factor.as_ref().map(|factor| factor.created_ms),
         second_factor_required: directory.second_factor_required(id),
         recovery_codes: all.second_factor.as_ref().map_or(0, |factor| factor.recovery_codes.len()),
         app_passwords: all.app_passwords.len(),
+        passkeys: all.passkeys.len(),
         recovery_address: directory.recovery_address(id).as_ref().map(ToString::to_string),
         pending_recovery_address: pending(LinkPurpose::RecoveryAddress),
         invitation: pending(LinkPurpose::Invitation),
@@ -120,7 +125,8 @@ impl Api {
         Ok(account)
     }
 
-    /// Requires the current password if the caller changes their own account.
+    /// Requires the current password if the caller changes their own account. A recent sign-in stands
+    /// in for it if the session began without a password, because the account may have none.
     pub(crate) async fn confirm_password(
         &self,
         caller: Caller,
@@ -131,6 +137,12 @@ impl Api {
             return Ok(());
         }
         caller.require_direct()?;
+        if let Credential::Session { method: Method::Passkey(_) | Method::OpenId, recent, .. } =
+            caller.credential
+            && current.is_none_or(str::is_empty)
+        {
+            return if recent { Ok(()) } else { Err(not_recent()) };
+        }
         let Some(current) = current else {
             let message = "a change of your own credentials needs your password in 'current_password'";
             return Err(Coded::invalid("current_password", "current-password-required", message).into());
@@ -142,6 +154,7 @@ impl Api {
                     .into())
             }
             Guarded::RateLimited => Err(ApiError::TooManyFailures),
+            Guarded::Unavailable => Err(ApiError::AuthenticationUnavailable),
         }
     }
 

@@ -34,8 +34,8 @@ impl Api {
 
 /// Sets a password, or generates one.
 ///
-/// All other sessions of the account end, and so do its single-use links. Its app passwords and API
-/// tokens are revoked too, unless the account itself sets `keep_credentials`.
+/// All other sessions of the account end, and so do its single-use links. Its app passwords, passkeys
+/// and API tokens are revoked too, unless the account itself sets `keep_credentials`.
 #[utoipa::path(
     put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "credentials",
     request_body = wire::NewPassword,

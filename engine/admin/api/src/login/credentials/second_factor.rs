@@ -39,7 +39,10 @@ async fn new_secret(
 ) -> Result<Json<wire::SecondFactorSecret>, ApiError> {
     let account = api.own_account(caller, &name)?;
     let (secret, login) = (totp::generate()?, login_name(&api.directory(), &account));
-    let uri = totp::uri(&secret, api.public.hostname(), &login).ok_or(ApiError::Unexpected)?;
+    let directory = api.directory();
+    let brand = directory.branding(directory.customer_of_account(account.id));
+    let uri = totp::uri(&secret, brand.name.unwrap_or(api.public.hostname()), &login)
+        .ok_or(ApiError::Unexpected)?;
     Ok(Json(wire::SecondFactorSecret { secret: totp::encode(&secret), uri }))
 }
 
@@ -80,7 +83,7 @@ async fn enable(
 }
 
 /// Requires the password and a code of a caller who changes their own second factor.
-async fn confirm_both_factors(
+pub(super) async fn confirm_both_factors(
     api: &Api,
     caller: Caller,
     account: &Arc<Account>,

@@ -44,8 +44,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
 /// Takes another account back from an intruder.
 ///
-/// The account gets a generated password. Its sessions, API tokens, app passwords, links, second
-/// factor and recovery address end, and its queued and scheduled mail is deleted. Its forwards,
+/// The account gets a generated password. Its sessions, API tokens, app passwords, passkeys, links,
+/// second factor and recovery address end, and its queued and scheduled mail is deleted. Its forwards,
 /// rules, shared folders and identities stay, and are returned for review. The request can be repeated.
 #[utoipa::path(
     post, path = "/accounts/{account}/take-back", operation_id = "take_back_account", tag = "credentials",

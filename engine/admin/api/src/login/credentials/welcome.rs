@@ -45,7 +45,7 @@ impl Api {
         account.domain.filter(|_| account.role != Role::Operator && !elsewhere)
     }
 
-    pub(super) fn link_url(&self, account: &Account, page: &str, token: &str) -> String {
+    pub(crate) fn link_url(&self, account: &Account, page: &str, token: &str) -> String {
         self.notifier.url(self.link_domain(account), &format!("{page}#{token}"))
     }
 

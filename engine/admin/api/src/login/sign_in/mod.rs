@@ -2,8 +2,13 @@
 
 mod history;
 mod links;
+mod openid;
+pub(crate) mod passkey;
 mod session;
+mod single_use;
 mod tokens;
+
+pub(crate) use session::method_name;
 
 use crate::http::error::Coded;
 use crate::{Api, ApiError};
@@ -19,12 +24,12 @@ const SHARED_SUFFIX: &str = "+all";
 
 /// The routes that follow a read barrier on the directory.
 pub(crate) fn routes() -> OpenApiRouter<Api> {
-    history::routes().merge(links::routes()).merge(tokens::routes())
+    history::routes().merge(links::routes()).merge(single_use::routes()).merge(tokens::routes())
 }
 
 /// The routes of `/session`. They work as far as they can without a quorum.
 pub(crate) fn session_routes() -> OpenApiRouter<Api> {
-    session::routes()
+    session::routes().merge(openid::routes()).merge(passkey::routes())
 }
 
 fn address(directory: &Directory, account: &Account) -> Option<String> {
@@ -76,5 +81,6 @@ pub(crate) async fn check_code(
             Err(Coded::invalid("code", "wrong-code", "the code is wrong, or was used already").into())
         }
         Guarded::RateLimited => Err(ApiError::TooManyFailures),
+        Guarded::Unavailable => Err(ApiError::AuthenticationUnavailable),
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Every step issues a new token and invalidates the previous one, so a token never gains rights.
 
-use super::{SHARED_SUFFIX, address, blocked, check_code, check_password};
+use super::{SHARED_SUFFIX, address, blocked, check_code, check_password, passkey};
 use crate::http::authentication::{self, cookie, find_session, incomplete, session_ended, token};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -14,9 +14,9 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use estafette_api_types as wire;
-use estafette_auth::{Guarded, Stage, TokenHash, WebSession};
+use estafette_auth::{Guarded, Method, Stage, TokenHash, WebSession};
 use estafette_directory::password::PasswordHash;
-use estafette_directory::{Account, Directory, Permission, Refusal};
+use estafette_directory::{Account, Directory, Refusal};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Username};
@@ -29,7 +29,7 @@ const USER_AGENT_MAX_CHARS: usize = 200;
 /// The ID of a session is its start time and this many random bits, so IDs sort by start.
 const ID_RANDOM_BITS: u32 = 22;
 
-type Signed = Result<(HeaderMap, Json<wire::SignInStatus>), ApiError>;
+pub(super) type Signed = Result<(HeaderMap, Json<wire::SignInStatus>), ApiError>;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
@@ -40,9 +40,9 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 }
 
 /// A request that has passed the checks against forgery.
-struct Browser {
-    headers: HeaderMap,
-    client: IpAddr,
+pub(super) struct Browser {
+    pub(super) headers: HeaderMap,
+    pub(super) client: IpAddr,
     is_confidential: bool,
 }
 
@@ -56,7 +56,7 @@ impl FromRequestParts<Api> for Browser {
 }
 
 /// The valid session of a request, in whatever state.
-struct Current(TokenHash, Arc<WebSession>);
+pub(super) struct Current(pub(super) TokenHash, pub(super) Arc<WebSession>);
 
 impl FromRequestParts<Api> for Current {
     type Rejection = ApiError;
@@ -77,9 +77,19 @@ fn needs_code(directory: &Directory, session: &WebSession, account: AccountId) -
 
 /// The accounts among which a session can switch.
 fn choices<'a>(directory: &'a Directory, session: &WebSession) -> impl Iterator<Item = &'a Arc<Account>> {
+    let by_link = session.method == Method::Link;
     let links = directory.sign_in(session.home).into_iter().flat_map(|record| &record.links);
-    let linked = links.filter(|link| directory.is_usable(link)).map(|link| link.to);
+    let linked = links.filter(move |link| !by_link && directory.is_usable(link)).map(|link| link.to);
     [session.home].into_iter().chain(linked).filter_map(|id| directory.account(id))
+}
+
+pub(crate) fn method_name(method: Method) -> wire::SignInMethod {
+    match method {
+        Method::Password => wire::SignInMethod::Password,
+        Method::Passkey(_) => wire::SignInMethod::Passkey,
+        Method::OpenId => wire::SignInMethod::OpenId,
+        Method::Link => wire::SignInMethod::Link,
+    }
 }
 
 fn status(api: &Api, session: &WebSession) -> Result<wire::SignInStatus, ApiError> {
@@ -98,8 +108,9 @@ fn status(api: &Api, session: &WebSession) -> Result<wire::SignInStatus, ApiErro
         username: account.username.to_string(),
         address: address(directory, account).filter(|_| is_known),
         sign_in_name: format!("{}{}", home.username, if session.shared { SHARED_SUFFIX } else { "" }),
+        method: method_name(session.method),
         direct: authentication::is_direct(session),
-        recent: api.sign_ins.is_recent(session),
+        recent: authentication::is_recent(api, session),
         remember: session.remember,
         expires_ms: session.expires_ms,
         accounts: accounts.collect(),
@@ -146,33 +157,58 @@ async fn check_shared(
     let name = format!("{holder}{SHARED_SUFFIX}");
     match api.auth.check_shared_password(&name, found.clone(), password, client).await {
         Guarded::RateLimited => Err(ApiError::TooManyFailures),
+        Guarded::Unavailable => Err(ApiError::AuthenticationUnavailable),
         guarded => found.filter(|_| guarded == Guarded::Right).ok_or(ApiError::AuthenticationFailed),
     }
 }
 
-/// Makes the session for a password that was verified against `hash`.
-fn begin(
-    api: &Api,
-    browser: &Browser,
-    home: AccountId,
-    shared: bool,
-    hash: Option<&PasswordHash>,
-) -> Result<WebSession, ApiError> {
-    let directory = api.directory();
+/// What a browser has proved of an account.
+#[derive(Clone, Copy)]
+pub(super) enum Proved<'a> {
+    /// The password with this hash; `None` if an LDAP server has checked it.
+    Password(Option<&'a PasswordHash>),
+    /// The password of the shared sign-in.
+    Shared(&'a PasswordHash),
+    Other(Method),
+}
+
+/// Checks that a credential still admits an account, and returns its method.
+fn admit(directory: &Directory, home: AccountId, proved: Proved<'_>) -> Result<Method, ApiError> {
     let account = directory.account(home).ok_or(ApiError::AuthenticationFailed)?;
-    let (current, stage) = match shared {
-        true => (directory.sign_in(home).and_then(|record| record.shared_password.as_ref()), Stage::Choice),
-        false if directory.has_second_factor(home) => (account.password_hash.as_ref(), Stage::SecondFactor),
-        false => (account.password_hash.as_ref(), Stage::SignedIn),
-    };
     // The password may have changed while it was checked.
-    if current != hash {
+    let (is_current, method) = match proved {
+        Proved::Password(hash) => (account.password_hash.as_ref() == hash, Method::Password),
+        Proved::Shared(hash) => {
+            let current = directory.sign_in(home).and_then(|record| record.shared_password.as_ref());
+            (current == Some(hash), Method::Password)
+        }
+        Proved::Other(method) => (true, method),
+    };
+    if !is_current {
         return Err(ApiError::AuthenticationFailed);
     }
     if let Some(block) = directory.block(account) {
         return Err(blocked(block));
     }
-    directory.permit(home, Permission::Manager)?;
+    if method != Method::OpenId && directory.requires_openid(account) {
+        let message = "this account signs in at its identity provider";
+        return Err(Coded::new(StatusCode::FORBIDDEN, "single-sign-on-only", message).into());
+    }
+    directory.permit_web(home)?;
+    Ok(method)
+}
+
+/// Makes the session for a credential that was verified.
+fn begin(api: &Api, browser: &Browser, home: AccountId, proved: Proved<'_>) -> Result<WebSession, ApiError> {
+    let directory = api.directory();
+    let (method, shared) = (admit(&directory, home, proved)?, matches!(proved, Proved::Shared(_)));
+    let (stage, verified) = match method {
+        _ if shared => (Stage::Choice, Vec::new()),
+        _ if !directory.has_second_factor(home) => (Stage::SignedIn, Vec::new()),
+        // The authenticator has checked a PIN or a fingerprint.
+        Method::Passkey(_) => (Stage::SignedIn, vec![home]),
+        _ => (Stage::SecondFactor, Vec::new()),
+    };
     let user_agent = browser.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok());
     let session = WebSession {
         id: now_ms() << ID_RANDOM_BITS | u64::from_be_bytes(token::random()?) >> (64 - ID_RANDOM_BITS),
@@ -181,7 +217,7 @@ fn begin(
         shared,
         stage,
         stamp: [0; 16],
-        verified: Vec::new(),
+        verified,
         remember: false,
         client: browser.client,
         user_agent: user_agent.unwrap_or_default().chars().take(USER_AGENT_MAX_CHARS).collect(),
@@ -190,9 +226,63 @@ fn begin(
         idle_ms: 0,
         expires_ms: 0,
         confirmed_ms: None,
+        method,
     };
     let stamp = session.current_stamp(&directory).ok_or(ApiError::AuthenticationFailed)?;
     Ok(WebSession { stamp, ..session })
+}
+
+/// Refuses a sign-in whose secret and cookie would cross the network in the clear.
+pub(super) fn require_confidential(api: &Api, browser: &Browser) -> Result<(), ApiError> {
+    if api.listener != ListenerKind::Internet && !browser.is_confidential && !api.auth.allows_plaintext() {
+        let message = "signing in requires HTTPS; use the https listener, or set login.allow_plaintext";
+        return Err(ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "https-required", message)));
+    }
+    Ok(())
+}
+
+/// Stores a new session in place of the browser's previous one, whose cookie it overwrites.
+async fn start(api: &Api, browser: &Browser, session: WebSession) -> Signed {
+    if let Some(previous) = cookie::token_hash(api, &browser.headers).and_then(|hash| api.sign_ins.get(&hash))
+    {
+        api.sign_ins.end(&[previous.id]).await?;
+    }
+    advance(api, browser, session, None).await
+}
+
+/// Opens a session for a credential other than a password, which the caller has verified.
+pub(super) async fn open(
+    api: &Api,
+    browser: &Browser,
+    account: AccountId,
+    method: Method,
+    remember: bool,
+) -> Signed {
+    require_confidential(api, browser)?;
+    api.peers.directory_barrier().await?;
+    let session = begin(api, browser, account, Proved::Other(method))?;
+    start(api, browser, WebSession { remember, ..session }).await
+}
+
+/// Makes a session recent, or a link's session an ordinary one. The caller has verified a credential of
+/// its `home` account anew.
+pub(super) async fn reconfirm(
+    api: &Api,
+    browser: &Browser,
+    Current(hash, old): Current,
+    proved: Proved<'_>,
+) -> Signed {
+    if old.stage != Stage::SignedIn {
+        return Err(incomplete(wire::SignInState::Active, StatusCode::CONFLICT));
+    }
+    let session = if old.method == Method::Link {
+        // The second factor was given when the link was used.
+        let lifted = begin(api, browser, old.home, proved)?;
+        WebSession { stage: Stage::SignedIn, verified: old.verified.clone(), ..lifted }
+    } else {
+        WebSession { confirmed_ms: Some(now_ms()), ..WebSession::clone(&old) }
+    };
+    advance(api, browser, session, Some(hash)).await
 }
 
 /// Signs in with a password, and sets the session cookie.
@@ -209,29 +299,20 @@ async fn sign_in(
     browser: Browser,
     JsonBody(input): JsonBody<wire::SignInRequest>,
 ) -> Signed {
-    if api.listener != ListenerKind::Internet && !browser.is_confidential && !api.auth.allows_plaintext() {
-        let message = "signing in requires HTTPS; use the https listener, or set login.allow_plaintext";
-        return Err(ApiError::Coded(Coded::new(StatusCode::FORBIDDEN, "https-required", message)));
-    }
+    require_confidential(&api, &browser)?;
     let session = match input.username.trim().to_lowercase().strip_suffix(SHARED_SUFFIX) {
         Some(holder) => {
             let (holder, hash) = check_shared(&api, holder, &input.password, browser.client).await?;
-            begin(&api, &browser, holder, true, Some(&hash))?
+            begin(&api, &browser, holder, Proved::Shared(&hash))?
         }
         None => {
             let account = check_password(&api, &input.username, &input.password, browser.client).await?;
             // A second factor may be newer than this node's directory.
             api.peers.directory_barrier().await?;
-            begin(&api, &browser, account.id, false, account.password_hash.as_ref())?
+            begin(&api, &browser, account.id, Proved::Password(account.password_hash.as_ref()))?
         }
     };
-    // The browser is about to lose the cookie of its previous session.
-    if let Some(previous) =
-        cookie::token_hash(&api, &browser.headers).and_then(|hash| api.sign_ins.get(&hash))
-    {
-        api.sign_ins.end(&[previous.id]).await?;
-    }
-    advance(&api, &browser, WebSession { remember: input.remember, ..session }, None).await
+    start(&api, &browser, WebSession { remember: input.remember, ..session }).await
 }
 
 /// Completes a sign-in with a code of the second factor, or with a recovery code.
@@ -276,13 +357,13 @@ async fn choose(
         }
         // The duties of the account that signed in cannot be left behind.
         let state = authentication::state(&directory, &old);
-        if state != wire::SignInState::Active && authentication::is_direct(&old) {
+        if state != wire::SignInState::Active && old.account == old.home && !old.shared {
             return Err(incomplete(state, StatusCode::CONFLICT));
         }
         let named = directory.login(&input.account).map(|login| login.account.id);
         let account = choices(&directory, &old).find(|account| Some(account.id) == named);
         let account = account.cloned().ok_or(Refusal::NotAllowed)?;
-        directory.permit(account.id, Permission::Manager)?;
+        directory.permit_web(account.id)?;
         let session = WebSession { account: account.id, stage: Stage::SignedIn, ..WebSession::clone(&old) };
         let stamp = session.current_stamp(&directory).ok_or(Refusal::NotAllowed)?;
         let is_code_due = needs_code(&directory, &old, account.id);
@@ -295,9 +376,10 @@ async fn choose(
     advance(&api, &browser, session, Some(hash)).await
 }
 
-/// Makes the sign-in recent again, with the password that opened the session or with a code.
+/// Makes the sign-in recent again, with the password, a passkey or a code.
 ///
-/// A request that was refused with `recent-sign-in-required` can then be repeated.
+/// A request that was refused with `recent-sign-in-required` can then be repeated. The password or a
+/// passkey also lifts the limits of a session that a sign-in link has opened.
 #[utoipa::path(
     post, path = "/session/confirmation", operation_id = "confirm_session", tag = "sign-in",
     security(("session" = [])), request_body = wire::SessionConfirmation,
@@ -313,21 +395,38 @@ async fn confirm(
         return Err(incomplete(wire::SignInState::Active, StatusCode::CONFLICT));
     }
     let home = api.directory().account(session.home).cloned().ok_or_else(session_ended)?;
-    let (name, client) = (home.username.as_str(), browser.client);
-    let checked = match (input.password.as_deref(), input.code.as_deref()) {
-        (Some(password), _) if session.shared => check_shared(&api, name, password, client).await.map(drop),
-        (Some(password), _) => check_password(&api, name, password, client).await.map(drop),
-        (None, Some(code)) => check_code(&api, &home, Some(code), client).await,
-        (None, None) => Err(ApiError::invalid("password", "value-required", "give the password or a code")),
-    };
-    checked.map_err(|error| match error {
+    let proved = prove(&api, &browser, &session, &home, &input).await.map_err(|error| match error {
         ApiError::AuthenticationFailed => {
             ApiError::invalid("password", "wrong-password", "the password is wrong")
         }
         other => other,
     })?;
-    let session = WebSession { confirmed_ms: Some(now_ms()), ..WebSession::clone(&session) };
-    advance(&api, &browser, session, Some(hash)).await
+    reconfirm(&api, &browser, Current(hash, session), proved).await
+}
+
+/// Checks the credential of a confirmation.
+async fn prove<'a>(
+    api: &Api,
+    browser: &Browser,
+    session: &WebSession,
+    home: &'a Account,
+    input: &wire::SessionConfirmation,
+) -> Result<Proved<'a>, ApiError> {
+    let (name, client) = (home.username.as_str(), browser.client);
+    match (input.password.as_deref(), &input.passkey, input.code.as_deref()) {
+        (Some(password), ..) if session.shared => drop(check_shared(api, name, password, client).await?),
+        (Some(password), ..) => drop(check_password(api, name, password, client).await?),
+        (None, Some(answer), _) => {
+            let (account, method) = passkey::verify(api, browser, answer).await?;
+            let other = || Coded::invalid("passkey", "other-passkey", "this passkey is another account's");
+            return if account == home.id { Ok(Proved::Other(method)) } else { Err(other().into()) };
+        }
+        (None, None, Some(code)) if session.method != Method::Link => {
+            check_code(api, home, Some(code), client).await?;
+        }
+        _ => return Err(ApiError::invalid("password", "value-required", "give the password or a passkey")),
+    }
+    Ok(Proved::Password(home.password_hash.as_ref()))
 }
 
 /// Shows the session of the cookie, and what it may do.
@@ -381,10 +480,14 @@ impl Api {
             directory
                 .account(old.account)
                 .filter(|account| account.password_hash.as_ref() == password_hash)?;
-            // The caller has proved the account's own password, so the session rests on that alone.
+            // The caller has proved the account's own credential, so the session rests on that alone.
             let verified = Vec::from_iter(directory.has_second_factor(old.account).then_some(old.account));
-            let session =
+            let mut session =
                 WebSession { home: old.account, shared: false, verified, ..WebSession::clone(&old) };
+            // A new password may have removed the session's passkey.
+            if session.current_stamp(&directory).is_none() {
+                session.method = Method::Password;
+            }
             let stamp = session.current_stamp(&directory)?;
             Some((hash, WebSession { stamp, confirmed_ms: Some(now_ms()), ..session }))
         });

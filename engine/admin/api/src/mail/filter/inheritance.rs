@@ -44,6 +44,7 @@ pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
         junk_days: own.options.junk_days,
         quota_warning_percent: own.options.quota_warning_percent,
         allowlist_on_release: own.options.allowlist_on_release,
+        quarantine_digest: own.options.quarantine_digest,
         reject_dmarc: own.options.reject_dmarc,
         reject_threshold: own.options.reject_tenths.map(score),
         ignore_inherited_allowlists: own.options.ignore_inherited_allowlists,
@@ -77,6 +78,7 @@ fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy 
     let days = nearest(levels, default_days, |one| one.options.junk_days);
     let percent = nearest(levels, QUOTA_WARNING_PERCENT, |one| one.options.quota_warning_percent);
     let release = nearest(levels, settings.allowlist_on_release, |one| one.options.allowlist_on_release);
+    let digest = nearest(levels, false, |one| one.options.quarantine_digest);
     let dmarc = nearest(levels, false, |one| one.options.reject_dmarc);
     let reject = nearest(levels, 0.0, |one| one.options.reject_tenths.map(score));
     wire::EffectivePolicy {
@@ -89,6 +91,7 @@ fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy 
         junk_days: days.0,
         quota_warning_percent: percent.0,
         allowlist_on_release: release.0,
+        quarantine_digest: digest.0,
         reject_dmarc: dmarc.0,
         reject_threshold: reject.0,
         sources: wire::PolicySources {
@@ -100,6 +103,7 @@ fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy 
             junk_days: days.1,
             quota_warning_percent: percent.1,
             allowlist_on_release: release.1,
+            quarantine_digest: digest.1,
             reject_dmarc: dmarc.1,
             reject_threshold: reject.1,
         },

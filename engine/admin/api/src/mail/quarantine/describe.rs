@@ -48,7 +48,7 @@ pub(super) fn sender(message: &Message<'_>) -> Option<String> {
 }
 
 /// Reads the reason and the stages that counted against a message from its `X-Spam-Status`.
-fn reason(status: &str, is_denylisted: bool) -> (QuarantineReason, Vec<String>) {
+pub(super) fn reason(status: &str, is_denylisted: bool) -> (QuarantineReason, Vec<String>) {
     let results = adverse_stages(status);
     let reason = match results.first() {
         Some((_, weight)) if weight.is_infinite() => QuarantineReason::Virus,

@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
 use estafette_spam_checks::state::Challenge;
 use estafette_spam_filter::link_name;
+use estafette_web::Look;
 
 /// The end of an attempt to release a message.
 #[derive(Clone, Copy)]
@@ -46,6 +47,7 @@ pub(super) struct Texts {
 #[template(path = "message.html")]
 struct MessagePage<'a> {
     texts: &'a Texts,
+    look: &'a Look,
     nonce: &'a str,
     notice: Notice,
 }
@@ -55,6 +57,7 @@ struct MessagePage<'a> {
 #[template(path = "challenge.html")]
 struct ChallengePage<'a> {
     texts: &'a Texts,
+    look: &'a Look,
     nonce: &'a str,
     notice: Notice,
     link: &'a str,
@@ -131,22 +134,31 @@ impl Texts {
         tags.find_map(known).unwrap_or(Texts::ENGLISH)
     }
 
-    pub(super) fn outcome(&self, outcome: Outcome) -> Response {
+    pub(super) fn outcome(&self, look: &Look, outcome: Outcome) -> Response {
         let (status, notice) = match outcome {
             Outcome::Delivered => (StatusCode::OK, self.delivered),
             Outcome::Gone => (StatusCode::NOT_FOUND, self.gone),
             Outcome::TooManyAttempts => (StatusCode::TOO_MANY_REQUESTS, self.too_many),
             Outcome::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, self.unavailable),
         };
-        respond(status, |nonce| MessagePage { texts: self, nonce, notice }.render())
+        respond(status, |nonce| MessagePage { texts: self, look, nonce, notice }.render())
     }
 
-    pub(super) fn challenge(&self, challenge: &Challenge, was_wrong: bool) -> Response {
+    pub(super) fn challenge(&self, look: &Look, challenge: &Challenge, was_wrong: bool) -> Response {
         let status = if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
         let (link, notice) = (&link_name(&challenge.id), self.challenge);
         respond(status, |nonce| {
-            ChallengePage { texts: self, nonce, notice, link, challenge, letter_count: LETTERS, was_wrong }
-                .render()
+            ChallengePage {
+                texts: self,
+                look,
+                nonce,
+                notice,
+                link,
+                challenge,
+                letter_count: LETTERS,
+                was_wrong,
+            }
+            .render()
         })
     }
 }

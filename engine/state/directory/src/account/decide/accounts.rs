@@ -59,6 +59,7 @@ impl Draft<'_> {
         new: &NewAccount,
         prefix: &mut Prefix,
     ) -> Result<Account, Refusal> {
+        crate::lists::check_literal(&new.local)?;
         check_text("real-name", &new.real_name, true)?;
         check_hash(new.password_hash.as_ref())?;
         self.directory.need_shard(new.shard)?;
@@ -92,6 +93,19 @@ impl Draft<'_> {
         real_name: &str,
         password_hash: Option<&PasswordHash>,
     ) -> Result<Reply, Refusal> {
+        let id = self.create_without_mailbox(Role::Operator, username, real_name, password_hash)?;
+        self.forget_setup_link();
+        Ok(Reply::Account { id, username: username.clone() })
+    }
+
+    /// Creates an account with one of the provider's roles, which belongs to no domain.
+    pub(crate) fn create_without_mailbox(
+        &mut self,
+        role: Role,
+        username: &Username,
+        real_name: &str,
+        password_hash: Option<&PasswordHash>,
+    ) -> Result<AccountId, Refusal> {
         check_text("real-name", real_name, true)?;
         check_hash(password_hash)?;
         if username.as_str().ends_with(|c: char| c.is_ascii_digit()) {
@@ -101,7 +115,6 @@ impl Draft<'_> {
             return Err(Refusal::NameTaken { name: username.to_string() });
         }
         let id = self.next_account()?;
-        self.forget_setup_link();
         self.audit.object = username.to_string();
         self.put(Account {
             id,
@@ -111,7 +124,7 @@ impl Draft<'_> {
             real_name: real_name.into(),
             quota_bytes: None,
             password_hash: password_hash.cloned(),
-            role: Role::Operator,
+            role,
             services: Services { mailbox: false, forward: false, ..Services::default() },
             disabled: false,
             locked: false,
@@ -121,7 +134,7 @@ impl Draft<'_> {
             created_ms: self.time_ms,
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
         });
-        Ok(Reply::Account { id, username: username.clone() })
+        Ok(id)
     }
 
     /// Returns a copy of an account for updating, and names it in the audit entry.
@@ -146,7 +159,7 @@ impl Draft<'_> {
             self.check_quota(&account)?;
         }
         if let Some(role) = change.role {
-            if account.domain.is_none() && role != Role::Operator {
+            if account.domain.is_none() && !role.is_provider() {
                 return Err(Refusal::NoMailbox);
             }
             self.audit.changed("role", Some(format!("{:?}", account.role)), Some(format!("{role:?}")));
@@ -182,6 +195,7 @@ impl Draft<'_> {
 
     pub(crate) fn add_address(&mut self, id: AccountId, local: &LocalPart) -> Result<Reply, Refusal> {
         let (_, entry) = self.directory.need_mailbox(id)?;
+        crate::lists::check_literal(local)?;
         self.check_free(entry, local)?;
         let mut account = self.edit(id)?;
         if account.addresses.len() >= ADDRESSES_MAX {

@@ -186,6 +186,7 @@ impl Draft<'_> {
         fields: &DisposableFields,
     ) -> Result<Reply, Refusal> {
         let (_, entry) = self.directory.need_mailbox(owner)?;
+        crate::lists::check_literal(local)?;
         self.check_disposable_name(local)?;
         if self.directory.holder_in(entry, local) != LocalPartEntry::default() {
             return Err(Refusal::NameTaken { name: at(local, &entry.record) });

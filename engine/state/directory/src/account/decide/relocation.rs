@@ -78,6 +78,7 @@ impl Draft<'_> {
         if from.record.id == domain {
             return Err(Refusal::InvalidText { field: "address".to_owned() });
         }
+        crate::lists::check_literal(local)?;
         self.check_free(to, local)?;
         self.check_may_leave(old, &from.record)?;
         let customer = from.record.customer;

@@ -5,6 +5,7 @@
 
 use crate::command::{NewAlias, Reply};
 use crate::decide::{Draft, at};
+use crate::lists::{AddressRefusal, Writers, check_literal};
 use crate::model::{Alias, AliasId, AliasOptions, Destination};
 use crate::refusal::Refusal;
 use crate::resolve::{Node, Overlay};
@@ -14,6 +15,7 @@ use estafette_types::Address;
 impl Draft<'_> {
     pub(crate) fn create_alias(&mut self, new: &NewAlias) -> Result<Reply, Refusal> {
         let entry = self.directory.need_domain(new.domain)?;
+        check_literal(&new.local)?;
         if self.directory.holder_in(entry, &new.local).alias.is_some() {
             return Err(Refusal::NameTaken { name: at(&new.local, &entry.record) });
         }
@@ -53,13 +55,19 @@ impl Draft<'_> {
         if alias != **before {
             self.forget_disposable(id);
         }
+        if options.writers != Writers::Listed {
+            self.forget_senders(Node::Alias(id));
+        }
         self.put(alias);
         Ok(Reply::Done)
     }
 
-    fn check_alias(&self, alias: &Alias) -> Result<(), Refusal> {
+    pub(crate) fn check_alias(&self, alias: &Alias) -> Result<(), Refusal> {
         let entry = self.directory.need_domain(alias.domain)?;
-        let AliasOptions { deliver_locally, bounce, everyone } = alias.options;
+        let AliasOptions { deliver_locally, bounce, everyone, writers, members_send_as } = alias.options;
+        if writers != Writers::Anyone && alias.is_default() {
+            return Err(Refusal::Address(AddressRefusal::MustStayOpen { name: alias.local.to_string() }));
+        }
         if bounce && alias.is_default() {
             return Err(Refusal::DefaultAddress { name: alias.local.to_string() });
         }
@@ -68,14 +76,18 @@ impl Draft<'_> {
         if alias.destinations.is_empty() && !acts {
             return Err(Refusal::NoDestinations);
         }
-        if self.directory.holder_in(entry, &alias.local).account.is_some() && (!deliver_locally || bounce) {
+        let has_namesake = self.directory.holder_in(entry, &alias.local).account.is_some();
+        if has_namesake && (!deliver_locally || bounce) {
             return Err(Refusal::NameTaken { name: at(&alias.local, &entry.record) });
+        }
+        if has_namesake && members_send_as {
+            return Err(Refusal::Address(AddressRefusal::SharedWithAccount));
         }
         let overlay = Overlay { alias: Some(alias), ..Overlay::saving(self.directory) };
         overlay.check_loop(Node::Alias(alias.id))
     }
 
-    fn note_alias(&mut self, before: Option<&Alias>, after: &Alias) {
+    pub(crate) fn note_alias(&mut self, before: Option<&Alias>, after: &Alias) {
         if let Some(domain) = self.directory.domain(after.domain) {
             self.audit.object = at(&after.local, domain);
         }
@@ -86,5 +98,7 @@ impl Draft<'_> {
         self.audit.changed("deliver-locally", Some(old.deliver_locally), Some(new.deliver_locally));
         self.audit.changed("bounce", Some(old.bounce), Some(new.bounce));
         self.audit.changed("everyone", Some(old.everyone), Some(new.everyone));
+        self.audit.changed("writers", Some(old.writers), Some(new.writers));
+        self.audit.changed("members-send-as", Some(old.members_send_as), Some(new.members_send_as));
     }
 }

@@ -3,6 +3,7 @@
 use crate::command::{Administrator, DomainChange, NewDomain, QuotaChoice, Reply};
 use crate::customer::{Customer, CustomerFields};
 use crate::decide::{Draft, check_text};
+use crate::domain::prefix::derive_prefix;
 use crate::migration::DomainState;
 use crate::model::{
     Account, Alias, CatchAll, DEFAULT_ADDRESSES, Destination, HostedDomain, PlanId, PlanSource, Prefix,
@@ -13,9 +14,8 @@ use crate::store::indexes::{Referrer, Usage};
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 
-/// The longest explicit prefix, and the longest derived one before its suffix is added.
+/// The longest explicit prefix.
 const PREFIX_MAX: usize = 32;
-const DERIVED_PREFIX_MAX: usize = 16;
 
 impl Draft<'_> {
     pub(crate) fn create_domain(&mut self, new: &NewDomain) -> Result<Reply, Refusal> {
@@ -73,6 +73,18 @@ impl Draft<'_> {
         self.audit.set("administrator", &administrator.username);
         self.put(prefix);
         self.put(domain);
+        self.set_language(id, new.language);
+        self.put_default_addresses(id, administrator.id, made)?;
+        Ok(Reply::Domain { id, administrator: administrator.id, username: administrator.username })
+    }
+
+    /// Writes the account that is `made` with a domain, and the default addresses that it does not have.
+    fn put_default_addresses(
+        &mut self,
+        id: DomainId,
+        administrator: AccountId,
+        made: Option<Account>,
+    ) -> Result<(), Refusal> {
         let taken = made.as_ref().and_then(|account| account.addresses.first()).map(|a| a.local.folded());
         if let Some(account) = made {
             self.put(account);
@@ -80,9 +92,24 @@ impl Draft<'_> {
         for name in DEFAULT_ADDRESSES.into_iter().filter(|name| taken.as_deref() != Some(name)) {
             let local =
                 LocalPart::parse(name).map_err(|_| Refusal::UnknownAddress { address: name.into() })?;
-            self.put_default_alias(id, local, administrator.id)?;
+            self.put_default_alias(id, local, administrator)?;
         }
-        Ok(Reply::Domain { id, administrator: administrator.id, username: administrator.username })
+        Ok(())
+    }
+
+    /// Stores the language of a domain, which is one of its sending settings.
+    fn set_language(&mut self, id: DomainId, language: Option<crate::Language>) {
+        let before = self.directory.domain_sending(id);
+        if before.language == language {
+            return;
+        }
+        self.audit.changed("language", before.language, language);
+        let after = crate::DomainSending { language, ..before.clone() };
+        if after == crate::DomainSending::default() {
+            self.remove(RecordName::DomainSending(id));
+        } else {
+            self.put(Record::DomainSending(id, after));
+        }
     }
 
     /// Makes the account that is created together with a domain.
@@ -197,10 +224,14 @@ impl Draft<'_> {
             self.audit.changed("default-quota-bytes", Some(domain.default_quota_bytes), Some(bytes));
             domain.default_quota_bytes = bytes;
         }
+        if let Some(language) = change.language {
+            self.set_language(id, language);
+        }
         if let Some(plan) = change.plan {
             self.change_domain_plan(&domain, plan)?;
         }
         if let Some(suspended) = change.suspended {
+            self.track_suspension(domain.customer, crate::Owner::Domain(id), domain.suspended, suspended)?;
             if suspended && !domain.suspended {
                 let covered = self.directory.family(id).map(|entry| entry.record.id).collect();
                 self.suspend(&covered)?;
@@ -351,18 +382,6 @@ fn is_prefix(text: &str) -> bool {
         && !text.ends_with(|c: char| c.is_ascii_digit())
 }
 
-/// Derives a prefix from the first label of a name: `example.org` gives `example`.
-fn derive_prefix(name: &Domain) -> String {
-    let ascii = name.to_ascii();
-    let label = ascii.split('.').next().unwrap_or_default();
-    let label = label.strip_prefix("xn--").unwrap_or(label);
-    let kept: String = label.chars().filter(char::is_ascii_alphanumeric).collect();
-    let kept = kept.trim_start_matches(|c: char| c.is_ascii_digit());
-    let cut = kept.get(..DERIVED_PREFIX_MAX).unwrap_or(kept);
-    let cut = cut.trim_end_matches(|c: char| c.is_ascii_digit());
-    if cut.is_empty() { "mail".to_owned() } else { cut.to_owned() }
-}
-
 /// The suffix that makes a prefix unique: empty for 0, then `b` to `z`, `ba` and so on.
 fn letters(mut number: u64) -> String {
     let mut reversed = String::new();
@@ -386,7 +405,6 @@ mod tests {
         assert_eq!(derive("123.example"), "mail");
         assert_eq!(derive("4you.example"), "you");
         assert_eq!(derive("a-very-long-name-of-a-domain.example"), "averylongnameofa");
-        assert!(is_prefix(&derive("bücher.example")));
         let made: Vec<String> = [0, 1, 25, 26, 27].into_iter().map(letters).collect();
         assert_eq!(made, ["", "b", "z", "ba", "bb"]);
         for bad in ["", "1a", "a1", "A", "a.b", "é"] {

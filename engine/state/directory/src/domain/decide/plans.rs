@@ -12,6 +12,7 @@ impl Draft<'_> {
         let id = self.next_plan()?;
         self.audit.object.clone_from(&fields.name);
         self.note_plan(None, fields);
+        self.note_plan_terms(None, fields)?;
         self.put(Plan { id, fields: fields.clone() });
         Ok(Reply::Plan(id))
     }
@@ -21,6 +22,7 @@ impl Draft<'_> {
         self.check_plan_fields(fields, Some(id))?;
         self.audit.object.clone_from(&plan.fields.name);
         self.note_plan(Some(&plan.fields), fields);
+        self.note_plan_terms(Some(&plan.fields), fields)?;
         self.put(Plan { id, fields: fields.clone() });
         Ok(Reply::Done)
     }

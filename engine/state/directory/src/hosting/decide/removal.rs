@@ -204,6 +204,7 @@ impl<'a> Draft<'a> {
             // The aliases of a deleted domain go with its other records.
             if self.directory.alias(*id).map(|alias| alias.domain) != deletion.domain {
                 self.remove(RecordName::Alias(*id));
+                self.forget_senders(crate::resolve::Node::Alias(*id));
             }
             if self.directory.disposable(*id).is_some_and(|one| !deletion.accounts.contains(&one.owner)) {
                 self.forget_disposable(*id);

@@ -4,7 +4,7 @@
 use crate::account::forwards::{Forwards, forwarding_scripts, forwards, may_forward};
 use crate::account::scripts::ScriptLibrary;
 use crate::account::user_rules::UserRules;
-use crate::command::{Actor, Change, Command};
+use crate::command::{Actor, Change, Command, Origin};
 use crate::decide::{Draft, Write};
 use crate::login::announcements::SecurityEvent;
 use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit};
@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 
 /// The most addresses that one event names.
 const ADDRESSES_MAX: usize = 5;
+/// For this long after its creation, an account without a password has no owner to warn.
+const UNCLAIMED_MS: u64 = 60 * 1000;
 
 /// Changes, each with the addresses that it concerns.
 type Changes = BTreeMap<SecurityChange, Vec<String>>;
@@ -83,6 +85,8 @@ fn credential_changes(before: Records<'_>, after: Records<'_>) -> Changes {
         (SecurityChange::RecoveryCodes, has_new_codes),
         (SecurityChange::AppPassword, has_more(&new.app_passwords, &old.app_passwords, |one| one.id)),
         (SecurityChange::AppPasswordRevoked, has_more(&old.app_passwords, &new.app_passwords, |one| one.id)),
+        (SecurityChange::Passkey, has_more(&new.passkeys, &old.passkeys, |one| one.id)),
+        (SecurityChange::PasskeyRemoved, has_more(&old.passkeys, &new.passkeys, |one| one.id)),
         (SecurityChange::Token, has_more(&is.tokens, &was.tokens, |token| token.hash)),
         (SecurityChange::TokenRevoked, has_more(&was.tokens, &is.tokens, |token| token.hash)),
         (SecurityChange::SharedSignIn, was.shared_password != is.shared_password),
@@ -169,9 +173,33 @@ impl Draft<'_> {
         Some((before, before.after(&self.writes)?))
     }
 
+    /// The way into an account that a command hands to somebody else, unless the change of a present
+    /// password announces it.
+    fn handed_out(&self, command: &Command) -> Option<(AccountId, SecurityChange)> {
+        let account = self.directory.account(account_of(&command.change)?)?;
+        let has_owner =
+            account.password_ms != 0 || self.time_ms.saturating_sub(account.created_ms) >= UNCLAIMED_MS;
+        let by_token = has_owner && matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
+        let is_binding = |write: &Write| matches!(write, Write::Put(Record::OpenIdBinding(..)));
+        let change = match &command.change {
+            Change::Credential(CredentialChange::Account(_, edit)) => match edit {
+                CredentialEdit::CreateSignInLink(_) => SecurityChange::SignInLink,
+                CredentialEdit::Invite(..) if by_token => SecurityChange::Invitation,
+                _ => return None,
+            },
+            Change::SetPassword { password_hash: Some(_), .. } if by_token => SecurityChange::Password,
+            // A repeated binding writes nothing.
+            Change::OpenId(_) if self.writes.iter().any(is_binding) => SecurityChange::Binding,
+            _ => return None,
+        };
+        Some((account.id, change))
+    }
+
     /// Adds the events of a command. It must follow all steps that write credentials or forwards.
     pub(crate) fn announce(&mut self, command: &Command) {
-        if command.actor == Actor::System {
+        // The server itself binds an account at its first sign-in.
+        let by_system = command.actor == Actor::System;
+        if by_system && !matches!(command.change, Change::OpenId(_)) {
             return;
         }
         let directory = self.directory;
@@ -191,6 +219,9 @@ impl Draft<'_> {
                 all.entry(*id).or_default().insert(change, Vec::new());
             }
         }
+        if let Some((id, change)) = self.handed_out(command) {
+            all.entry(id).or_default().insert(change, Vec::new());
+        }
         if let Change::SignIn { account, change: SignInChange::Link { to, .. } } = &command.change {
             let holder = directory.account(*account).map(|holder| holder.username.to_string());
             all.entry(*to).or_default().insert(SecurityChange::Link, holder.into_iter().collect());
@@ -204,7 +235,8 @@ impl Draft<'_> {
         for (id, changes) in all.into_iter().filter(|(_, changes)| !changes.is_empty()) {
             let mut waiting = directory.announcements.get(&id).cloned().unwrap_or_default();
             for (change, addresses) in changes {
-                let by_owner = command.actor == Actor::Account(id) || change == SecurityChange::Link;
+                let by_owner =
+                    by_system || command.actor == Actor::Account(id) || change == SecurityChange::Link;
                 waiting.push(SecurityEvent {
                     sequence: self.counters.audit,
                     time_ms: self.time_ms,

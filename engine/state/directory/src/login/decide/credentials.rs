@@ -28,6 +28,10 @@ impl Draft<'_> {
                 self.record_use(used);
                 return Ok(Reply::Done);
             }
+            CredentialChange::PasskeyUsed(account, id, credential) => {
+                self.record_passkey_use(*account, *id, credential);
+                return Ok(Reply::Done);
+            }
             CredentialChange::Announced(attempts) => {
                 self.announced(attempts);
                 return Ok(Reply::Done);
@@ -75,13 +79,15 @@ impl Draft<'_> {
     }
 
     /// Ends what the old password allowed. A password that is set without the old one takes the
-    /// account back from whoever held it, so the app passwords end too.
+    /// account back from whoever held it, so the app passwords and passkeys end too.
     fn supersede(&mut self, credentials: &mut AccountCredentials, keep_app_passwords: bool) {
         credentials.links.clear();
         credentials.must_change_password = false;
         if !keep_app_passwords {
             self.audit.changed("app-passwords", Some(credentials.app_passwords.len()), Some(0));
             credentials.app_passwords.clear();
+            self.audit.changed("passkeys", Some(credentials.passkeys.len()), Some(0));
+            credentials.passkeys.clear();
         }
     }
 
@@ -110,11 +116,11 @@ impl Draft<'_> {
             CredentialEdit::CreateAppPassword { name, protocols, digest } => {
                 self.create_app_password(&mut all, name, protocols, *digest)?;
             }
-            CredentialEdit::RevokeAppPassword(number) => {
-                let place = all.app_passwords.iter().position(|password| password.id == *number);
-                let revoked = all.app_passwords.remove(place.ok_or(CredentialRefusal::UnknownAppPassword)?);
-                self.audit.changed("name", Some(revoked.name), None);
-            }
+            CredentialEdit::RevokeAppPassword(number) => self.revoke_app_password(&mut all, *number)?,
+            CredentialEdit::AddPasskey(key) => self.add_passkey(&mut all, key)?,
+            CredentialEdit::RemovePasskey(number) => self.remove_passkey(&mut all, *number)?,
+            CredentialEdit::CreateSignInLink(digest) => self.sign_in_link(&account, &mut all, *digest)?,
+            CredentialEdit::UseSignInLink(digest) => use_sign_in_link(&mut all, digest)?,
             CredentialEdit::RequirePasswordChange(required) => {
                 self.audit.changed("must-change", Some(all.must_change_password), Some(*required));
                 all.must_change_password = *required;
@@ -200,6 +206,27 @@ impl Draft<'_> {
         let (name, protocols, created_ms) = (name.to_owned(), protocols.clone(), self.time_ms);
         all.app_passwords.push(AppPassword { id, name, protocols, digest, created_ms, used_ms: 0 });
         all.last_app_password = id;
+        Ok(())
+    }
+
+    fn revoke_app_password(&mut self, all: &mut AccountCredentials, id: u32) -> Result<(), Refusal> {
+        let place = all.app_passwords.iter().position(|password| password.id == id);
+        let revoked = all.app_passwords.remove(place.ok_or(CredentialRefusal::UnknownAppPassword)?);
+        self.audit.changed("name", Some(revoked.name), None);
+        Ok(())
+    }
+
+    /// A link would skip whatever an identity provider asks for, such as a second factor.
+    fn sign_in_link(
+        &mut self,
+        account: &Account,
+        all: &mut AccountCredentials,
+        digest: Digest,
+    ) -> Result<(), Refusal> {
+        if account.role.is_provider() || self.directory.requires_openid(account) {
+            return Err(CredentialRefusal::NoSignInLink.into());
+        }
+        self.replace_link(all, LinkPurpose::SignIn, digest, None);
         Ok(())
     }
 
@@ -291,6 +318,12 @@ impl Draft<'_> {
 
 fn recovery_codes(all: &mut AccountCredentials) -> Result<&mut Vec<Digest>, CredentialRefusal> {
     Ok(&mut all.second_factor.as_mut().ok_or(CredentialRefusal::NoSecondFactor)?.recovery_codes)
+}
+
+fn use_sign_in_link(all: &mut AccountCredentials, digest: &Digest) -> Result<(), CredentialRefusal> {
+    link_recipient(all, digest, &[LinkPurpose::SignIn])?;
+    all.links.retain(|link| link.digest != *digest);
+    Ok(())
 }
 
 /// Finds a link of one of `purposes`, and returns the address that it was sent to.

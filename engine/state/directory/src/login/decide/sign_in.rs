@@ -2,7 +2,7 @@
 
 use crate::command::{Actor, Change, Command, Reply};
 use crate::decide::{Draft, Write, check_text};
-use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit};
+use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit, CredentialRefusal};
 use crate::login::password::PasswordHash;
 use crate::login::sign_in::{
     ACCOUNT_LINKS_MAX, API_TOKENS_MAX, AccountLink, ApiToken, SignInChange, SignInRecord, Standing,
@@ -54,6 +54,9 @@ impl Draft<'_> {
                 record.tokens.retain(|token| token.id != *id);
             }
             SignInChange::Link { to, .. } if *to == id => return Err(Refusal::NotAllowed),
+            SignInChange::Link { .. } if self.directory.is_vouched_for_by_customer(id) => {
+                return Err(CredentialRefusal::NoAccountLinks.into());
+            }
             SignInChange::Link { to, verified } => self.link_account(&mut record, *to, verified)?,
             SignInChange::Unlink { other } => {
                 let name = self.directory.need_account(*other)?.username.to_string();
@@ -136,6 +139,12 @@ impl Draft<'_> {
                     Some(old) => {
                         if old.password_hash != new.password_hash {
                             events.new_password.insert(new.id);
+                        }
+                        // An LDAP server has gained or lost its say.
+                        let has_no_hash = old.password_hash.is_none() && new.password_hash.is_none();
+                        if has_no_hash && old.password_ms != new.password_ms {
+                            events.new_password.insert(new.id);
+                            events.signed_out.insert(new.id);
                         }
                         if new.disabled && !old.disabled {
                             events.signed_out.insert(new.id);
@@ -227,6 +236,12 @@ impl Draft<'_> {
                 && directory.account(*id).is_none()
             {
                 changed.insert(*id, SignInRecord { links: Vec::new(), ..record.clone() });
+            }
+            // Like a reset, a binding may give the account to an administrator.
+            if let Write::Put(Record::OpenIdBinding(id, _)) = write
+                && directory.account(*id).is_some()
+            {
+                changed.entry(*id).or_insert_with(|| self.sign_in_record(*id)).links.clear();
             }
         }
         for (holder, link) in events.unlinked.iter().flat_map(|to| directory.links_to(*to)) {

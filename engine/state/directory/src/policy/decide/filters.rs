@@ -70,6 +70,7 @@ impl Draft<'_> {
         audit.changed("junk-days", before.junk_days, after.junk_days);
         audit.changed("quota-warning-percent", before.quota_warning_percent, after.quota_warning_percent);
         audit.changed("allowlist-on-release", before.allowlist_on_release, after.allowlist_on_release);
+        audit.changed("quarantine-digest", before.quarantine_digest, after.quarantine_digest);
         audit.changed("reject-dmarc", before.reject_dmarc, after.reject_dmarc);
         audit.changed("reject-tenths", before.reject_tenths, after.reject_tenths);
         let ignores = |options: &FilterOptions| Some(options.ignore_inherited_allowlists);
@@ -137,6 +138,7 @@ fn change_options(options: &mut FilterOptions, change: &FilterOptionsChange) -> 
         check_range("reject_threshold", tenths.unwrap_or(0).div_ceil(10).into(), 0, 100)?;
         options.reject_tenths = tenths;
     }
+    options.quarantine_digest = change.quarantine_digest.unwrap_or(options.quarantine_digest);
     options.reject_dmarc = change.reject_dmarc.unwrap_or(options.reject_dmarc);
     options.allowlist_on_release = change.allowlist_on_release.unwrap_or(options.allowlist_on_release);
     options.ignore_inherited_allowlists =

@@ -37,6 +37,12 @@ impl Draft<'_> {
                 check_text("area", area, false)?;
                 self.audit.set("area", area);
             }
+            PermissionsChange::Note(Activity::Inspected(subject, request)) => {
+                if let Some(subject) = *subject {
+                    self.name_subject(subject)?;
+                }
+                self.audit.set("request", request);
+            }
             PermissionsChange::Note(Activity::Operated(area, request)) => {
                 check_text("area", area, false)?;
                 self.audit.object.clone_from(area);
@@ -44,6 +50,19 @@ impl Draft<'_> {
             }
         }
         Ok(Reply::Done)
+    }
+
+    /// Lists the audit entry under an account, a domain, or the oldest domain of a customer.
+    fn name_subject(&mut self, subject: crate::Owner) -> Result<(), Refusal> {
+        let directory = self.directory;
+        self.name_in_audit(subject)?;
+        self.audit.domain = match subject {
+            crate::Owner::Account(id) => directory.need_account(id)?.domain,
+            crate::Owner::Domain(id) => Some(id),
+            crate::Owner::Customer(id) => directory.domains_of_customer(id).next(),
+        };
+        self.audit.parent = self.audit.domain.and_then(|id| directory.domain(id)?.parent);
+        Ok(())
     }
 
     /// Returns a copy of a domain's record for changing the power of an account there.
@@ -99,6 +118,7 @@ impl Draft<'_> {
             self.audit.changed("aliases", choices.aliases, aliases);
             choices.aliases = aliases;
         }
+        self.check_features(scope, switches)?;
         self.track_permissions(scope, switches, aliases)?;
         match scope {
             PermissionScope::Domain(domain) => {
@@ -139,6 +159,11 @@ impl Draft<'_> {
             Change::SetBcc { account, to, .. } => (account, to),
             Change::SetResponder { account, responder: Some(responder), .. } => {
                 (account, responder.forward_to.as_slice())
+            }
+            Change::CreateAlias(new) => return self.check_alias_reach(new.domain, None, &new.destinations),
+            Change::ChangeAlias { alias, destinations, .. } => {
+                let before = self.directory.need_alias(*alias)?;
+                return self.check_alias_reach(before.domain, Some(before.as_ref()), destinations);
             }
             _ => return Ok(()),
         };

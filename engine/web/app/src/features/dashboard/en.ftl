@@ -1,10 +1,5 @@
 dashboard-title = Dashboard
 dashboard-help = The health and the load of the whole server. The charts of the last day begin when the nodes last started.
-dashboard-healthy = { $count ->
-    [one] All is well: the server accepts mail, and nothing needs your attention.
-   *[other] All is well: all { $count } nodes are up, and nothing needs your attention.
-}
-dashboard-incomplete = The server accepts mail. Some checks have not answered yet.
 dashboard-attention = { $count ->
     [one] The server accepts mail, but one thing needs your attention.
    *[other] The server accepts mail, but { $count } things need your attention.
@@ -12,45 +7,6 @@ dashboard-attention = { $count ->
 dashboard-urgent = { $count ->
     [one] The service is affected: one thing needs your attention now.
    *[other] The service is affected: { $count } things need your attention now.
-}
-dashboard-look = Look into it
-dashboard-finding-deferring = This node defers incoming mail. Senders will try again later.
-dashboard-finding-leaderless = No leader for { $names }. Bring enough nodes back for a quorum.
-dashboard-finding-stalled = A replica has stopped at a failed command: { $names }.
-dashboard-finding-set-aside = { $count ->
-    [one] The command { $names } failed and was set aside.
-   *[other] The commands { $names } failed and were set aside.
-}
-dashboard-finding-store = { $count ->
-    [one] Node { $names } cannot write to its store.
-   *[other] Nodes { $names } cannot write to their stores.
-}
-dashboard-finding-disk-full = { $count ->
-    [one] The disk of node { $names } is full. Free some space.
-   *[other] The disks of nodes { $names } are full. Free some space.
-}
-dashboard-finding-disk-low = { $count ->
-    [one] Node { $names } has less than a tenth of its disk free.
-   *[other] Nodes { $names } have less than a tenth of their disks free.
-}
-dashboard-finding-unreachable = { $count ->
-    [one] Node { $names } is down.
-   *[other] Nodes { $names } are down.
-}
-dashboard-finding-versions = The nodes run different versions: { $names }. Finish the upgrade.
-dashboard-finding-stuck = Mail to { $names } has waited for more than four hours.
-dashboard-finding-held = { $count ->
-    [one] The outgoing mail of one account is stopped.
-   *[other] The outgoing mail of { $count } accounts is stopped.
-}
-dashboard-finding-expired = { $count ->
-    [one] The certificate for { $names } has expired.
-   *[other] The certificates for { $names } have expired.
-}
-dashboard-finding-renewal = No certificate could be obtained or renewed for { $names }.
-dashboard-finding-expiring = { $count ->
-    [one] The certificate for { $names } expires within two weeks.
-   *[other] The certificates for { $names } expire within two weeks.
 }
 dashboard-accounts = Accounts
 dashboard-domains = { $count ->
@@ -75,3 +31,164 @@ dashboard-series-rejected = Rejected
 dashboard-series-queue = Messages
 dashboard-series-sessions = Sessions
 dashboard-series-disk = In use on all nodes
+dashboard-healthy = All is well: the server accepts mail, and nothing needs your attention.
+dashboard-incomplete = The server accepts mail, but some checks could not be made yet.
+
+# The server compiles the English messages of the health checks in, for the API and the CLI.
+health-look = Look into it
+health-set-up = Set up
+health-checklist = Set-up checklist
+health-checklist-done = { $done } of { $total } steps are done.
+health-passed = { $count ->
+    [one] One check has passed.
+   *[other] { $count } checks have passed.
+}
+health-unknown = { $count ->
+    [one] One could not be made yet.
+   *[other] { $count } could not be made yet.
+}
+health-is-passed = done
+health-is-failed = to do
+health-is-unknown = not checked
+health-mail-accepted = Incoming mail is accepted.
+health-mail-accepted-failed = { $count ->
+    [one] Node { $names } defers incoming mail. Senders will try again later.
+   *[other] Nodes { $names } defer incoming mail. Senders will try again later.
+}
+health-leaders = Every Raft group has a leader.
+health-leaders-failed = No leader for { $names }. Bring enough nodes back for a quorum.
+health-replicas = No replica has stopped.
+health-replicas-failed = A replica has stopped at a failed command: { $names }.
+health-commands = No command has been set aside.
+health-commands-failed = { $count ->
+    [one] The command { $names } failed and was set aside.
+   *[other] The commands { $names } failed and were set aside.
+}
+health-stores = Every node can write to its store.
+health-stores-failed = { $count ->
+    [one] Node { $names } cannot write to its store.
+   *[other] Nodes { $names } cannot write to their stores.
+}
+health-disk-reserve = No disk is full.
+health-disk-reserve-failed = { $count ->
+    [one] The disk of node { $names } is full. Free some space.
+   *[other] The disks of nodes { $names } are full. Free some space.
+}
+health-disk-space = At least a tenth of each disk is free.
+health-disk-space-failed = { $count ->
+    [one] Node { $names } has less than a tenth of its disk free.
+   *[other] Nodes { $names } have less than a tenth of their disks free.
+}
+health-nodes = All nodes respond.
+health-nodes-failed = { $count ->
+    [one] Node { $names } is down.
+   *[other] Nodes { $names } are down.
+}
+health-versions = All nodes run the same version.
+health-versions-failed = The nodes run different versions: { $names }. Finish the upgrade.
+health-queue = No mail has waited for four hours.
+health-queue-failed = Mail to { $names } has waited for more than four hours.
+health-senders = No sender is stopped.
+health-senders-failed = { $count ->
+    [one] The outgoing mail of one account is stopped.
+   *[other] The outgoing mail of { $count } accounts is stopped.
+}
+health-certificate-installed = The server has a certificate for its name.
+health-certificate-installed-step = Install a certificate
+health-certificate-installed-failed = { $names } has only a self-signed certificate, or one for another name. Mail apps and browsers will warn.
+health-certificates-valid = No certificate has expired.
+health-certificates-valid-failed = { $count ->
+    [one] The certificate for { $names } has expired.
+   *[other] The certificates for { $names } have expired.
+}
+health-certificates-renewed = No order or renewal of a certificate has failed.
+health-certificates-renewed-failed = No certificate could be obtained or renewed for { $names }.
+health-certificates-lasting = No certificate must be replaced by hand soon.
+health-certificates-lasting-failed = { $count ->
+    [one] The certificate for { $names } expires within two weeks.
+   *[other] The certificates for { $names } expire within two weeks.
+}
+health-domain-created = A domain exists.
+health-domain-created-step = Create a domain
+health-domain-created-failed = Create the first domain to receive mail.
+health-host-names = The server’s own names are in the DNS.
+health-host-names-step = Publish the server’s names in the DNS
+health-host-names-failed = The address or the reverse DNS of a name of the server is missing or wrong. The operator publishes these records.
+health-domains-dns = All domains have their DNS records.
+health-domains-dns-step = Publish the DNS records of the domains
+health-domains-dns-failed = { $count ->
+    [one] { $names } lacks a correct MX, SPF, DKIM or DMARC record.
+   *[other] { $count } domains lack a correct MX, SPF, DKIM or DMARC record: { $names }
+}
+health-backup-configured = Backups are set up.
+health-backup-configured-step = Set up backups
+health-backup-configured-failed = No backups are taken. Set backup.repository in the settings file.
+health-backup-readable = The backup repository can be read.
+health-backup-readable-failed = The backup repository cannot be read.
+health-backup-succeeded = No backup is failing.
+health-backup-succeeded-failed = The last backup has failed.
+health-backup-recent = A recent backup exists.
+health-backup-recent-step = Take the first backup
+health-backup-recent-failed = No backup has been taken in the last 36 hours.
+health-backup-intact = No damage was found in the newest backup.
+health-backup-intact-failed = The newest backup is damaged. Take another one.
+health-scanner-configured = A virus scanner is set up.
+health-scanner-configured-step = Set up a virus scanner
+health-scanner-configured-failed = { $count ->
+    [one] No virus scanner is set up on node { $names }. Set filter.antivirus in its settings file.
+   *[other] No virus scanner is set up on nodes { $names }. Set filter.antivirus in their settings files.
+}
+health-scanner-responding = The virus scanner responds.
+health-scanner-responding-failed = { $count ->
+    [one] The virus scanner of node { $names } does not respond. Check that clamd is running.
+   *[other] The virus scanners of nodes { $names } do not respond. Check that clamd is running.
+}
+health-jobs = No background job is failing.
+health-jobs-failed = { $count ->
+    [one] The background job { $names } is failing.
+   *[other] The background jobs { $names } are failing.
+}
+health-tickets = No ticket waits for the provider.
+health-tickets-failed = { $count ->
+    [one] Ticket { $names } waits for your answer.
+   *[other] { $count } tickets wait for your answer.
+}
+health-domain-storage = The plan’s storage is not used up.
+health-domain-storage-failed = The storage is used up, and incoming mail is deferred. Delete mail, or ask for a larger plan.
+health-domain-quotas = No mailbox is nearly full.
+health-domain-quotas-failed = { $count ->
+    [one] One mailbox is nearly full. Raise its quota, or ask its owner to delete mail.
+   *[other] { $count } mailboxes are nearly full. Raise their quotas, or ask their owners to delete mail.
+}
+health-domain-destinations = No alias or forward has a dead destination.
+health-domain-destinations-failed = A destination of { $names } is deleted or accepts no mail.
+health-domain-queue = No mail has waited for an hour.
+health-domain-queue-failed = { $count ->
+    [one] One message has waited for more than an hour. The message log gives the reason.
+   *[other] { $count } messages have waited for more than an hour. The message log gives the reasons.
+}
+health-domain-mx = The MX record leads to this server.
+health-domain-mx-step = Direct the domain’s mail to this server
+health-domain-mx-failed = The MX record is missing or wrong, so mail may not arrive.
+health-domain-spf = The SPF record allows this server to send.
+health-domain-spf-step = Allow this server to send
+health-domain-spf-failed = The SPF record is missing or wrong, so your mail may be taken for spam.
+health-domain-dkim = The DKIM key is published.
+health-domain-dkim-step = Publish the DKIM key
+health-domain-dkim-failed = The DKIM record is missing or wrong, so nobody can verify your mail.
+health-domain-dmarc = A DMARC policy is published.
+health-domain-dmarc-step = Publish a DMARC policy
+health-domain-dmarc-failed = The DMARC record is missing or wrong, so large providers may refuse your mail.
+health-domain-records = No other DNS record is wrong.
+health-domain-records-failed = Missing or wrong in the DNS: { $names }.
+health-webhooks = No webhook is failing.
+health-webhooks-failed = { $count ->
+    [one] One webhook does not deliver its events.
+   *[other] { $count } webhooks do not deliver their events.
+}
+health-sign-on = The identity provider responds.
+health-sign-on-failed = The identity provider does not respond, so single sign-on fails.
+health-customer-sign-on = The identity providers of the customers respond.
+health-customer-sign-on-failed = Single sign-on fails for { $names }, because the identity provider does not respond.
+health-ldap = No LDAP sync is failing.
+health-ldap-failed = The last LDAP sync of { $names } has failed, or waits for a confirmation.

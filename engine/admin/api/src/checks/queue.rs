@@ -1,0 +1,92 @@
+//! Finds the mail that is stuck in the queue, in one bounded pass for the server and all domains.
+
+use crate::Api;
+use estafette_directory::Directory;
+use estafette_queue::{EntryInfo, Filter};
+use estafette_storage::now_ms;
+use estafette_types::{AccountId, Address, DomainId};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The time in the queue after which a message concerns its domain, and after which it concerns the
+/// operator.
+const DOMAIN_AFTER_MS: u64 = 3_600_000;
+const OPERATOR_AFTER_MS: u64 = 4 * 3_600_000;
+/// The longest time for reading the queue.
+const TIME_MAX: Duration = Duration::from_secs(2);
+/// The entries that are fetched from a shard at once, and how often that is repeated.
+const PAGE: usize = 250;
+const PAGES_MAX: usize = 8;
+/// The most destinations that are collected.
+const DESTINATIONS_MAX: usize = 1_000;
+
+/// The stuck mail among the first entries of each reachable shard.
+#[derive(Default)]
+pub(super) struct Stuck {
+    /// The number of messages from or to each hosted domain.
+    pub(super) by_domain: HashMap<DomainId, u64>,
+    /// The domains of the recipients whose delay concerns the operator.
+    pub(super) destinations: BTreeSet<String>,
+    /// Whether the whole queue was read.
+    pub(super) is_complete: bool,
+}
+
+pub(super) async fn stuck(api: &Api) -> Arc<Stuck> {
+    let survey = Box::pin(async move {
+        let mut stuck = Stuck::default();
+        // What was counted before the timeout is still worth a finding.
+        let is_complete = tokio::time::timeout(TIME_MAX, read(api, &mut stuck)).await.unwrap_or(false);
+        Stuck { is_complete, ..stuck }
+    });
+    api.checks.queue.get(survey).await
+}
+
+/// Returns whether all entries were read.
+async fn read(api: &Api, stuck: &mut Stuck) -> bool {
+    let shards = api.directory().shards().to_vec();
+    let mut unfinished = shards.len();
+    for shard in shards {
+        let mut after = None;
+        for _ in 0..PAGES_MAX {
+            let Ok(page) = api.mail.queue_select(shard, Filter::default(), after, PAGE).await else {
+                break;
+            };
+            stuck.count(&api.directory(), &page.entries);
+            after = page.next;
+            if after.is_none() {
+                unfinished = unfinished.saturating_sub(1);
+                break;
+            }
+        }
+    }
+    unfinished == 0
+}
+
+impl Stuck {
+    fn count(&mut self, directory: &Directory, entries: &[EntryInfo]) {
+        let now_ms = now_ms();
+        let age_ms = |entry: &EntryInfo| now_ms.saturating_sub(entry.created_ms);
+        for entry in entries.iter().filter(|entry| age_ms(entry) >= DOMAIN_AFTER_MS) {
+            for domain in domains_of(directory, entry) {
+                *self.by_domain.entry(domain).or_default() += 1;
+            }
+            if age_ms(entry) >= OPERATOR_AFTER_MS && self.destinations.len() < DESTINATIONS_MAX {
+                let waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
+                let domains = waiting.filter_map(|recipient| recipient.address.rsplit('@').next());
+                self.destinations.extend(domains.map(str::to_lowercase));
+            }
+        }
+    }
+}
+
+/// The hosted domains that sent a queued message, or whose accounts wait for it.
+fn domains_of(directory: &Directory, entry: &EntryInfo) -> BTreeSet<DomainId> {
+    let waiting = entry.recipients.iter().filter(|recipient| recipient.state == "waiting");
+    let accounts = entry.submitter.into_iter().chain(waiting.filter_map(|recipient| recipient.account));
+    let of_accounts = accounts.filter_map(|id| directory.account(AccountId(id))?.domain);
+    let sender = Address::parse(&entry.sender).ok();
+    of_accounts
+        .chain(sender.and_then(|sender| Some(directory.receiving_domain(&sender.domain)?.id)))
+        .collect()
+}

@@ -1,0 +1,209 @@
+//! Handlers for the LDAP server of a customer. No response contains the bind password.
+
+use crate::http::caller::Caller;
+use crate::http::endpoint::routes;
+use crate::http::error::Coded;
+use crate::http::extract::{JsonBody, PathParams, QueryParams, page_limit};
+use crate::{Api, ApiError, accounts};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use estafette_api_types as wire;
+use estafette_auth::ldap::{InvalidSetting, StartError, complete_settings};
+use estafette_directory::{Change, LdapChange, LdapRefusal, Refusal, Sealed};
+use estafette_types::CustomerId;
+use utoipa_axum::router::OpenApiRouter;
+
+/// The longest bind password, in bytes.
+const PASSWORD_MAX_BYTES: usize = 1_000;
+
+pub(crate) fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(show, set, remove))
+        .routes(routes!(try_settings))
+        .routes(routes!(sync))
+        .routes(routes!(items))
+        .routes(routes!(release))
+}
+
+async fn status(api: &Api, customer: CustomerId) -> Json<wire::LdapStatus> {
+    let (settings, (accounts, left)) = {
+        let directory = api.directory();
+        (
+            directory.ldap_source(customer).map(|source| source.settings.clone()),
+            directory.ldap_counts(customer),
+        )
+    };
+    let [last_sync, last_dry_run] =
+        if settings.is_some() { api.auth.ldap_runs(customer).await } else { [None, None] };
+    Json(wire::LdapStatus { settings, accounts, left, last_sync, last_dry_run })
+}
+
+/// Limits the requests that contact a server. A test could guess passwords at any host, and the changes of
+/// a sync count against no account's limit.
+fn admit(api: &Api, caller: Caller) -> Result<(), Coded> {
+    if caller.own().is_some_and(|account| !api.ldap_requests.admit(account)) {
+        let message = "too many syncs and connection tests were started; try again in a minute";
+        return Err(Coded::new(StatusCode::TOO_MANY_REQUESTS, "too-many-ldap-requests", message));
+    }
+    Ok(())
+}
+
+/// Checks and completes the settings, and seals a new bind password.
+fn checked(api: &Api, input: wire::LdapUpdate) -> Result<(wire::LdapSettings, Option<Sealed>), ApiError> {
+    let settings = complete_settings(input.settings).map_err(|InvalidSetting { field, code, advice }| {
+        ApiError::invalid(&format!("settings.{field}"), code, advice)
+    })?;
+    let password = input.bind_password.filter(|password| !password.is_empty());
+    if password.as_ref().is_some_and(|password| password.len() > PASSWORD_MAX_BYTES) {
+        return Err(ApiError::field(
+            "bind_password",
+            format!("must have at most {PASSWORD_MAX_BYTES} bytes"),
+        ));
+    }
+    Ok((settings, password.map(|password| api.peers.directory().data_key().seal(password.as_bytes()))))
+}
+
+/// Shows the LDAP server of a customer, and its latest sync and dry run.
+#[utoipa::path(
+    get, path = "/customers/{customer}/ldap", operation_id = "show_ldap", tag = "customers",
+    responses((status = 200, description = "Success.", body = wire::LdapStatus)),
+)]
+async fn show(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::LdapStatus>, ApiError> {
+    let customer = caller.customer(&api.directory(), &name)?.id;
+    Ok(status(&api, customer).await)
+}
+
+/// Sets the LDAP server of a customer. The server is not contacted.
+#[utoipa::path(
+    put, path = "/customers/{customer}/ldap", operation_id = "set_ldap", tag = "customers",
+    request_body = wire::LdapUpdate,
+    responses((status = 200, description = "Success.", body = wire::LdapStatus)),
+)]
+async fn set(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::LdapUpdate>,
+) -> Result<Json<wire::LdapStatus>, ApiError> {
+    let customer = caller.administered_customer(&api.directory(), &name)?.id;
+    let (settings, password) = checked(&api, input)?;
+    let change = Change::Ldap(customer, LdapChange::Configure(Box::new(settings), password));
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    Ok(status(&api, customer).await)
+}
+
+/// Removes the LDAP server of a customer.
+///
+/// Its accounts become local accounts without a password, and those that have left are disabled. Mail and
+/// aliases stay.
+#[utoipa::path(
+    delete, path = "/customers/{customer}/ldap", operation_id = "remove_ldap", tag = "customers",
+    responses((status = 200, description = "Success.", body = wire::Empty)),
+)]
+async fn remove(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::Empty>, ApiError> {
+    let customer = caller.administered_customer(&api.directory(), &name)?.id;
+    api.peers.change(caller.actor, caller.origin, Change::Ldap(customer, LdapChange::Remove)).await?;
+    Ok(Json(wire::Empty {}))
+}
+
+/// Tests settings without saving them: connects, binds, and reads the first few users.
+#[utoipa::path(
+    post, path = "/customers/{customer}/ldap/test", operation_id = "test_ldap", tag = "customers",
+    request_body = wire::LdapUpdate,
+    responses((status = 200, description = "The result, which may be a failure.", body = wire::LdapTest)),
+)]
+async fn try_settings(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::LdapUpdate>,
+) -> Result<Json<wire::LdapTest>, ApiError> {
+    let customer = caller.administered_customer(&api.directory(), &name)?.id;
+    let (settings, mut password) = checked(&api, input)?;
+    if password.is_none() {
+        password = api.directory().ldap_password_for(customer, &settings)?;
+    }
+    admit(&api, caller)?;
+    Ok(Json(api.auth.test_ldap(customer, &settings, password.as_ref()).await?))
+}
+
+/// Starts a sync or a dry run, and waits up to 20 seconds for its end.
+///
+/// If `finished_ms` is `null`, the run goes on, and `GET /customers/{customer}/ldap` shows its result.
+#[utoipa::path(
+    post, path = "/customers/{customer}/ldap/sync", operation_id = "sync_ldap", tag = "customers",
+    request_body = wire::LdapSyncRequest,
+    responses((status = 200, description = "The run, which may have failed.", body = wire::LdapRun)),
+)]
+async fn sync(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+    JsonBody(input): JsonBody<wire::LdapSyncRequest>,
+) -> Result<Json<wire::LdapRun>, ApiError> {
+    let customer = caller.administered_customer(&api.directory(), &name)?.id;
+    if api.directory().ldap_source(customer).is_none() {
+        return Err(Refusal::Ldap(LdapRefusal::NoServer).into());
+    }
+    admit(&api, caller)?;
+    match api.auth.sync_ldap(customer, input).await {
+        Ok(run) => Ok(Json(run)),
+        Err(StartError::Running) => {
+            let message = "such a run is in progress; wait for its end";
+            Err(Coded::new(StatusCode::CONFLICT, "ldap-sync-running", message).into())
+        }
+        Err(StartError::Unavailable) => Err(ApiError::NotReady),
+    }
+}
+
+/// Lists what a run has skipped, and then its changes. The list has no sort keys.
+#[utoipa::path(
+    get, path = "/customers/{customer}/ldap/runs/{run}", operation_id = "list_ldap_run", tag = "customers",
+    params(("run" = u64, Path, description = "The `started_ms` of the latest sync or dry run."), wire::ListQuery),
+    responses((status = 200, description = "Success.", body = wire::Page<wire::LdapItem>)),
+)]
+async fn items(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams((name, run)): PathParams<(String, String)>,
+    QueryParams(query): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::LdapItem>>, ApiError> {
+    let customer = caller.customer(&api.directory(), &name)?.id;
+    let unknown =
+        || Coded::new(StatusCode::NOT_FOUND, "unknown-ldap-run", "the report of this run is no longer kept");
+    let first = query.after.as_deref().map_or(Ok(0), str::parse::<usize>);
+    let first = first.map_err(|error| ApiError::invalid("after", "invalid-cursor", error))?;
+    let (run, limit) = (run.parse().map_err(|_| unknown())?, page_limit(&query));
+    let (items, total) =
+        api.auth.ldap_items(customer, run, query.search, first, limit).await.ok_or_else(unknown)?;
+    let next =
+        Some(first.saturating_add(items.len())).filter(|next| *next < total).map(|next| next.to_string());
+    Ok(Json(wire::Page { total: u64::try_from(total).ok(), ..wire::Page::with_next(items, next) }))
+}
+
+/// Makes an LDAP account a local account without a password. One that has left is disabled.
+///
+/// While `adopt` is on, the next sync takes the account back if its entry is still listed.
+#[utoipa::path(
+    delete, path = "/accounts/{account}/ldap", operation_id = "release_ldap_account", tag = "accounts",
+    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
+)]
+async fn release(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParams(name): PathParams<String>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let id = caller.account(&api.directory(), &name)?.id;
+    let customer = api.directory().customer_of_account(id).ok_or(Refusal::Ldap(LdapRefusal::NotLinked))?;
+    api.peers.change(caller.actor, caller.origin, Change::Ldap(customer, LdapChange::Release(id))).await?;
+    accounts::details(&api, id).await.map(Json)
+}
