@@ -44,8 +44,8 @@ test('the operator creates a plan and a domain', async () => {
   await press(page, 'Create');
   await page.getByRole('dialog').getByText(admin.username).waitFor();
   await press(page, 'Close');
-  await page.getByLabel('Find a domain, an account or an alias').fill('admin@atel');
-  await page.getByRole('link', { name: admin.address }).waitFor();
+  await page.getByRole('search').getByRole('combobox').fill('admin@atel');
+  await page.getByRole('option', { name: admin.address }).waitFor();
   await axe(page);
   await screenshot(page, 'accounts-search');
 });
@@ -105,12 +105,12 @@ test('an alias delivers, and a loop shows its path', async () => {
 });
 
 test('a deleted account comes back with its mail', async () => {
-  const page = await site.signIn(admin, `/domains/${DOMAIN}/accounts/${zoe.username}`);
+  const page = await site.signIn(admin, `/accounts/${zoe.username}/administration`);
   await press(page, 'Delete the account');
   const question = page.getByRole('alertdialog');
   await question.getByText(/This removes \d+ messages/).waitFor();
   await question.getByText(`team@${DOMAIN}`).waitFor();
-  await question.getByLabel('Successor').selectOption(admin.address);
+  await question.getByLabel('Successor').fill(admin.address);
   await axe(page);
   await question.getByRole('textbox').fill(zoe.username);
   await screenshot(page, 'accounts-delete');

@@ -80,9 +80,9 @@ export const overflow = (page: Page) =>
   page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
 
 /** Writes screenshots/NAME.png, which is not committed. */
-export async function screenshot(page: Page, name: string, { wait = true } = {}) {
+export async function screenshot(page: Page, name: string, { wait = true, whole = true } = {}) {
   if (wait) await settled(page);
   mkdirSync(SCREENSHOTS, { recursive: true });
-  const fullPage = (await page.locator('.backdrop, .popover').count()) === 0;
+  const fullPage = whole && (await page.locator('.backdrop, .popover').count()) === 0;
   await page.screenshot({ path: `${SCREENSHOTS}${name}.png`, fullPage, caret: 'initial' });
 }

@@ -11,7 +11,7 @@ const field = (page: Page, label: string) =>
   page.getByRole('dialog').getByLabel(label, { exact: true });
 
 test('the operator gives a customer two domains, and suspends both', async () => {
-  const page = await site.signIn('operator', '/operator/customers');
+  const page = await site.signIn('operator', '/customers');
   await press(page, 'New customer');
   await field(page, 'Plan').selectOption('recommended');
   await field(page, 'Name').fill('Acme Ltd');
@@ -46,7 +46,7 @@ test('a domain of a suspended customer is resumed only with the customer', async
     .getByRole('alertdialog')
     .getByText(/Acme Ltd.*cannot be resumed alone/)
     .waitFor();
-  await page.goto('/operator/customers');
+  await page.goto('/customers');
   await page.getByRole('row', { name: 'Acme Ltd' }).getByRole('checkbox').check();
   await press(page, 'Resume');
   await expect
@@ -71,13 +71,13 @@ test.each(['operator', 'administrator'] as const)(
     ];
     await site.api('POST', '/aliases', { address: `hr@${first}`, destinations: [ann.address] });
     const login = role === 'operator' ? role : { username: `boss@${first}`, password };
-    const page = await site.signIn(login, `/domains/${first}/accounts/${ann.username}`);
+    const page = await site.signIn(login, `/accounts/${ann.username}/administration`);
     await press(page, 'Delete the account');
     const question = page.getByRole('alertdialog');
-    const domains = question.getByLabel('Offer the accounts of');
-    await domains.selectOption(second);
-    expect(await domains.locator('option').allTextContents()).toEqual([first, second]);
-    await question.getByLabel('Successor').selectOption(joe.address);
+    await question.getByLabel('Successor').fill('jo');
+    await question.getByRole('option', { name: joe.address }).waitFor();
+    expect(await question.getByRole('option').count()).toBe(1);
+    await question.getByRole('option').click();
     await question.getByRole('textbox').fill(ann.username);
     await axe(page);
     await screenshot(page, 'customers-successor');

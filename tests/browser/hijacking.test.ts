@@ -77,7 +77,7 @@ test('the page of an account lists its scheduled mail', async () => {
   };
   const create = { one: { emailId: ids[0], identityId: list[0].id, envelope } };
   expect(await callJmap(own, 'EmailSubmission/set', { create })).toHaveProperty('created.one');
-  const page = await site.signIn('operator', `/domains/${site.domain}/accounts/${ann.username}`);
+  const page = await site.signIn('operator', `/accounts/${ann.username}/administration`);
   await page.getByRole('tab', { name: 'Sending' }).click();
   await sees(page, 'later@elsewhere.test');
   await axe(page);

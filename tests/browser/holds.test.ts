@@ -26,7 +26,7 @@ test('an administrator confirms the mailing that its owner cannot', async () => 
 });
 
 test('the pool of a customer must exist', async () => {
-  const page = await site.signIn('operator', `/operator/customers/${site.domain}`);
+  const page = await site.signIn('operator', `/customers/${site.domain}`);
   await page.getByLabel('Address pool').fill('absent');
   await page.getByRole('button', { name: 'Set the pool' }).click();
   await page.getByText('no such address pool').first().waitFor();

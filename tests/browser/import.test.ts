@@ -76,10 +76,10 @@ test('an owner imports an mbox file and a message, and nothing twice', async () 
 test('the operator moves an account and renames its new domain', async () => {
   await site.cli('domain', 'create', 'first.test', '--plan', 'large');
   const { username } = await site.createAccount(`zoe@${site.domain}`, { quota: 1_000_000 });
-  const page = await site.signIn('operator', `/domains/${site.domain}/accounts/${username}`);
+  const page = await site.signIn('operator', `/accounts/${username}/administration`);
   await page.getByLabel('New address').fill('zoe@first.test');
   await press(page, 'Move');
-  await page.waitForURL(/first\.test/);
+  await page.getByRole('navigation', { name: 'Breadcrumbs' }).getByText('zoe@first.test').waitFor();
   await page.goto('/domains/first.test/settings');
   await page.getByLabel('New name').fill('second.test');
   await press(page, 'Rename');

@@ -9,8 +9,7 @@ const DOMAIN = 'moving.test';
 test('an old login name signs in, and the webmail says that the mailbox has not moved', async () => {
   await site.api('POST', '/domains', { name: DOMAIN, plan: 'large', state: 'migrating' });
   const jane = await site.createAccount(`jane@${DOMAIN}`);
-  const page = await site.signIn('operator', `/domains/${DOMAIN}/accounts/${jane.username}`);
-  await page.getByRole('tab', { name: 'Addresses' }).click();
+  const page = await site.signIn('operator', `/accounts/${jane.username}/addresses`);
   await page.getByLabel('Login name to add').fill('web12p3');
   await page.getByRole('button', { name: 'Add login name' }).click();
   await page.getByText('web12p3', { exact: true }).waitFor();

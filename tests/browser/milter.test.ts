@@ -27,6 +27,10 @@ test('the DNS page shows the TLSA record of a stored certificate', async () => {
   });
   await site.cli('certificate', 'import', chain, key);
   const page = await site.signIn('administrator', `/domains/${site.domain}/dns`);
+  await page
+    .locator('.dns-folded')
+    .first()
+    .evaluate((one) => one.setAttribute('open', ''));
   await page.getByText(/^3 1 1 [0-9a-f]{64}$/).scrollIntoViewIfNeeded();
   await screenshot(page, 'roles-dns-tlsa');
 });

@@ -29,6 +29,7 @@ test('the out-of-office reply answers, with dates in the time zone of the user',
   await field(page, 'Time zone').selectOption('Asia/Tokyo');
   await press(page, 'Save');
   await saved(page);
+  await page.getByRole('link', { name: 'Forwarding and rules' }).click();
   await page.getByRole('link', { name: 'Automatic replies' }).click();
   await field(page, 'Message').fill(`Back soon ${MARKUP}`);
   await field(page, 'Subject').fill('Away');
@@ -144,6 +145,7 @@ test('rules are searched, and switched off and deleted together', async () => {
     actions: { flag: true },
   }));
   await site.api('PUT', path, { revision: (await read()).revision, rules });
+  await page.getByRole('link', { name: 'Forwarding and rules' }).click();
   await page.getByRole('link', { name: 'Rules', exact: true }).first().click();
   await page.getByText('2. Family').waitFor();
   await page.getByRole('main').getByRole('searchbox').fill('invoice');

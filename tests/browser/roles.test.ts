@@ -9,7 +9,7 @@ test('an administrator appoints a delegate, who gets only those rights', async (
   const helper = await site.createAccount(`helper@${site.domain}`, { real_name: MARKUP });
   const page = await site.signIn('administrator', `/domains/${site.domain}/delegates`);
   await page.getByRole('button', { name: 'Add a delegate' }).click();
-  const field = page.getByRole('dialog').getByRole('textbox');
+  const field = page.getByRole('dialog').getByRole('combobox');
   await field.fill('nobody@elsewhere.test');
   await page.getByRole('checkbox', { name: 'Aliases' }).check({ force: true });
   await page.getByRole('button', { name: 'Save' }).click();
@@ -73,8 +73,9 @@ test('the DNS page shows the records and rotates a key, in French on a phone', a
   await page.getByText('Attend son enregistrement').waitFor();
 
   await page.goto(`/domains/${site.domain}/audit`);
-  await page
-    .getByText(/^Clé DKIM ed25519/)
-    .first()
-    .waitFor();
+  const entry = page.getByRole('row', { name: 'Clé DKIM ajoutée' }).first();
+  await entry.waitFor();
+  await screenshot(page, 'roles-audit-phone');
+  await entry.getByRole('button', { expanded: false }).click();
+  await entry.getByText(/^Clé DKIM ed25519/).waitFor();
 });

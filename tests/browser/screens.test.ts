@@ -23,7 +23,7 @@ import {
 const SELECTED = new RegExp(process.env.SCREENS ?? '');
 const SCREENS_MAX = 200;
 const TOUR_MS = 1_200_000;
-const PUBLIC = ['/sign-in', '/forgot', '/reset', '/setup'];
+const PUBLIC = ['/sign-in', '/sign-in/oidc/server', '/forgot', '/reset', '/setup'];
 const BOTH = [false, true];
 /** The views of each language. They share a page, whose theme and width are changed in place. */
 const VIEWS: View[][] =
@@ -39,16 +39,26 @@ beforeAll(() => {
   execFileSync(samples, [site.node.data, join(site.node.folder, 'ready.json')]);
 });
 
+/** The roles whose accounts the tour creates, each with its path in the API. */
+const CREATED = { reseller: '/resellers', support: '/support-accounts' };
+
 /** The sample customer's accounts share the demo's password. */
-function login(role: Role) {
+async function login(role: Role | keyof typeof CREATED) {
   if (role === 'operator') return role;
+  if (role === 'reseller' || role === 'support') {
+    const own = { username: role, password: 'a long enough passphrase' };
+    await site.api('POST', CREATED[role], own);
+    const assignment = { reseller: own.username };
+    if (role === 'reseller') await site.api('PUT', '/customers/atelier.test/reseller', assignment);
+    return own;
+  }
   const username = `${role === 'owner' ? 'sales' : 'admin'}@atelier.test`;
   return { username, password: site.accounts[0].password };
 }
 
-/** Equal for two paths that show the same screen. */
+/** Equal for two paths that show the same screen. A login without a mailbox has screens of its own. */
 const screenOf = (path: string) =>
-  path.replace(/^\/(domains|accounts)\/[^/]+/, '/$1/x').replace(/\/[^/]*[\d@.][^/]*/g, '/x');
+  path.replace(/^\/domains\/[^/]+/, '/domains/x').replace(/\/[^/]*[\d@.][^/]*/g, '/x');
 
 /** Goes to a path without loading the application again. */
 async function go(page: Page, path: string) {
@@ -67,7 +77,8 @@ async function discover(page: Page) {
     const links = await page
       .locator('a[href^="/"]:not([download])')
       .evaluateAll((all) => all.map((link) => (link as HTMLAnchorElement).pathname));
-    links.filter((link) => !/^\/($|api\/|mail\/)/.test(link)).forEach(add);
+    // The help is too long for a screenshot, and has a test of its own.
+    links.filter((link) => !/^\/($|api\/|mail\/|help$)/.test(link)).forEach(add);
   }
   return [...found.values()];
 }
@@ -90,16 +101,23 @@ async function inspect(page: Page, role: string, path: string, views: View[]) {
   }
 }
 
-test.each<Role | 'public'>(['public', 'operator', 'administrator', 'owner'])(
+test.each(['public', 'operator', 'administrator', 'owner', 'reseller', 'support'] as const)(
   'the screens of %s',
   async (role) => {
+    const user = role === 'public' ? undefined : await login(role);
     const start = (view: View) =>
-      role === 'public' ? site.open('/sign-in', view) : site.signIn(login(role), '/', view);
+      user ? site.signIn(user, '/', view) : site.open('/sign-in', view);
     const all = role === 'public' ? PUBLIC : [...(await discover(await start({}))), '/nowhere'];
     const paths = all.filter((path) => SELECTED.test(`${role} ${path}`));
     for (const views of paths.length > 0 ? VIEWS : []) {
       const page = await start(views[0]);
+      // A screen that is offered to a role must not ask for anything that the role may not read.
+      const refused = new Set<string>();
+      page.on('response', (response) => {
+        if (response.status() === 403) refused.add(`${page.url()}: ${response.url()}`);
+      });
       for (const path of paths) await inspect(page, role, path, views);
+      expect.soft([...refused]).toEqual([]);
       await page.context().close();
     }
   },

@@ -68,8 +68,7 @@ test('a folder appears when it is shared, and vanishes when that is revoked', as
   await press(owner, 'Share');
   await owner.getByText('Enter another account').waitFor();
   await address.fill(bob.address.slice(0, -2));
-  await owner.locator(`datalist option[value="${bob.address}"]`).waitFor({ state: 'attached' });
-  await address.fill(bob.address);
+  await owner.getByRole('option', { name: bob.address }).click();
   await press(owner, 'Share');
   await field(owner, `Access for ${bob.address}`).waitFor();
   expect(await grants(ann.address)).toEqual([`folder Projects ${bob.address} lr`]);
@@ -310,11 +309,11 @@ test('the screen Sharing shows all kinds of grants as they are, and changes them
 test('an administrator makes a team mailbox, which a member opens on a phone', async () => {
   const [team, member] = [`info-desk@${site.domain}`, await newUser(site)];
   await site.cli('account', 'create', team, '--no-password');
-  const path = `/domains/${site.domain}/accounts/${team}?tab=sharing`;
+  const path = `/accounts/${team}/sharing`;
   const admin = await site.signIn('administrator', path);
   await press(admin, 'New share');
-  await field(admin, 'Address of the person').fill(member.address);
-  await admin.locator(`datalist option[value="${member.address}"]`).waitFor({ state: 'attached' });
+  await field(admin, 'Address of the person').fill(member.address.slice(0, -2));
+  await admin.getByRole('option', { name: member.address }).click();
   await field(admin, 'Read, change and send as this address').check();
   await press(admin, 'Share');
   await closed(admin);

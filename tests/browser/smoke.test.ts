@@ -68,6 +68,19 @@ test('an owner on a phone gets a drawer, and keeps the chosen language and theme
   expect(await overflow(other)).toBe(0);
 });
 
+test.each(['/domains', '/webmail'])(
+  'the mail and the list of domains keep their messages, after a start at %s',
+  async (start) => {
+    const page = await site.signIn('administrator', start);
+    for (const path of ['/webmail', '/domains', '/webmail']) {
+      await page.evaluate((to) => history.pushState({}, '', to), path);
+      const text = path === '/domains' ? 'Filter the domains' : 'New message';
+      await page.getByText(text).or(page.getByPlaceholder(text)).first().waitFor();
+      await settled(page);
+    }
+  },
+);
+
 test.each<[Role, string]>([
   ['operator', '/operator'],
   ['administrator', '/domains'],

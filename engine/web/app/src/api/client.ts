@@ -16,7 +16,7 @@ export const BASE_PATH = '/api/v1';
 const SESSION_URL = `${BASE_PATH}/session`;
 /** The operations that go through much data, or wait for other servers, before they respond. */
 const LENGTHY =
-  /\/(backups|mail-history|message-log|erasures|account-imports|import-checks|imap-imports|dav-import|batches|test|certificate-requests|file|dns|explain|apply|preview|empty|purge|restore|take-back|actions|check|move|rename)(\/|$)/;
+  /\/(backups|mail-history|message-log|erasures|account-imports|import-checks|imap-imports|dav-import|batches|test|sync|certificate-requests|file|dns|explain|apply|preview|empty|purge|restore|take-back|actions|check|move|rename)(\/|$)/;
 /** Slightly more than the server allows a request. */
 const LENGTHY_MAX_MS = 610_000;
 const SIGN_OUT_KEY = 'sign-out-due';

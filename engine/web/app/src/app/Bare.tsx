@@ -1,18 +1,23 @@
+import { useBranding } from '@/branding';
 import { LANGUAGES, setLanguage, useLanguage, useT, type Language } from '@/i18n';
 import logo from '@/styles/logo.svg';
 import { Languages } from 'lucide-react';
 import type { ReactNode } from 'react';
+import { HelpLink } from './HelpLink';
 
-export const Brand = () => (
-  <span className="brand">
-    <img src={logo} alt="" width={24} height={24} />
-    Estafette
-  </span>
-);
+export function Brand() {
+  const brand = useBranding();
+  return (
+    <span className="brand">
+      <img src={brand.logo ?? logo} alt="" width={24} height={24} />
+      <span>{brand.name}</span>
+    </span>
+  );
+}
 
 /** The frame of a screen without navigation. */
 export function Bare({ children }: { children: ReactNode }) {
-  const [t, language] = [useT(), useLanguage()];
+  const [t, language, { name, help_url }] = [useT(), useLanguage(), useBranding()];
   return (
     <div className="bare">
       <header>
@@ -27,13 +32,19 @@ export function Bare({ children }: { children: ReactNode }) {
             value={language}
             onChange={({ target }) => void setLanguage(target.value as Language)}
           >
-            {Object.entries(LANGUAGES).map(([code, name]) => (
+            {Object.entries(LANGUAGES).map(([code, label]) => (
               <option key={code} value={code} lang={code}>
-                {name}
+                {label}
               </option>
             ))}
           </select>
         </div>
+        <HelpLink withText />
+        {help_url && (
+          <a href={help_url} target="_blank" rel="noreferrer">
+            {t('branding-help', { name })}
+          </a>
+        )}
       </footer>
     </div>
   );

@@ -7,9 +7,12 @@ import { ChevronRight, Menu, X } from 'lucide-react';
 import { Suspense, useEffect, useRef, useState } from 'react';
 import { isOwner, useAccess } from './access';
 import { Bare, Brand } from './Bare';
-import { Navigation, usePlace, type Place } from './Navigation';
+import { HelpLink } from './HelpLink';
+import { EntryTabs, Navigation, usePlace, type Place } from './Navigation';
+import { LinkNotice } from './LinkNotice';
 import { OldServerNotice } from './OldServerNotice';
 import { bannerSlots, fill, isWithin, screens, type Screen } from './screens';
+import { Search } from './Search';
 import { SessionEnded } from './SessionEnded';
 import { useParams } from './url';
 import { UserMenu } from './UserMenu';
@@ -22,11 +25,12 @@ function Breadcrumbs({ screen, place }: { screen?: Screen; place: Place }) {
   const trail = [above, screen?.path ?? ''].flatMap((leaf) =>
     screens
       .filter((other) => isWithin(leaf, other.path) && (other.allow?.(access, values) ?? true))
+      .filter((other) => other === screen || (other.nav?.show?.(access, values) ?? true))
       .sort((a, b) => a.path.length - b.path.length),
   );
   const label = ({ path: pattern, crumb, title }: Screen) => {
     if (pattern === '/domains/$domain') return place.domain;
-    if (pattern.endsWith('/accounts/$account')) return place.address ?? params.account;
+    if (pattern === '/accounts/$account') return place.address ?? params.account;
     return crumb?.(values) ?? t(title);
   };
   return (
@@ -114,6 +118,8 @@ export default function Layout({ screen }: { screen?: Screen }) {
           />
         </span>
         <Breadcrumbs screen={screen} place={place} />
+        <Search place={place} />
+        <HelpLink />
         <UserMenu />
       </header>
       <main id="content" ref={main} tabIndex={-1}>
@@ -122,7 +128,9 @@ export default function Layout({ screen }: { screen?: Screen }) {
             <Banner key={index} />
           ))}
         </Suspense>
+        <LinkNotice />
         <OldServerNotice />
+        <EntryTabs screen={screen} place={place} />
         <Outlet />
       </main>
       <SessionEnded />

@@ -7,8 +7,9 @@ import { Link } from '@/ui';
 import { Outlet } from '@tanstack/react-router';
 import { CalendarDays, Mail, Settings, UserRoundCog, UsersRound } from 'lucide-react';
 import { lazy, Suspense, useRef } from 'react';
-import { hasMailbox, managerHome, useAccess } from './access';
+import { hasWebmail, managerHome, useAccess } from './access';
 import { Brand } from './Bare';
+import { HelpLink } from './HelpLink';
 import { bannerSlots, isWithin, screens, webmailSlots, type Screen } from './screens';
 import { SessionEnded } from './SessionEnded';
 import { UserMenu } from './UserMenu';
@@ -28,7 +29,7 @@ export function Sections({ at }: { at: string }) {
   return (
     <nav aria-label={t('navigation')}>
       {SECTIONS.map(([path, Icon]) => {
-        const title = screens.find((other) => other.path === path)?.title;
+        const title = hasWebmail(access) && screens.find((other) => other.path === path)?.title;
         return (
           title && (
             <Link key={path} to={path} aria-current={path === current ? 'page' : undefined}>
@@ -38,10 +39,12 @@ export function Sections({ at }: { at: string }) {
           )
         );
       })}
-      <Link to={managerHome(access)}>
-        <UserRoundCog aria-hidden />
-        <span>{t(manages ? 'wm-manager' : 'my-account')}</span>
-      </Link>
+      {access.permissions.manager && (
+        <Link to={managerHome(access)}>
+          <UserRoundCog aria-hidden />
+          <span>{t(manages ? 'wm-manager' : 'my-account')}</span>
+        </Link>
+      )}
     </nav>
   );
 }
@@ -64,6 +67,7 @@ export default function WebmailLayout({ screen }: { screen: Screen }) {
       <header className="webmail-bar">
         <Brand />
         <Sections at={screen.path} />
+        <HelpLink />
         <UserMenu />
       </header>
       <main id="content" ref={main} tabIndex={-1}>
@@ -76,7 +80,7 @@ export default function WebmailLayout({ screen }: { screen: Screen }) {
         <Outlet />
       </main>
       <Suspense>
-        {hasMailbox(access) && webmailSlots.map((Host, index) => <Host key={index} />)}
+        {hasWebmail(access) && webmailSlots.map((Host, index) => <Host key={index} />)}
       </Suspense>
       <SessionEnded />
     </div>

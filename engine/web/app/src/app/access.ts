@@ -64,18 +64,33 @@ const grant = (access: Access, domain: string) =>
   access.domains.find(({ name }) => name === domain);
 
 export const isOperator = (access: Access) => access.operator;
+export const isReseller = (access: Access) => access.role === 'reseller';
+/** Whether the user creates customers, and sets their plans and suspensions. */
+export const sells = (access: Access) => access.operator || isReseller(access);
+/** Support sees every domain, but `support.ts` decides on its screens and makes them read-only. */
+const seesDomains = (access: Access, domain?: string) =>
+  access.operator || access.role === 'support' || (isReseller(access) && !domain);
+/** For a screen without a customer: whether the user administers any, or could create one. */
+export const administersCustomer: Allow = (access, { customer }) =>
+  access.operator ||
+  (customer
+    ? access.customers.some((name) => name.toLowerCase() === customer.toLowerCase())
+    : isReseller(access) || access.customers.length > 0);
+/** The customer of an administrator who has only one, and therefore needs no list of customers. */
+export const soleCustomer = (access: Access) =>
+  !seesDomains(access) && access.customers.length === 1 ? access.customers[0] : undefined;
 export const isOwner: Allow = (access, { account }) =>
   account === access.account || account === access.address;
 /** For a screen without a domain: whether the user administers any. */
 export const administers: Allow = (access, { domain }) =>
-  access.operator ||
+  seesDomains(access, domain) ||
   access.domains.some((own) => own.administrator && (!domain || own.name === domain));
 
 /** An administrator, or a delegate with the right, or with any right if none is named. */
 export const mayInDomain =
   (right?: Right): Allow =>
   (access, { domain }) =>
-    access.operator ||
+    seesDomains(access, domain) ||
     (domain ? [grant(access, domain)] : access.domains).some(
       (own) => own && (own.administrator || !right || own.rights.includes(right)),
     );
@@ -84,7 +99,7 @@ export const mayInDomain =
 export const mayInAccount =
   (right: Right = 'accounts'): Allow =>
   (access, params) =>
-    isOwner(access, params) || mayInDomain(right)(access, {});
+    (isOwner(access, params) && access.permissions.manager) || mayInDomain(right)(access, {});
 
 /** False for an operator's own login without an address, which receives no mail. */
 export const hasAddress: Allow = (access, { account }) =>
@@ -92,17 +107,20 @@ export const hasAddress: Allow = (access, { account }) =>
 
 export const useIsOwner = () => isOwner(useAccess(), { account: useAccount() });
 
-export const hasMailbox = (access: Access) => Boolean(access.address);
+export const hasWebmail = (access: Access) =>
+  Boolean(access.address) && access.permissions.webmail && access.sign_in_method !== 'link';
 
 /** The screen that a user starts on. */
 export function home(access: Access) {
   const manages = access.operator || access.domains.length > 0;
-  return !manages && hasMailbox(access) ? '/webmail' : managerHome(access);
+  return !manages && hasWebmail(access) ? '/webmail' : managerHome(access);
 }
 
 /** The first screen outside the webmail. */
 export function managerHome(access: Access) {
   if (access.operator) return '/operator';
+  if (access.role === 'support') return '/operator/tickets';
+  if (isReseller(access)) return '/customers';
   return access.domains.length > 0 ? '/domains' : path`/accounts/${access.account}`;
 }
 

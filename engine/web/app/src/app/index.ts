@@ -1,3 +1,4 @@
+export { useBranding } from '../branding';
 export * from './access';
 export * from './preferences';
 export type { Screen, Slots } from './screens';

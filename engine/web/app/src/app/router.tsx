@@ -1,7 +1,8 @@
 import { holdRequests, isSignOutDue, pause, queryClient } from '@/api';
-import { loadAllMessages, preferredLanguage, setLanguage } from '@/i18n';
+import { loadAllMessages, loadManagerMessages, preferredLanguage, setLanguage } from '@/i18n';
 import { beginEarlyReads, endEarlyReads } from '@/jmap/early';
 import { Loaded, Skeleton } from '@/ui';
+import { ReadOnly } from '@/ui/readOnly';
 import {
   createRootRoute,
   createRoute,
@@ -11,11 +12,12 @@ import {
   useRouter,
 } from '@tanstack/react-router';
 import { lazy, Suspense, useEffect, useLayoutEffect } from 'react';
-import { ACCESS_QUERY, hasMailbox, home, useAccess, useAccessQuery } from './access';
+import { ACCESS_QUERY, hasWebmail, home, useAccess, useAccessQuery } from './access';
 import { Bare } from './Bare';
 import { Crashed, Forbidden, NotFound } from './errors';
 import { preloadable } from './preloadable';
 import { backgroundSlots, screens, type Screen } from './screens';
+import { isReadOnly, SUPPORT_LIMITS } from './support';
 import { useNavigate, useParams } from './url';
 
 declare module '@tanstack/react-router' {
@@ -47,7 +49,7 @@ function SignedIn({ screen }: { screen?: Screen }) {
       <>
         {screen?.webmail ? <WebmailLayout screen={screen} /> : <Layout screen={screen} />}
         <Suspense>
-          {hasMailbox(query.data) && backgroundSlots.map((Host, index) => <Host key={index} />)}
+          {hasWebmail(query.data) && backgroundSlots.map((Host, index) => <Host key={index} />)}
         </Suspense>
       </>
     );
@@ -84,17 +86,25 @@ function Root() {
 
 const preloads = new Map<Screen, () => Promise<unknown>>();
 
+async function loadMessages(screen: Screen) {
+  if (screen.public || (screen.light && screen.webmail)) return;
+  await (screen.light ? loadManagerMessages() : loadAllMessages());
+}
+
 function component(screen: Screen) {
   const Content = preloadable(async () => {
-    const messages = screen.public || screen.light ? undefined : loadAllMessages();
-    return (await Promise.all([screen.load(), messages]))[0];
+    return (await Promise.all([screen.load(), loadMessages(screen)]))[0];
   });
   preloads.set(screen, Content.preload);
   function Guarded() {
     const [access, params] = [useAccess(), useParams()];
     if (screen.allow && !screen.allow(access, params)) return <Forbidden />;
     // The key keeps input for one domain or account from showing in another.
-    return <Content key={JSON.stringify(params)} />;
+    return (
+      <ReadOnly value={isReadOnly(screen.path, access, params) ? SUPPORT_LIMITS : null}>
+        <Content key={JSON.stringify(params)} />
+      </ReadOnly>
+    );
   }
   return () => (
     <Suspense fallback={<Skeleton />}>{screen.public ? <Content /> : <Guarded />}</Suspense>

@@ -5,6 +5,7 @@ import { loadMailMessages } from '@/i18n';
 import type { LucideIcon } from 'lucide-react';
 import { lazy, type ComponentType } from 'react';
 import type { Access, Allow } from './access';
+import { withSupport } from './support';
 import { encode, type Params } from './url';
 
 type Loader<Props = object> = () => Promise<{ default: ComponentType<Props> }>;
@@ -19,8 +20,17 @@ export interface Screen {
   prepare?: () => Promise<unknown>;
   /** Without it, everyone who is signed in may open the screen. */
   allow?: Allow;
-  /** `show` hides the entry from some who may open the screen. */
-  nav?: { icon: LucideIcon; order: number; show?: Allow };
+  nav?: {
+    icon: LucideIcon;
+    /** The heading above the entry. `overview` comes first and has none. */
+    group: 'overview' | 'customers' | 'people' | 'mail' | 'access' | 'data' | 'server' | 'settings';
+    /** The position in the group. */
+    order: number;
+    /** A message. The screens of a section that name the same one are the tabs of one entry. */
+    entry?: string;
+    /** Hides the entry from some who may open the screen. */
+    show?: Allow;
+  };
   /** Replaces the title in the breadcrumbs. */
   crumb?: (params: Params) => string;
   /** Needs no sign-in. Implies `bare`. */
@@ -54,7 +64,9 @@ const features = Object.values(
   }),
 );
 
-export const screens = features.flatMap((feature) => feature.default);
+export const screens = features
+  .flatMap((feature) => feature.default)
+  .map((screen): Screen => ({ ...screen, allow: withSupport(screen.path, screen.allow) }));
 
 const filled = <P extends object>(pick: (slots: Slots) => Loader<P> | undefined) =>
   features.flatMap(({ slots }) => pick(slots ?? {}) ?? []).map((load) => lazy(load));

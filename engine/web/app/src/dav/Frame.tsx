@@ -1,5 +1,6 @@
 // What the screens of contacts and calendar share: the side column and the handling of collections.
 
+import { windowTitle } from '@/branding';
 import { ShareDialog } from '@/features/sharing/ShareDialog';
 import { useT } from '@/i18n';
 import {
@@ -33,7 +34,7 @@ export function Frame({ title, side, bar, children }: FrameProps) {
   const t = useT();
   const [isOpen, setOpen] = useState(false);
   useEffect(() => {
-    document.title = `${title} · Estafette`;
+    document.title = windowTitle(title);
   }, [title]);
   return (
     <div className={`pim${isOpen ? ' open' : ''}`}>

@@ -15,6 +15,8 @@ let loaders = PUBLIC;
 let wanted: Language | undefined;
 let loaded = PUBLIC;
 let parsed: object | undefined;
+/** Whether a first screen of the manager has been opened. The mail's messages lack its own. */
+let isManaging = false;
 
 function translator(language: Language, sources: string[]) {
   const bundle = new FluentBundle(language, { useIsolating: false });
@@ -63,8 +65,15 @@ export async function loadAllMessages() {
   if (loaded !== loaders) await setLanguage(wanted ?? preferredLanguage());
 }
 
+/** Makes sure of the messages of the manager's first screens. */
+export async function loadManagerMessages() {
+  isManaging = true;
+  if (loaders !== PUBLIC) await loadAllMessages();
+}
+
 /** Adds the messages that reading mail needs. */
 export async function loadMailMessages() {
+  if (isManaging) return loadAllMessages();
   if (loaders === PUBLIC) loaders = MAIL;
   if (loaded === PUBLIC) await setLanguage(wanted ?? preferredLanguage());
 }

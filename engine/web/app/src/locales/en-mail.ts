@@ -1,9 +1,5 @@
-// The messages of the mail screen, with those of en-public.ts.
+// The messages of the mail screen, with those of the sign-in.
 export default import.meta.glob<string>(
-  [
-    './{en,*.en}.ftl',
-    '../jmap/en.ftl',
-    '../features/{session,creds,dashboard,domains,mail,compose}/en.ftl',
-  ],
+  ['./{en,*.en}.ftl', '../jmap/en.ftl', '../features/{session,creds,oidc,mail,compose}/en.ftl'],
   { query: '?raw', import: 'default', eager: true },
 );

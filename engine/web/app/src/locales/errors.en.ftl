@@ -36,7 +36,7 @@ error-invalid-path = This name is not valid. Check its spelling.
 error-invalid-text = This value is empty, too long, or contains characters that are not allowed. Correct it.
 error-invalid-domain = Enter a domain name such as example.org.
 error-invalid-prefix = Use up to 32 lower-case letters and digits, with a letter at the start and at the end.
-error-invalid-operator-name = The name of an operator must not end with a digit. Choose another.
+error-invalid-operator-name = The username must not end with a digit. Choose another.
 error-invalid-mailbox = This folder cannot be used. Choose another.
 error-history-owner-only = Only the owner of the account can see, restore or erase its deleted mail.
 error-unknown-version = This version is no longer in the history. Load the list again.
@@ -84,14 +84,6 @@ error-unknown-grant = This permission does not exist.
 error-unknown-dkim-key = This DKIM key does not exist.
 error-name-taken = { $name } is already in use. Choose another name.
 error-prefix-taken = Another domain has the prefix { $prefix }. Choose another.
-error-plan-limit =
-    { $limit ->
-        [storage] The storage of the plan is not enough. Lower a quota, or ask for a larger plan.
-        [domains] The plan’s limit on domains is { $allowed }. Delete one, or ask for a larger plan.
-        [subdomains] The plan’s limit on subdomains is { $allowed }. Delete one, or ask for a larger plan.
-        [aliases] The plan’s limit on aliases is { $allowed }. Delete one, or ask for a larger plan.
-       *[mailboxes] The plan’s limit on mailboxes is { $allowed }. Delete one, or ask for a larger plan.
-    }
 error-plan-in-use = Domains use this plan. Give them another plan first.
 error-has-subdomains = This domain has subdomains. Delete them first.
 error-not-a-subdomain = The name must end in .{ $parent }, which must not be a subdomain itself.
@@ -190,3 +182,5 @@ error-administrator-not-moved = The old server has { $address } too. To copy tha
 error-passwords-not-learned = Some accounts have not logged in yet, and would need a new password.
 error-release-before-move = The mailbox is still on its previous server. Release the message after the move.
 error-import-in-progress = The account has an unfinished mail import. Wait for it, or remove it.
+error-no-web-access = Webmail and settings are switched off for this account. Ask your administrator.
+error-feature-off = This feature is switched off for your account.

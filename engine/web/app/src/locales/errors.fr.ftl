@@ -36,7 +36,7 @@ error-invalid-path = Ce nom est incorrect. Vérifiez son orthographe.
 error-invalid-text = Cette valeur est vide, trop longue ou contient des caractères interdits. Corrigez-la.
 error-invalid-domain = Saisissez un nom de domaine tel que example.org.
 error-invalid-prefix = Utilisez au plus 32 lettres minuscules et chiffres, avec une lettre au début et à la fin.
-error-invalid-operator-name = Le nom d’un opérateur ne doit pas se terminer par un chiffre. Choisissez-en un autre.
+error-invalid-operator-name = L’identifiant ne doit pas se terminer par un chiffre. Choisissez-en un autre.
 error-invalid-mailbox = Ce dossier ne peut pas être utilisé. Choisissez-en un autre.
 error-history-owner-only = Seul le titulaire du compte peut voir, restaurer ou effacer son courrier supprimé.
 error-unknown-version = Cette version n’est plus dans l’historique. Rechargez la liste.
@@ -84,14 +84,6 @@ error-unknown-grant = Cette autorisation n’existe pas.
 error-unknown-dkim-key = Cette clé DKIM n’existe pas.
 error-name-taken = { $name } est déjà utilisé. Choisissez un autre nom.
 error-prefix-taken = Un autre domaine utilise le préfixe { $prefix }. Choisissez-en un autre.
-error-plan-limit =
-    { $limit ->
-        [storage] Le stockage de l’offre ne suffit pas. Réduisez un quota ou demandez une offre supérieure.
-        [domains] L’offre limite le nombre de domaines à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
-        [subdomains] L’offre limite le nombre de sous-domaines à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
-        [aliases] L’offre limite le nombre d’alias à { $allowed }. Supprimez-en un ou demandez une offre supérieure.
-       *[mailboxes] L’offre limite le nombre de boîtes aux lettres à { $allowed }. Supprimez-en une ou demandez une offre supérieure.
-    }
 error-plan-in-use = Des domaines utilisent cette offre. Attribuez-leur d’abord une autre offre.
 error-has-subdomains = Ce domaine a des sous-domaines. Supprimez-les d’abord.
 error-not-a-subdomain = Le nom doit se terminer par .{ $parent }, qui ne doit pas être lui-même un sous-domaine.
@@ -190,3 +182,5 @@ error-administrator-not-moved = L’ancien serveur a aussi { $address }. Pour co
 error-passwords-not-learned = Certains comptes ne se sont pas encore connectés et auraient besoin d’un nouveau mot de passe.
 error-release-before-move = La boîte est encore sur son ancien serveur. Libérez le message après son transfert.
 error-import-in-progress = Ce compte a un import de courrier inachevé. Attendez sa fin, ou retirez-le.
+error-no-web-access = Le webmail et les réglages sont désactivés pour ce compte. Adressez-vous à votre administrateur.
+error-feature-off = Cette fonction est désactivée pour votre compte.

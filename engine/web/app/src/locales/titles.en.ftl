@@ -1,16 +1,19 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Accounts
+accounts-administration = Administration
 mail-import-title = Mail import
 import-title = Import from CSV
 aliases-title = Aliases
 backups-title = Backups
+webhooks-title = Webhooks
 certificates-title = Certificates
 cluster-title = Cluster
 domains-title = Domains
 domains-overview = Overview
 domains-settings = Settings
 customers-title = Customers
+customers-deleted = Deleted domains
 customers-customer = Customer
 plans-title = Plans
 deleted-title = Recently deleted
@@ -45,3 +48,9 @@ contacts-title = Contacts
 calendar-title = Calendar
 migration-title = Migration
 support-mail = Service mail
+branding-title = Branding
+branding-help = { $name } help site
+help-title = Help
+jobs-title = Background jobs
+oidc-title = Single sign-on
+ldap-title = LDAP

@@ -1,16 +1,19 @@
 # The names of screens, which the navigation shows before a feature's messages are loaded.
 
 accounts-title = Comptes
+accounts-administration = Administration
 mail-import-title = Import de courrier
 import-title = Importer un CSV
 aliases-title = Alias
 backups-title = Sauvegardes
+webhooks-title = Webhooks
 certificates-title = Certificats
 cluster-title = Cluster
 domains-title = Domaines
 domains-overview = Vue d’ensemble
 domains-settings = Réglages
 customers-title = Clients
+customers-deleted = Domaines supprimés
 customers-customer = Client
 plans-title = Offres
 deleted-title = Suppressions récentes
@@ -45,3 +48,9 @@ contacts-title = Contacts
 calendar-title = Agenda
 migration-title = Migration
 support-mail = Courrier de service
+branding-title = Marque
+branding-help = Site d’aide { $name }
+help-title = Aide
+jobs-title = Tâches de fond
+oidc-title = Authentification unique
+ldap-title = LDAP

@@ -2,6 +2,7 @@ import { LoaderCircle, type LucideIcon } from 'lucide-react';
 import { useState, type MouseEvent, type ReactNode } from 'react';
 import { Link } from './Link';
 import { attempt } from './overlays';
+import { useIsClosed, useReadOnly } from './readOnly';
 
 export interface ButtonProps {
   variant?: 'primary' | 'secondary' | 'ghost' | 'danger';
@@ -9,6 +10,8 @@ export interface ButtonProps {
   small?: boolean;
   /** While a returned promise is pending, the button is busy. An error becomes a toast. */
   onPress?: () => unknown;
+  /** Keeps the button on a read-only screen, because `onPress` changes nothing. */
+  reads?: boolean;
   /** The path of a screen. */
   to?: string;
   /** The URL of a document. */
@@ -26,6 +29,8 @@ export interface ButtonProps {
 export function Button(props: ButtonProps) {
   const { variant = 'secondary', small, onPress, to, href, label, children, disabled } = props;
   const [pending, setPending] = useState(false);
+  const [isReadOnly, isClosed] = [useReadOnly(), useIsClosed(to)];
+  if (isClosed || (isReadOnly && !to && !href && !props.reads)) return null;
   const busy = pending || props.busy;
   const Icon = busy ? LoaderCircle : props.icon;
   const common = {

@@ -4,12 +4,13 @@ import type { ListPage } from '@/api';
 import { useSearchParams } from '@/app/url';
 import { useFormat, useT } from '@/i18n';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { ChevronLeft, ChevronRight, SearchX, type LucideIcon } from 'lucide-react';
+import { ChevronLeft, ChevronRight, ListFilter, SearchX, type LucideIcon } from 'lucide-react';
 import { useRef, useState, type ReactNode } from 'react';
 import { runBulk } from './bulk';
 import { Button } from './Button';
 import { FilterControl, SearchBox, type Filter } from './filters';
 import { confirm, type ConfirmOptions } from './overlays';
+import { useReadOnly } from './readOnly';
 import { Empty, LoadError, Skeleton } from './states';
 import { Table, type Column, type Sorting, type TableProps } from './Table';
 
@@ -152,13 +153,14 @@ function Pager(props: { page: ListPage<unknown>; after?: string; go: (after: str
         <div className="row">
           <Button
             small
+            reads
             icon={ChevronLeft}
             disabled={!after}
             onPress={() => go(previous.get(after) ?? '')}
           >
             {t(!after || previous.has(after) ? 'page-previous' : 'page-first')}
           </Button>
-          <Button small icon={ChevronRight} disabled={!page.next} onPress={forward}>
+          <Button small reads icon={ChevronRight} disabled={!page.next} onPress={forward}>
             {t('page-next')}
           </Button>
         </div>
@@ -172,6 +174,8 @@ export function DataTable<R>(props: DataTableProps<R>) {
   const t = useT();
   const [params, changeParams] = useSearchParams();
   const [keys, setKeys] = useState<unknown[]>([]);
+  // A phone shows the filters and the sort buttons only on request.
+  const [isUnfolded, setUnfolded] = useState(false);
   const param = (name: string) => params[prefix + name] || undefined;
   const change = (changes: Record<string, string>, replace?: boolean) => {
     const entries = Object.entries({ after: '', ...changes });
@@ -209,22 +213,39 @@ export function DataTable<R>(props: DataTableProps<R>) {
   const rows = page?.items ?? [];
   const selected = rows.filter((row) => keys.includes(rowKey(row)));
   const select = (picked: readonly R[]) => setKeys(picked.map(rowKey));
-  const bulk = props.bulk?.filter((action) => !action.hidden) ?? [];
+  const isReadOnly = useReadOnly();
+  const bulk = props.bulk?.filter((action) => !action.hidden && !isReadOnly) ?? [];
   const narrowed = Boolean(query.search || query.after || Object.values(chosen).some(Boolean));
   const isEmpty = page && rows.length === 0 && !page.next;
   const searchable = props.search !== false && (narrowed || !isEmpty || result.isPlaceholderData);
   const clear = () =>
     change(Object.fromEntries(['search', ...Object.keys(chosen)].map((id) => [id, ''])));
+  const hasToolbar = Boolean(searchable || filters.length > 0 || props.toolbar);
+  const isFolded = hasToolbar && (filters.length > 0 || columns.some(({ sortable }) => sortable));
   return (
-    <div className="data-table" aria-busy={result.isPlaceholderData}>
-      {(searchable || filters.length > 0 || props.toolbar) && (
+    <div
+      className={`data-table${isFolded && !isUnfolded ? ' folded' : ''}`}
+      aria-busy={result.isPlaceholderData}
+    >
+      {hasToolbar && (
         <div className="toolbar row">
           {searchable && (
             <SearchBox
-              label={props.search || t('search')}
+              label={props.search || t('list-narrow')}
+              icon={ListFilter}
               value={query.search ?? ''}
               onChange={(search) => change({ search }, true)}
             />
+          )}
+          {isFolded && (
+            <button
+              type="button"
+              className="button secondary unfold"
+              aria-expanded={isUnfolded}
+              onClick={() => setUnfolded(!isUnfolded)}
+            >
+              {t('list-options', { count: Object.values(chosen).filter(Boolean).length })}
+            </button>
           )}
           {filters.map((filter) => (
             <FilterControl
@@ -245,7 +266,11 @@ export function DataTable<R>(props: DataTableProps<R>) {
         <Empty
           icon={SearchX}
           title={t('no-match')}
-          action={<Button onPress={clear}>{t('show-all')}</Button>}
+          action={
+            <Button reads onPress={clear}>
+              {t('show-all')}
+            </Button>
+          }
         >
           {t('no-match-help')}
         </Empty>
@@ -253,6 +278,7 @@ export function DataTable<R>(props: DataTableProps<R>) {
       {rows.length > 0 && (
         <Table
           {...{ ...props, rows, columns, sorting, selected }}
+          compact
           onSort={({ sort, order }) => change({ sort, order })}
           onSelect={bulk.length > 0 ? select : undefined}
         />

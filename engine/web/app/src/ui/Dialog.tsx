@@ -32,7 +32,7 @@ export function Dialog({ title, onClose, wide, role, children }: DialogProps) {
               {title}
             </Aria.Heading>
             {onClose && (
-              <IconButton icon={X} label={t('close-dialog')} onPress={() => void close()} />
+              <IconButton reads icon={X} label={t('close-dialog')} onPress={() => void close()} />
             )}
           </div>
           <Drafts value={drafts}>

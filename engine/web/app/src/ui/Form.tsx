@@ -5,6 +5,7 @@ import { createContext, useContext, useEffect, useRef, useState } from 'react';
 import type { FormEvent, ReactNode, RefObject } from 'react';
 import { Button } from './Button';
 import { confirm, toast } from './overlays';
+import { Interactive } from './readOnly';
 import { Alert } from './states';
 
 type Errors<V> = Partial<Record<keyof V, string | undefined | false>>;
@@ -31,6 +32,8 @@ export interface FormControl {
   /** An error that belongs to no field. */
   error?: string;
   element: RefObject<HTMLFormElement | null>;
+  /** Whether the form stores nothing, and so works on a read-only screen. */
+  isQuery: boolean;
   /** Whether leaving would lose input. */
   unsaved: RefObject<boolean>;
   dirty: boolean;
@@ -142,6 +145,7 @@ export function useForm<V extends object, R = unknown>(options: FormOptions<V, R
   };
   return {
     ...{ values, errors, error, dirty, busy, element, unsaved, set, submit },
+    isQuery: options.guard === false,
     setError: (name, text) => fail({ [name]: text } as Errors<V>),
     reset() {
       setEdits({});
@@ -189,7 +193,7 @@ export function Form({ form, submit, onCancel, danger, disabled, actions, childr
     event.stopPropagation();
     void form.submit();
   };
-  return (
+  const element = (
     <form ref={form.element} className="form" method="post" noValidate onSubmit={send}>
       {children}
       {form.error && <Alert tone="danger">{form.error}</Alert>}
@@ -205,10 +209,15 @@ export function Form({ form, submit, onCancel, danger, disabled, actions, childr
               {submit}
             </Button>
           )}
-          {onCancel && <Button onPress={onCancel}>{t('cancel')}</Button>}
+          {onCancel && (
+            <Button reads onPress={onCancel}>
+              {t('cancel')}
+            </Button>
+          )}
           {actions}
         </div>
       )}
     </form>
   );
+  return form.isQuery ? <Interactive>{element}</Interactive> : element;
 }

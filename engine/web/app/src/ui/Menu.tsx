@@ -2,6 +2,7 @@ import { useT } from '@/i18n';
 import { Check, ChevronDown, Ellipsis, type LucideIcon } from 'lucide-react';
 import { useId, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { attempt } from './overlays';
+import { useReadOnly } from './readOnly';
 import { useAria } from './useAria';
 
 export interface MenuAction {
@@ -9,6 +10,8 @@ export interface MenuAction {
   icon?: LucideIcon;
   danger?: boolean;
   hidden?: boolean;
+  /** Keeps the item on a read-only screen, because it changes nothing. */
+  reads?: boolean;
   disabled?: boolean;
   onAction: () => unknown;
 }
@@ -113,7 +116,8 @@ export function ActionMenu(props: {
   onOpen?: () => void;
 }) {
   const t = useT();
-  const items = props.items.filter((item) => !item.hidden);
+  const isReadOnly = useReadOnly();
+  const items = props.items.filter((item) => !item.hidden && (item.reads || !isReadOnly));
   if (items.length === 0) return null;
   const Icon = props.text ? ChevronDown : Ellipsis;
   return (

@@ -1,6 +1,6 @@
 import { useT } from '@/i18n';
-import { ArrowDown, ArrowUp, ChevronsUpDown } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { ArrowDown, ArrowUp, ChevronDown, ChevronsUpDown } from 'lucide-react';
+import { useState, type ReactNode } from 'react';
 import { ActionMenu, type MenuAction } from './Menu';
 
 export interface Column<R> {
@@ -12,6 +12,11 @@ export interface Column<R> {
   /** For a list that the browser sorts and searches. */
   value?: (row: R) => string | number | null | undefined;
   align?: 'end';
+  /**
+   * In a `DataTable` on a phone, the second line of a row has two columns: those that are marked, or
+   * else the one after the first, and the state or the next one.
+   */
+  brief?: boolean;
 }
 
 export interface Sorting {
@@ -32,6 +37,8 @@ export interface TableProps<R> {
 }
 
 interface Controls<R> {
+  /** On a phone, a row has two lines until the user opens it. */
+  compact?: boolean;
   sorting?: Partial<Sorting>;
   onSort?: (sorting: Sorting) => void;
   selected?: readonly R[];
@@ -56,6 +63,13 @@ function Header<R>({ column, sorting, onSort }: Controls<R> & { column: Column<R
   );
 }
 
+/** The columns of a compact row's second line. */
+function briefOf<R>([, ...rest]: Column<R>[]) {
+  const marked = rest.filter(({ brief }) => brief);
+  const state = rest.slice(1).find(({ id }) => id === 'state' || id === 'status');
+  return (marked.length > 0 ? marked : state ? [rest[0], state] : rest).slice(0, 2);
+}
+
 /** A table. On a narrow screen each row is a card, headed by its first column. */
 export function Table<R>(props: TableProps<R> & Controls<R>) {
   const { label, rows, rowKey, columns, rowActions, rowButton, selected = [], onSelect } = props;
@@ -63,6 +77,13 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
   const name = (row: R) => ({ name: String((props.rowName ?? rowKey)(row)) });
   const all = selected.length === rows.length;
   const toggle = (row: R) => onSelect?.(rows.filter((r) => selected.includes(r) !== (r === row)));
+  const [opened, setOpened] = useState<string | number>();
+  const brief = props.compact ? briefOf(columns) : [];
+  const hasMore = props.compact && columns.length > 1;
+  const rowClass = (row: R) =>
+    `${selected.includes(row) ? 'selected' : ''} ${hasMore && rowKey(row) !== opened ? 'compact' : ''}`;
+  const cellClass = (column: Column<R>) =>
+    `cell ${brief.includes(column) ? `brief brief-${brief.indexOf(column) + 1}` : ''}`;
   return (
     <div className="table-frame" tabIndex={0} role="group" aria-label={label}>
       <table className="table" aria-label={label}>
@@ -99,7 +120,7 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
         </thead>
         <tbody>
           {rows.map((row) => (
-            <tr key={rowKey(row)} className={selected.includes(row) ? 'selected' : undefined}>
+            <tr key={rowKey(row)} className={rowClass(row)}>
               {onSelect && (
                 <td className="select">
                   <input
@@ -113,12 +134,25 @@ export function Table<R>(props: TableProps<R> & Controls<R>) {
               {columns.map(({ id, header, cell, align }, index) => (
                 <td
                   key={id}
-                  className={`${index ? 'cell' : 'lead'} ${align ?? ''}`}
+                  className={`${index ? cellClass(columns[index]) : 'lead'} ${align ?? ''}`}
                   data-label={header}
                 >
                   <div>{cell(row)}</div>
                 </td>
               ))}
+              {hasMore && (
+                <td className="more">
+                  <button
+                    type="button"
+                    className="button ghost small icon-only"
+                    aria-label={t('row-more', name(row))}
+                    aria-expanded={rowKey(row) === opened}
+                    onClick={() => setOpened(rowKey(row) === opened ? undefined : rowKey(row))}
+                  >
+                    <ChevronDown aria-hidden />
+                  </button>
+                </td>
+              )}
               {rowActions && (
                 <td className="actions">
                   <ActionMenu label={t('actions-for', name(row))} items={rowActions(row)} />

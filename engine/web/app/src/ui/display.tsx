@@ -125,7 +125,9 @@ export function CopyButton({ text, label }: { text: string; label?: string }) {
     setTimeout(() => setCopied(false), COPIED_MS);
   };
   const name = copied ? t('copied') : (label ?? t('copy'));
-  return <Button variant="ghost" small icon={copied ? Check : Copy} label={name} onPress={copy} />;
+  return (
+    <Button variant="ghost" small reads icon={copied ? Check : Copy} label={name} onPress={copy} />
+  );
 }
 
 export function Copyable({ text, label }: { text: string; label?: string }) {

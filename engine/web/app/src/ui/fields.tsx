@@ -1,7 +1,8 @@
 import { SIZE_UNITS, useLanguage, useT } from '@/i18n';
-import { Eye, EyeOff, X } from 'lucide-react';
+import { Eye, EyeOff } from 'lucide-react';
 import { useId, useState, type ComponentProps, type ReactNode } from 'react';
 import { IconButton } from './Button';
+import { useReadOnly } from './readOnly';
 
 export interface FieldProps<T> {
   label: string;
@@ -20,9 +21,9 @@ type Described = Omit<FieldProps<unknown>, 'value' | 'onChange'>;
 
 /** Returns the attributes of a field's control, and the help and error that they refer to. */
 export function useField({ name, help, error, required, disabled, autoFocus }: Described) {
-  const id = useId();
+  const [id, isReadOnly] = [useId(), useReadOnly()];
   const control = {
-    ...{ id, name, required, disabled, autoFocus },
+    ...{ id, name, required, disabled: disabled || isReadOnly, autoFocus },
     'aria-invalid': error ? true : undefined,
     'aria-describedby':
       [error && `${id}-error`, help && `${id}-help`].filter(Boolean).join(' ') || undefined,
@@ -212,60 +213,6 @@ export function DateField(
             {...{ ...control, value, min, max }}
             type={props.time ? 'datetime-local' : 'date'}
             onChange={(event) => onChange(event.target.value)}
-          />
-        </div>
-      )}
-    </Field>
-  );
-}
-
-/** A list of addresses or patterns. Enter, a comma, a space or leaving the field ends an entry. */
-export function ListField(
-  props: FieldProps<string[]> & { placeholder?: string; readOnly?: boolean },
-) {
-  const { value, onChange, placeholder, readOnly } = props;
-  const t = useT();
-  const [draft, setDraft] = useState('');
-  // The draft is part of the value, so that it is submitted even if the user does not end it.
-  const drafted = draft !== '' && value.at(-1) === draft;
-  const entries = drafted ? value.slice(0, -1) : value;
-  const type = (text: string) => {
-    const words = text.split(/[\s,;]+/);
-    const rest = words.pop() ?? '';
-    setDraft(rest);
-    onChange([...new Set([...entries, ...words.filter(Boolean)]), ...(rest ? [rest] : [])]);
-  };
-  const end = () => drafted && type(`${draft} `);
-  return (
-    <Field {...props} required={props.required && value.length === 0}>
-      {(control) => (
-        <div className="input chips">
-          {entries.map((entry) => (
-            <span className="chip" key={entry}>
-              <span>{entry}</span>
-              {!props.disabled && !readOnly && (
-                <IconButton
-                  icon={X}
-                  label={t('remove-entry', { name: entry })}
-                  onPress={() => onChange(value.filter((other) => other !== entry))}
-                />
-              )}
-            </span>
-          ))}
-          <input
-            {...{ ...control, readOnly }}
-            value={drafted ? draft : ''}
-            placeholder={entries.length === 0 ? placeholder : undefined}
-            autoCapitalize="none"
-            autoComplete="off"
-            spellCheck={false}
-            onChange={(event) => type(event.target.value)}
-            onBlur={end}
-            onKeyDown={(event) => {
-              if (event.key !== 'Enter' || !drafted) return;
-              event.preventDefault();
-              end();
-            }}
           />
         </div>
       )}

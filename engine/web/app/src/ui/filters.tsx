@@ -1,5 +1,5 @@
 import { useT } from '@/i18n';
-import { Search } from 'lucide-react';
+import { Search, type LucideIcon } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import type { Option } from './choices';
 
@@ -41,10 +41,13 @@ function usePausedInput({ value, onChange }: TextProps) {
   };
 }
 
-export function SearchBox(props: TextProps & { label: string; autoFocus?: boolean }) {
+export function SearchBox(
+  props: TextProps & { label: string; icon?: LucideIcon; autoFocus?: boolean },
+) {
+  const Icon = props.icon ?? Search;
   return (
     <div className="input search">
-      <Search aria-hidden />
+      <Icon aria-hidden />
       <input
         type="search"
         autoFocus={props.autoFocus}

@@ -1,3 +1,4 @@
+export * from './addresses';
 export * from './bulk';
 export * from './Button';
 export * from './Chart';
@@ -13,6 +14,7 @@ export * from './layout';
 export * from './Link';
 export * from './Menu';
 export * from './overlays';
+export * from './readOnly';
 export * from './states';
 export * from './Table';
 export * from './Tabs';

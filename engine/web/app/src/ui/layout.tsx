@@ -1,4 +1,8 @@
+import { windowTitle } from '@/branding';
+import { useT } from '@/i18n';
 import { createContext, useContext, useEffect, useId, type ReactNode } from 'react';
+import { Badge } from './display';
+import { useReadOnly } from './readOnly';
 
 interface Children {
   children?: ReactNode;
@@ -9,7 +13,7 @@ export const HeadingLevel = createContext(2);
 
 function useTitle(title: string) {
   useEffect(() => {
-    document.title = `${title} · Estafette`;
+    document.title = windowTitle(title);
   }, [title]);
 }
 
@@ -17,6 +21,7 @@ function useTitle(title: string) {
 export function Page(
   props: Children & { title: string; help?: ReactNode; badge?: ReactNode; actions?: ReactNode },
 ) {
+  const [t, isReadOnly] = [useT(), useReadOnly()];
   useTitle(props.title);
   return (
     <div className="page">
@@ -25,6 +30,7 @@ export function Page(
           <div className="row">
             <h1>{props.title}</h1>
             {props.badge}
+            {isReadOnly && <Badge>{t('view-only')}</Badge>}
           </div>
           {props.help && <p className="muted">{props.help}</p>}
         </div>

@@ -74,7 +74,7 @@ export function Skeleton() {
 export function LoadError({ error, retry }: { error: unknown; retry: () => unknown }) {
   const t = useT();
   const action = (
-    <Button small onPress={retry}>
+    <Button small reads onPress={retry}>
       {t('retry')}
     </Button>
   );

@@ -1,13 +1,12 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { administers, path, useAccess, useAccount, useDomain, useNavigate } from '@/app';
-import PasswordPanel from '@/features/creds/PasswordPanel';
+import { administers, path, useAccess, useAccount, useNavigate } from '@/app';
 import { Limits } from '@/features/domains/Limits';
 import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { MoveCard } from '@/features/import/cards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
-import { SharingPanel } from '@/features/sharing/SharingPanel';
 import { useFormat, useT } from '@/i18n';
 import {
+  Alert,
   Button,
   Card,
   Copyable,
@@ -25,12 +24,10 @@ import {
   TextField,
   Time,
   useForm,
+  useReadOnly,
 } from '@/ui';
-import { UserCog } from 'lucide-react';
-import { Addresses, LoginNames, SendAs } from './Addresses';
 import { Hold } from './Hold';
 import {
-  addressOf,
   changeAccount,
   ofAccount,
   quotaBody,
@@ -41,81 +38,58 @@ import {
   type Account,
 } from './shared';
 
-const SERVICES = ['mailbox', 'forward', 'group', 'auto_reply', 'filter', 'antivirus'] as const;
-
-export default function AccountScreen() {
-  const [t, name] = [useT(), useAccount()];
-  const query = useGet('/accounts/{account}', ofAccount(name));
-  const details = useDomainDetails(useDomain());
-  const open = (
-    <Button icon={UserCog} to={path`/accounts/${name}`}>
-      {t('accounts-open')}
-    </Button>
-  );
+export default function Administration() {
+  const t = useT();
+  const query = useGet('/accounts/{account}', ofAccount(useAccount()));
   return (
-    <Page
-      title={query.data ? addressOf(query.data) : name}
-      help={t('accounts-account-help')}
-      actions={open}
-    >
+    <Page title={t('accounts-administration')} help={t('accounts-account-help')}>
       <Loaded query={query}>
-        {(account) => (
-          <Tabs
-            label={t('account')}
-            tabs={[
-              {
-                id: 'general',
-                label: t('domains-general'),
-                content: (
-                  <Grid>
-                    <Loaded query={details}>
-                      {(data) => <General account={account} details={data} />}
-                    </Loaded>
-                    <Stack>
-                      <Facts account={account} />
-                      <Services account={account} />
-                      <MoveCard account={account.username} />
-                      <Removal account={account} />
-                    </Stack>
-                  </Grid>
-                ),
-              },
-              {
-                id: 'addresses',
-                label: t('accounts-addresses'),
-                content: (
-                  <Stack>
-                    <Addresses account={account} />
-                    <SendAs account={account.username} />
-                    <LoginNames account={account.username} />
-                  </Stack>
-                ),
-              },
-              {
-                id: 'sharing',
-                label: t('share-title'),
-                content: <SharingPanel account={account.username} />,
-              },
-              {
-                id: 'password',
-                label: t('accounts-password'),
-                content: <PasswordPanel account={account.username} />,
-              },
-              {
-                id: 'permissions',
-                label: t('accounts-permissions'),
-                content: <PermissionsPanel account={account.username} />,
-              },
-              {
-                id: 'limits',
-                label: t('limits-title'),
-                content: <Sending account={account.username} />,
-              },
-            ]}
-          />
-        )}
+        {(account) =>
+          account.domain ? (
+            <Panels account={account} domain={account.domain} />
+          ) : (
+            <Alert>{t('own-no-mailbox')}</Alert>
+          )
+        }
       </Loaded>
     </Page>
+  );
+}
+
+function Panels({ account, domain }: { account: Account; domain: string }) {
+  const [t, details, isReadOnly] = [useT(), useDomainDetails(domain), useReadOnly()];
+  return (
+    <Tabs
+      label={t('account')}
+      tabs={[
+        {
+          id: 'general',
+          label: t('domains-general'),
+          content: (
+            <Grid>
+              <Loaded query={details}>
+                {(data) => <General account={account} details={data} />}
+              </Loaded>
+              <Stack>
+                <Facts account={account} />
+                <MoveCard account={account.username} />
+                {!isReadOnly && <Removal account={account} />}
+              </Stack>
+            </Grid>
+          ),
+        },
+        {
+          id: 'permissions',
+          label: t('accounts-permissions'),
+          content: <PermissionsPanel account={account.username} />,
+        },
+        {
+          id: 'limits',
+          label: t('limits-title'),
+          content: <Sending account={account.username} />,
+        },
+      ]}
+    />
   );
 }
 
@@ -151,7 +125,12 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
   return (
     <Card title={t('domains-settings')}>
       <Form form={form} submit={t('save')}>
-        <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
+        <TextField
+          {...form.field('real_name')}
+          label={t('name')}
+          help={account.ldap && t('ldap-name')}
+          autoComplete="off"
+        />
         <QuotaFields form={form} details={details} />
         <Select
           {...form.field('role')}
@@ -181,7 +160,7 @@ function General({ account, details }: { account: Account; details: Schemas['Dom
 }
 
 function Facts({ account }: { account: Account }) {
-  const warnings = useWarnings(useDomain()).data;
+  const warnings = useWarnings(account.domain ?? '').data;
   const [t, f] = [useT(), useFormat()];
   const time = (ms: number | null | undefined) => (ms ? f.dateTime(new Date(ms)) : t('never'));
   const { used_bytes, messages } = account;
@@ -215,39 +194,13 @@ function Facts({ account }: { account: Account }) {
   );
 }
 
-function Services({ account }: { account: Account }) {
-  const [t, { operator }] = [useT(), useAccess()];
-  const isImposed = (name: string) => account.imposed.includes(name.replace('_', '-'));
-  const form = useForm({
-    initial: account.services,
-    submit: (values) => {
-      const changed = SERVICES.filter((name) => values[name] !== account.services[name]);
-      const body = Object.fromEntries(changed.map((name) => [name, values[name]]));
-      return call(
-        api.PATCH('/accounts/{account}/services', { ...ofAccount(account.username), body }),
-      );
-    },
-    success: t('saved'),
-  });
-  return (
-    <Card title={t('accounts-services')} description={t('accounts-services-help')}>
-      <Form form={form} submit={t('accounts-services-save')}>
-        {SERVICES.map((name) => (
-          <Switch
-            key={name}
-            {...form.field(name)}
-            label={t(`accounts-service-${name.replace('_', '-')}`)}
-            help={isImposed(name) ? t('accounts-imposed') : undefined}
-            disabled={isImposed(name) && !operator}
-          />
-        ))}
-      </Form>
-    </Card>
-  );
-}
-
 function Removal({ account }: { account: Account }) {
-  const [t, domain, navigate, { deleteOne }] = [useT(), useDomain(), useNavigate(), useDeletion()];
+  const [t, domain, navigate, { deleteOne }] = [
+    useT(),
+    account.domain ?? '',
+    useNavigate(),
+    useDeletion(),
+  ];
   return (
     <Card tone="danger" title={t('accounts-removal')} description={t('accounts-removal-help')}>
       <Row>

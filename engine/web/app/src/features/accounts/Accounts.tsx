@@ -77,7 +77,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
   const [t, access, navigate, deletion] = [useT(), useAccess(), useNavigate(), useDeletion()];
   const domain = details.domain.name;
   const [resizing, setResizing] = useState<Account[]>();
-  const link = (row: Account) => path`/domains/${domain}/accounts/${row.username}`;
+  const link = (row: Account) => path`/accounts/${row.username}`;
   const time = (ms: number | null | undefined) =>
     ms ? <Time relative value={new Date(ms)} /> : <span className="muted">{t('never')}</span>;
   const warnings = useWarnings(details.domain.name).data;
@@ -92,6 +92,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
     { id: 'username', header: t('accounts-username'), sortable: true, cell: (row) => row.username },
     {
       id: 'usage',
+      brief: true,
       header: t('plans-storage'),
       sortable: true,
       cell: (row) =>
@@ -109,6 +110,7 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
     },
     {
       id: 'state',
+      brief: true,
       header: t('state'),
       sortable: true,
       cell: (row) => <State account={row} warnings={warnings} />,
@@ -215,11 +217,8 @@ function List({ details }: { details: Schemas['DomainDetails'] }) {
         rowActions={(row) => {
           const { label, each, undo } = row.disabled ? enable : disable;
           return [
-            { label: t('edit'), onAction: () => navigate(link(row)) },
-            {
-              label: t('accounts-open'),
-              onAction: () => navigate(path`/accounts/${row.username}`),
-            },
+            { label: t('edit'), onAction: () => navigate(`${link(row)}/administration`) },
+            { label: t('creds-security-title'), onAction: () => navigate(`${link(row)}/security`) },
             { label, onAction: () => runBulk([row], addressOf, each, { undo }) },
             { label: t('delete'), danger: true, onAction: () => deletion.deleteOne(row) },
           ];

@@ -1,14 +1,41 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { fullAddress } from '@/features/domains/shared';
 import { useT } from '@/i18n';
-import { Badge, Card, Form, Loaded, Row, Stack, Table, TextField, toast, useForm } from '@/ui';
+import {
+  AddressField,
+  Alert,
+  Badge,
+  Card,
+  Form,
+  Grid,
+  Loaded,
+  Row,
+  Stack,
+  Table,
+  TextField,
+  toast,
+  useForm,
+} from '@/ui';
 import { addressOf, changeAccount, ofAccount, type Account } from './shared';
 
 const ADDRESS = '/accounts/{account}/addresses/{address}';
 const GRANT = '/accounts/{account}/send-as/{sender}';
 const LOGIN_NAME = '/accounts/{account}/login-names/{name}';
 
-export function Addresses({ account }: { account: Account }) {
+/** The addresses, senders and login names of an account, for those who manage it. */
+export function ManagedAddresses({ account }: { account: Account }) {
+  return (
+    <>
+      <Addresses account={account} />
+      <Grid>
+        <SendAs account={account.username} />
+        <LoginNames account={account.username} />
+      </Grid>
+    </>
+  );
+}
+
+function Addresses({ account }: { account: Account }) {
   const t = useT();
   const [primary, domain] = [addressOf(account), account.domain ?? ''];
   const at = (address: string) => ({ params: { path: { account: account.username, address } } });
@@ -33,6 +60,7 @@ export function Addresses({ account }: { account: Account }) {
   return (
     <Card title={t('accounts-addresses')} description={t('accounts-addresses-help')}>
       <Stack>
+        {account.ldap && <Alert>{t('ldap-addresses')}</Alert>}
         <Table
           label={t('accounts-addresses')}
           rows={account.addresses}
@@ -91,7 +119,7 @@ export function Addresses({ account }: { account: Account }) {
   );
 }
 
-export function SendAs({ account }: { account: string }) {
+function SendAs({ account }: { account: string }) {
   const t = useT();
   const grants = useGet('/accounts/{account}/send-as', ofAccount(account));
   const at = (sender: string) => ({ params: { path: { account, sender } } });
@@ -137,12 +165,11 @@ export function SendAs({ account }: { account: string }) {
           }
         </Loaded>
         <Form form={form} submit={t('accounts-sender-add')}>
-          <TextField
+          <AddressField
             {...form.field('sender')}
             label={t('accounts-sender')}
             help={t('accounts-sender-help')}
             required
-            autoComplete="off"
           />
         </Form>
       </Stack>
@@ -150,7 +177,7 @@ export function SendAs({ account }: { account: string }) {
   );
 }
 
-export function LoginNames({ account }: { account: string }) {
+function LoginNames({ account }: { account: string }) {
   const t = useT();
   const names = useGet('/accounts/{account}/login-names', ofAccount(account));
   const at = (name: string) => ({ params: { path: { account, name } } });

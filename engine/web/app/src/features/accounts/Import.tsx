@@ -10,22 +10,20 @@ import {
   Checkbox,
   Copyable,
   DataTable,
-  FileField,
   Form,
   Meter,
   Page,
   Row,
   Stack,
-  TextArea,
   confirm,
   downloadCsv,
-  textOf,
   useForm,
   type Column,
 } from '@/ui';
 import { useBlocker } from '@tanstack/react-router';
 import { Download } from 'lucide-react';
 import { useState } from 'react';
+import { CsvFields } from './CsvFields';
 
 type Line = Schemas['AccountImportRow'];
 type Request = Schemas['AccountImport'];
@@ -43,8 +41,7 @@ function problemOf({ error, onboarding }: Line) {
 
 export default function Import() {
   const [t, domain] = [useT(), useDomain()];
-  const [file, setFile] = useState<File | null>(null);
-  const [checked, setChecked] = useState<{ request: Request; rows: Line[] }>();
+  const [checked, setChecked] = useState<{ request: Request; rows: Line[]; ignored: string[] }>();
   const form = useForm({
     initial: { csv: '', invite: true, welcome: true, must_change_password: true },
     submit: async (request) => {
@@ -52,13 +49,10 @@ export default function Import() {
         ...inDomain(domain),
         body: request,
       });
-      setChecked({ request, rows: (await call(preview, { refresh: false })).rows });
+      const { rows, ignored_columns: ignored = [] } = await call(preview, { refresh: false });
+      setChecked({ request, rows, ignored });
     },
   });
-  const choose = async (chosen: File | null) => {
-    setFile(chosen);
-    if (chosen) form.set('csv', await textOf(chosen));
-  };
   return (
     <Page title={t('import-title')} help={t('import-help')}>
       {checked ? (
@@ -66,22 +60,7 @@ export default function Import() {
       ) : (
         <Card>
           <Form form={form} submit={t('import-check')}>
-            <FileField
-              name="file"
-              label={t('import-file')}
-              accept=".csv,.tsv,.txt,text/csv"
-              value={file}
-              onChange={(chosen) => void choose(chosen)}
-            />
-            <TextArea
-              {...form.field('csv')}
-              label={t('import-rows')}
-              help={t('import-rows-help')}
-              placeholder={EXAMPLE}
-              rows={8}
-              mono
-              required
-            />
+            <CsvFields form={form} help={t('import-rows-help')} example={EXAMPLE} rows={8} />
             <Checkbox
               {...form.field('invite')}
               label={t('import-invite')}
@@ -97,7 +76,13 @@ export default function Import() {
 }
 
 /** The preview, which turns into the result as the accounts are created. */
-function Rows(props: { domain: string; request: Request; rows: Line[]; onBack: () => void }) {
+function Rows(props: {
+  domain: string;
+  request: Request;
+  rows: Line[];
+  ignored: string[];
+  onBack: () => void;
+}) {
   const [t, f, { domain, request }] = [useT(), useFormat(), props];
   const [rows, setRows] = useState(props.rows);
   const [{ busy, failure }, setRun] = useState<{ busy: boolean; failure?: string }>({
@@ -213,6 +198,9 @@ function Rows(props: { domain: string; request: Request; rows: Line[]; onBack: (
           {bad > 0 && t('import-bad', { count: bad })}{' '}
           {created === 0 ? t('import-nothing-yet') : rows.some(secretOf) && t('import-secrets')}
         </Alert>
+      )}
+      {props.ignored.length > 0 && (
+        <Alert>{t('import-ignored', { columns: f.list(props.ignored) })}</Alert>
       )}
       <Row>
         {waiting.length > 0 && (

@@ -63,7 +63,7 @@ export function CreateAccount({ details, onClose }: Props) {
           />
           <OnboardingOutcome password={created.password} result={created.onboarding} />
           <Row justify="end">
-            <Button to={path`/domains/${domain}/accounts/${account.username}`}>{t('edit')}</Button>
+            <Button to={path`/accounts/${account.username}/administration`}>{t('edit')}</Button>
             <Button variant="primary" onPress={onClose}>
               {t('done')}
             </Button>

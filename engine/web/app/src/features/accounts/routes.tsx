@@ -1,4 +1,4 @@
-import { mayInDomain, type Screen } from '@/app';
+import { hasAddress, mayInDomain, type Screen } from '@/app';
 import { Users } from 'lucide-react';
 
 const allow = mayInDomain('accounts');
@@ -9,7 +9,7 @@ export default [
     title: 'accounts-title',
     load: () => import('./Accounts'),
     allow,
-    nav: { icon: Users, order: 40 },
+    nav: { icon: Users, group: 'people', order: 40 },
   },
   {
     path: '/domains/$domain/accounts/import',
@@ -17,10 +17,12 @@ export default [
     load: () => import('./Import'),
     allow,
   },
+  { path: '/domains/$domain/accounts/$account', title: 'account', load: () => import('./Moved') },
   {
-    path: '/domains/$domain/accounts/$account',
-    title: 'account',
+    path: '/accounts/$account/administration',
+    title: 'accounts-administration',
     load: () => import('./Account'),
     allow,
+    nav: { icon: Users, group: 'overview', order: 5, entry: 'own-home', show: hasAddress },
   },
 ] satisfies Screen[];

@@ -56,8 +56,7 @@ export function useDeletion() {
         {references.length > 0 && <References references={references} />}
         {domain && hasPlaces && mayInDomain('aliases')(access, { domain }) && (
           <Successor
-            domain={domain}
-            leaving={leaving}
+            leaving={accounts.flatMap(({ addresses }) => addresses.map(({ address }) => address))}
             onChange={(address) => (choice.successor = address || undefined)}
           />
         )}
@@ -106,7 +105,8 @@ export function statesOf(account: Account, warnings?: Warnings) {
     account.disabled && 'accounts-disabled-short',
     isFull(account, warnings) && 'accounts-state-full',
     account.locked && 'accounts-locked',
-    !account.has_password && 'accounts-no-password',
+    account.ldap === 'left' && 'accounts-leaver',
+    !account.has_password && !account.ldap && 'accounts-no-password',
     !account.services.mailbox && 'accounts-no-mailbox',
     account.dead_destinations.length > 0 && 'accounts-dead-destination',
   ].filter((state) => typeof state === 'string');
@@ -114,6 +114,7 @@ export function statesOf(account: Account, warnings?: Warnings) {
 }
 
 const WARNING_STATES = [
+  'accounts-leaver',
   'accounts-disabled-short',
   'accounts-state-full',
   'accounts-dead-destination',

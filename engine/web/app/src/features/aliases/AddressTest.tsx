@@ -1,13 +1,14 @@
-import { useGet, type Schemas } from '@/api';
-import { useSearchParam } from '@/app';
+import { ApiError, useGet, type Schemas } from '@/api';
+import { useSearchParams } from '@/app';
 import { errorText, useT } from '@/i18n';
-import { Alert, Badge, Card, Form, Muted, Row, Stack, TextField, useForm } from '@/ui';
+import { AddressField, Alert, Badge, Card, Form, Muted, Row, Stack, useForm } from '@/ui';
 import './aliases.css';
 
 type Step = Schemas['RouteStep'];
 
 const isFinal = ({ outcome }: Step) =>
   ['mailbox', 'outside', 'hidden', 'old-server', 'switching'].includes(outcome);
+const isLimited = ({ writers = 'anyone' }: Step) => writers !== 'anyone';
 const toneOf = (step: Step) =>
   isFinal(step)
     ? 'success'
@@ -17,32 +18,43 @@ const toneOf = (step: Step) =>
 
 export function AddressTest({ domain }: { domain: string }) {
   const t = useT();
-  const [address, setAddress] = useSearchParam('address');
+  const [{ address = '', sender = '' }, setParams] = useSearchParams();
   const test = useGet(
     '/domains/{domain}/address-test',
-    { params: { path: { domain }, query: { address } } },
+    { params: { path: { domain }, query: { address, sender: sender || undefined } } },
     { enabled: address !== '' },
   );
   const form = useForm({
-    initial: { address },
+    initial: { address, sender },
     guard: false,
     submit: async (values) => {
-      if (values.address === address) await test.refetch();
-      else setAddress(values.address);
+      if (values.address === address && values.sender === sender) await test.refetch();
+      else setParams(values);
     },
   });
-  const field = form.field('address');
+  const faulty =
+    test.error instanceof ApiError && test.error.field === 'sender' ? 'sender' : 'address';
+  const field = (name: 'address' | 'sender') => {
+    const own = form.field(name);
+    return {
+      ...own,
+      error: own.error ?? (test.error && name === faulty ? errorText(test.error) : undefined),
+    };
+  };
   return (
     <Card title={t('route-title')} description={t('route-help')}>
       <Stack>
         <Form form={form} submit={t('route-run')}>
-          <TextField
-            {...field}
-            error={field.error ?? (test.error ? errorText(test.error) : undefined)}
+          <AddressField
+            {...field('address')}
             label={t('address')}
             placeholder={`info@${domain}`}
             required
-            autoComplete="off"
+          />
+          <AddressField
+            {...field('sender')}
+            label={t('route-sender')}
+            help={t('route-sender-help')}
           />
         </Form>
         {address && test.data && !test.error && (
@@ -52,6 +64,7 @@ export function AddressTest({ domain }: { domain: string }) {
                 count: test.data.steps.filter(isFinal).length,
               })}
             </Alert>
+            {!sender && test.data.steps.some(isLimited) && <Alert>{t('route-limited')}</Alert>}
             <Branches steps={test.data.steps} parent={null} />
             {test.data.truncated && <Muted>{t('route-truncated')}</Muted>}
           </>
@@ -75,7 +88,8 @@ function Branches({ steps, parent }: { steps: Step[]; parent: number | null }) {
           </Row>
           <p className="muted">
             {step.reason !== 'tested' && t(`route-reason-${step.reason}`)}{' '}
-            {step.matched && t(`route-match-${step.matched}`, { address: step.taken_by ?? '' })}
+            {step.matched && t(`route-match-${step.matched}`, { address: step.taken_by ?? '' })}{' '}
+            {isLimited(step) && t(`route-writers-${step.writers}`)}
           </p>
           <Branches steps={steps} parent={index} />
         </li>

@@ -1,9 +1,10 @@
-import { api, call, type Schemas } from '@/api';
-import { path, useDomain, useNavigate } from '@/app';
+import { api, call, useGet, type Schemas } from '@/api';
+import { path, useDomain, useNavigate, useSearchParam } from '@/app';
 import { AccountAddress } from '@/features/domains/AccountAddress';
 import { fullAddress, inDomain, useDomainDetails } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import {
+  AddressField,
   Alert,
   Badge,
   Button,
@@ -19,13 +20,15 @@ import {
   Row,
   Tabs,
   TextField,
+  download,
   runBulk,
   useForm,
   type Column,
 } from '@/ui';
-import { AtSign, Plus } from 'lucide-react';
+import { AtSign, Download, Plus, Upload } from 'lucide-react';
 import { Fragment, useState } from 'react';
 import { AddressTest } from './AddressTest';
+import { POLICY_ERRORS, policyBody, PolicyFields } from './Policy';
 
 type Alias = Schemas['Alias'];
 const OPTIONS = ['deliver_locally', 'everyone', 'bounce'] as const;
@@ -39,17 +42,30 @@ const setCatchAll = (domain: string, to: string) =>
     ? call(api.PUT('/domains/{domain}/catch-all', { ...inDomain(domain), body: { to } }))
     : call(api.DELETE('/domains/{domain}/catch-all', inDomain(domain)));
 
+async function exportAliases(domain: string) {
+  const file = api.GET('/domains/{domain}/alias-export', inDomain(domain));
+  download(`${domain}-aliases.csv`, `\ufeff${(await call(file)).csv}`, 'text/csv');
+}
+
 export default function Aliases() {
   const [t, domain] = [useT(), useDomain()];
   const details = useDomainDetails(domain);
   const [editing, setEditing] = useState<{ alias?: Alias }>();
-  const create = (
-    <Button variant="primary" icon={Plus} onPress={() => setEditing({})}>
-      {t('aliases-create')}
-    </Button>
+  const actions = (
+    <>
+      <Button icon={Download} onPress={() => exportAliases(domain)}>
+        {t('accounts-export')}
+      </Button>
+      <Button icon={Upload} to={path`/domains/${domain}/aliases/import`}>
+        {t('import-title')}
+      </Button>
+      <Button variant="primary" icon={Plus} onPress={() => setEditing({})}>
+        {t('aliases-create')}
+      </Button>
+    </>
   );
   return (
-    <Page title={t('aliases-title')} help={t('aliases-help')} actions={create}>
+    <Page title={t('aliases-title')} help={t('aliases-help')} actions={actions}>
       <Tabs
         label={t('aliases-title')}
         tabs={[
@@ -72,10 +88,23 @@ export default function Aliases() {
           { id: 'test', label: t('route-title'), content: <AddressTest domain={domain} /> },
         ]}
       />
+      <LinkedAlias domain={domain} />
       {editing && (
         <AliasDialog {...editing} domain={domain} onClose={() => setEditing(undefined)} />
       )}
     </Page>
+  );
+}
+
+/** Opens the alias that the URL names, to which the search leads. */
+function LinkedAlias({ domain }: { domain: string }) {
+  const [address, setAddress] = useSearchParam('alias');
+  const query = useGet('/aliases/{alias}', named(address), { enabled: address !== '' });
+  if (!address) return null;
+  return (
+    <Loaded query={query}>
+      {(alias) => <AliasDialog alias={alias} domain={domain} onClose={() => setAddress('')} />}
+    </Loaded>
   );
 }
 
@@ -91,8 +120,8 @@ function List({
   const [t, navigate] = [useT(), useNavigate()];
   const name = (alias: Alias) => alias.address;
   const each = (alias: Alias) => call(api.DELETE('/aliases/{alias}', named(alias.address)));
-  const undo = async ({ address, destinations, options }: Alias) => {
-    await call(api.POST('/aliases', { body: { address, destinations, options } }));
+  const undo = async ({ address, destinations, options, allowed_senders }: Alias) => {
+    await call(api.POST('/aliases', { body: { address, destinations, options, allowed_senders } }));
     if (address === catchAll) await setCatchAll(domain, address);
   };
   const columns: Column<Alias>[] = [
@@ -102,8 +131,11 @@ function List({
       sortable: true,
       cell: (alias) => (
         <Row>
-          <strong>{alias.address}</strong>
+          <button type="button" className="opener" onClick={() => onEdit(alias)}>
+            {alias.address}
+          </button>
           {alias.default && <Badge>{t('aliases-default')}</Badge>}
+          {alias.ldap && <Badge>{t('ldap-title')}</Badge>}
           {alias.address === catchAll && <Badge tone="warning">{t('aliases-catch-all')}</Badge>}
         </Row>
       ),
@@ -138,6 +170,12 @@ function List({
               {t(`${optionId(option)}-short`)}
             </Badge>
           ))}
+          {options.writers && options.writers !== 'anyone' && (
+            <Badge tone="info">{t(`aliases-writers-${options.writers}`)}</Badge>
+          )}
+          {options.members_send_as && (
+            <Badge tone="info">{t('aliases-members-send-as-short')}</Badge>
+          )}
         </Row>
       ),
     },
@@ -190,13 +228,17 @@ function AliasDialog({
     initial: {
       address: '',
       destinations: alias?.destinations ?? [],
-      deliver_locally: false,
-      everyone: false,
-      bounce: false,
-      ...alias?.options,
+      deliver_locally: alias?.options.deliver_locally ?? false,
+      everyone: alias?.options.everyone ?? false,
+      bounce: alias?.options.bounce ?? false,
+      writers: (alias?.options.writers ?? 'anyone') as Schemas['Writers'],
+      allowed_senders: alias?.allowed_senders ?? [],
+      members_send_as: alias?.options.members_send_as ?? false,
     },
     fields: {
       'name-taken': alias ? 'deliver_locally' : 'address',
+      ...POLICY_ERRORS,
+      'grant-by-delegate': alias?.options.members_send_as ? 'destinations' : 'members_send_as',
       'plan-limit': 'address',
       'default-address': 'bounce',
       'alias-loop': 'destinations',
@@ -204,19 +246,22 @@ function AliasDialog({
       'unknown-destination': 'destinations',
       'too-many-targets': 'destinations',
     },
-    submit: ({ address, destinations, ...options }) =>
-      alias
+    submit: ({ address, destinations, ...values }) => {
+      const { allowed_senders, ...options } = { ...values, ...policyBody(values) };
+      const lists = { destinations, allowed_senders };
+      return alias
         ? call(
             api.PATCH('/aliases/{alias}', {
               ...named(alias.address),
-              body: { destinations, ...options },
+              body: { ...lists, ...options },
             }),
           )
         : call(
             api.POST('/aliases', {
-              body: { address: fullAddress(address, domain), destinations, options },
+              body: { address: fullAddress(address, domain), ...lists, options },
             }),
-          ),
+          );
+    },
     success: t('saved'),
     onDone: onClose,
   });
@@ -224,6 +269,7 @@ function AliasDialog({
     <Dialog title={alias?.address ?? t('aliases-create')} onClose={onClose}>
       <Form form={form} submit={t(alias ? 'save' : 'create')} onCancel={onClose}>
         {alias?.default && <Alert tone="info">{t('aliases-default-help')}</Alert>}
+        {alias?.ldap && <Alert>{t('ldap-alias')}</Alert>}
         {!alias && (
           <TextField
             {...form.field('address')}
@@ -242,6 +288,7 @@ function AliasDialog({
         {OPTIONS.map((option) => (
           <Checkbox key={option} {...form.field(option)} label={t(optionId(option))} />
         ))}
+        <PolicyFields form={form} alwaysOpen={alias?.default} />
       </Form>
     </Dialog>
   );
@@ -266,11 +313,10 @@ function CatchAll({ domain }: { domain: Schemas['Domain'] }) {
         <Alert tone="warning" title={t('aliases-catch-all-spam')}>
           {t('aliases-catch-all-spam-help')}
         </Alert>
-        <TextField
+        <AddressField
           {...form.field('to')}
           label={t('aliases-catch-all-to')}
           help={t('aliases-catch-all-to-help')}
-          autoComplete="off"
         />
       </Form>
     </Card>

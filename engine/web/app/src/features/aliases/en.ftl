@@ -4,7 +4,7 @@ aliases-empty = No aliases yet
 aliases-default = Default address
 aliases-default-help = Every domain needs this address. You can change where it leads, but not delete it.
 aliases-destinations = Destinations
-aliases-destinations-help = Addresses here or elsewhere, or usernames. Press Enter after each.
+aliases-destinations-help = Type a name or an address, here or elsewhere, or paste a list.
 aliases-dead = Dead: { $name }
 aliases-more = and { $count } more
 aliases-deliver-locally = Also deliver to the mailbox of the same name
@@ -61,3 +61,56 @@ route-reason-bcc = It gets a blind copy.
 route-match-other-address = Another address of { $address }.
 route-match-subaddress = A subaddress of { $address }.
 route-match-catch-all = Nobody has this address, so the catch-all { $address } takes it.
+route-sender = Sender
+route-sender-help = Optional. Shows whether this sender may write to the aliases and groups on the way.
+route-verdict-restricted = Mail is refused: this sender may not write to the address.
+route-outcome-restricted = Refuses this sender
+route-writers-domain = Only the accounts of the domain may write here.
+route-writers-members = Only the members may write here.
+route-writers-listed = Only the allowed senders may write here.
+route-limited = Some senders would be refused. Enter a sender to test one.
+
+aliases-writers = Who may write
+aliases-writers-anyone = Anyone
+aliases-writers-domain = The domain only
+aliases-writers-domain-help = The accounts of this domain, after signing in. Other mail is refused.
+aliases-writers-members = Members only
+aliases-writers-members-help = Those who receive its mail. A member elsewhere must pass SPF or DKIM.
+aliases-writers-listed = Allowed senders only
+aliases-writers-listed-help = A sender elsewhere must pass SPF or DKIM.
+aliases-allowed-senders = Allowed senders
+aliases-allowed-senders-help = Addresses, or whole domains such as @example.org. An alias or a group stands for its members.
+aliases-members-send-as = Members may send from this address
+aliases-members-send-as-help = This applies to the accounts that receive its mail directly, for as long as they do.
+aliases-members-send-as-short = Members send from it
+aliases-no-replies = Replies from other senders and delivery reports to this address will be refused.
+aliases-group-policy = Senders of the group
+aliases-group-policy-save = Save the senders
+aliases-import-help = Create or change many aliases at once. You see a preview before anything is saved.
+aliases-import-rows-help = Choose a file, such as an export, or paste cells from a spreadsheet. The first row names the columns: address, and optionally destinations, writers, allowed_senders, members_send_as, deliver_locally, everyone and bounce.
+aliases-import-due = { $count ->
+    [0] There is nothing to save
+    [one] { $count } alias can be saved
+   *[other] { $count } aliases can be saved
+}
+aliases-import-save = { $count ->
+    [one] Save { $count } alias
+   *[other] Save { $count } aliases
+}
+aliases-import-saved = { $count ->
+    [one] { $count } alias was saved
+   *[other] { $count } aliases were saved
+}
+aliases-show = Show the aliases
+aliases-import-progress = Aliases saved
+aliases-import-row-create = New
+aliases-import-row-change = Changes the alias
+aliases-import-row-keep = Unchanged
+aliases-import-row-saved = Saved
+error-csv-choice = Write one of these in the column “{ $column }”: { $choices }.
+error-must-stay-open = Every domain must accept mail to { $name }@ from anyone.
+error-shared-with-account = An account has this address too, so the members cannot send from it.
+error-grant-by-delegate = Only an administrator can let further accounts send from this address.
+error-unknown-allowed-sender = “{ $text }” is not an existing account or alias, an address elsewhere, or a domain such as @example.org.
+error-no-allowed-senders = Add at least one allowed sender, or let others write.
+error-senders-not-listed = Allowed senders apply only if “writers” is “listed”.

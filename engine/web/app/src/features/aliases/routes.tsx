@@ -7,6 +7,12 @@ export default [
     title: 'aliases-title',
     load: () => import('./Aliases'),
     allow: mayInDomain('aliases'),
-    nav: { icon: AtSign, order: 70 },
+    nav: { icon: AtSign, group: 'people', order: 70 },
+  },
+  {
+    path: '/domains/$domain/aliases/import',
+    title: 'import-title',
+    load: () => import('./Import'),
+    allow: mayInDomain('aliases'),
   },
 ] satisfies Screen[];

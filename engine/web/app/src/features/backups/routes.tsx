@@ -7,13 +7,19 @@ export default [
     title: 'backups-title',
     load: () => import('./Backups'),
     allow: isOperator,
-    nav: { icon: DatabaseBackup, order: 65 },
+    nav: { icon: DatabaseBackup, group: 'server', order: 65, entry: 'nav-backups' },
   },
   {
     path: '/accounts/$account/backups',
     title: 'backups-title',
     load: () => import('./AccountBackups'),
     allow: mayInAccount(),
-    nav: { icon: DatabaseBackup, order: 283, show: hasAddress },
+    nav: {
+      icon: DatabaseBackup,
+      group: 'settings',
+      order: 283,
+      entry: 'nav-storage',
+      show: hasAddress,
+    },
   },
 ] satisfies Screen[];

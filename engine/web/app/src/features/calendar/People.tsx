@@ -38,7 +38,12 @@ export function GuestsField(props: Omit<FieldProps<string[]>, 'label'>) {
   const [t, guests] = [useT(), props.value];
   return (
     <div className="stack gap-s">
-      <ListField {...props} label={t('calendar-guests')} help={t('calendar-guests-help')} />
+      <ListField
+        {...props}
+        offer="none"
+        label={t('calendar-guests')}
+        help={t('calendar-guests-help')}
+      />
       <Suggestions
         typed={guests.at(-1) ?? ''}
         isWanted={(emails) => emails.some((email) => !guests.includes(email))}

@@ -1,11 +1,11 @@
-import { hasMailbox, type Screen, type Slots } from '@/app';
+import { hasWebmail, type Screen, type Slots } from '@/app';
 
 export default [
   {
     path: '/calendar',
     title: 'calendar-title',
     load: () => import('./Calendar'),
-    allow: hasMailbox,
+    allow: hasWebmail,
     webmail: true,
   },
 ] satisfies Screen[];

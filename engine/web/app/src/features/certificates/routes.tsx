@@ -7,6 +7,6 @@ export default [
     title: 'certificates-title',
     load: () => import('./Certificates'),
     allow: isOperator,
-    nav: { icon: BadgeCheck, order: 60 },
+    nav: { icon: BadgeCheck, group: 'server', order: 60 },
   },
 ] satisfies Screen[];

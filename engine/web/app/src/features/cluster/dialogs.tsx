@@ -1,6 +1,7 @@
 import { api, call, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
 import {
+  AddressField,
   Alert,
   Badge,
   Dialog,
@@ -85,9 +86,9 @@ export function MoveDialog({ loads, onClose }: Closable & { loads: Schemas['Shar
   return (
     <Dialog title={t('cluster-move')} onClose={onClose}>
       <Form form={form} submit={t('cluster-move-submit')} onCancel={onClose}>
-        <TextField
+        <AddressField
           {...form.field('account')}
-          type="email"
+          offer="accounts"
           label={t('account')}
           help={t('cluster-move-help')}
           required

@@ -7,6 +7,6 @@ export default [
     title: 'cluster-title',
     load: () => import('./Cluster'),
     allow: isOperator,
-    nav: { icon: Server, order: 30 },
+    nav: { icon: Server, group: 'server', order: 30, entry: 'cluster-title' },
   },
 ] satisfies Screen[];

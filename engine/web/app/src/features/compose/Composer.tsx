@@ -1,5 +1,6 @@
 // The form of one message. It stands in a conversation, floats above the page, or fills a phone.
 
+import { useAccess } from '@/app';
 import { preloadRecipients } from '@/features/contacts/recipients';
 import { usePhone } from '@/features/mail/view';
 import { translate, useFormat, useT } from '@/i18n';
@@ -215,6 +216,7 @@ function Footer({ composition, actions }: { composition: Composition; actions: A
 function Problem({ composition, notice }: { composition: Composition; notice?: string }) {
   const [t, f] = [useT(), useFormat()];
   const { draft, phase, problem, conflict } = composition.state.use();
+  const { permissions } = useAccess();
   if (phase === 'unconfirmed') {
     const retry = (
       <Button small onPress={() => void composition.resume()}>
@@ -228,6 +230,8 @@ function Problem({ composition, notice }: { composition: Composition; notice?: s
     );
   }
   if (notice) return <Alert tone="danger">{notice}</Alert>;
+  if (!permissions.submission && !conflict && problem?.step !== 'save')
+    return <Alert tone="warning">{t('compose-sending-off')}</Alert>;
   if (conflict && !problem)
     return <Alert tone="warning">{t(`compose-conflict-${conflict}`)}</Alert>;
   return (

@@ -42,3 +42,4 @@ delivery-reason-full = The recipient’s mailbox is full.
 delivery-reason-size = The message is too large for the recipient’s server.
 delivery-reason-unreachable = The recipient’s server could not be reached.
 delivery-reason-policy = A security or spam rule has stopped the message.
+compose-sending-off = Sending is switched off for this account.

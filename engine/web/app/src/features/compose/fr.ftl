@@ -46,3 +46,4 @@ delivery-reason-full = La boîte du destinataire est pleine.
 delivery-reason-size = Le message est trop volumineux pour le serveur du destinataire.
 delivery-reason-unreachable = Le serveur du destinataire n’a pas pu être joint.
 delivery-reason-policy = Une règle de sécurité ou antispam a arrêté le message.
+compose-sending-off = L’envoi est désactivé pour ce compte.

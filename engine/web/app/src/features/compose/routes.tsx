@@ -1,4 +1,4 @@
-import { hasMailbox, type Screen, type Slots } from '@/app';
+import { hasWebmail, type Screen, type Slots } from '@/app';
 
 export const slots: Slots = { beforeSignOut: () => import('./signOut') };
 
@@ -7,7 +7,7 @@ export default [
     path: '/webmail/settings',
     title: 'mail-settings-title',
     load: () => import('./SettingsScreen'),
-    allow: hasMailbox,
+    allow: hasWebmail,
     webmail: true,
   },
 ] satisfies Screen[];

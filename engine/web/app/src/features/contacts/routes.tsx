@@ -1,11 +1,11 @@
-import { hasMailbox, type Screen } from '@/app';
+import { hasWebmail, type Screen } from '@/app';
 
 export default [
   {
     path: '/contacts',
     title: 'contacts-title',
     load: () => import('./Contacts'),
-    allow: hasMailbox,
+    allow: hasWebmail,
     webmail: true,
   },
 ] satisfies Screen[];

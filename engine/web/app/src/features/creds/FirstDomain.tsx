@@ -2,8 +2,9 @@
 
 import { api, call, useGet, type Schemas } from '@/api';
 import { path, useAccess, useSearchParam } from '@/app';
+import { LanguageField } from '@/features/domains/LanguageField';
 import DnsPanel from '@/features/roles/DnsPanel';
-import { useFormat, useT } from '@/i18n';
+import { useFormat, useLanguage, useT } from '@/i18n';
 import {
   Button,
   Card,
@@ -35,12 +36,13 @@ function NewDomain({
   plans: Schemas['Plan'][];
   onDone: (created: Created) => void;
 }) {
-  const [t, f] = [useT(), useFormat()];
+  const [t, f, pageLanguage] = [useT(), useFormat(), useLanguage()];
   const plan = (plans.find(({ name }) => name === 'recommended') ?? plans.at(0))?.name ?? '';
   const form = useForm({
     // No mail can leave before the DNS records exist, so an invitation is not the default here.
     initial: {
       ...onboardingInitial,
+      language: pageLanguage as typeof onboardingInitial.language,
       access: 'generate' as typeof onboardingInitial.access,
       must_change: false,
       name: '',
@@ -49,11 +51,17 @@ function NewDomain({
     },
     fields: { ...PASSWORD_ERRORS, 'name-taken': 'name', 'invalid-domain': 'name' },
     submit(values) {
-      const { password, onboarding } = onboardingBody(values);
+      const { password, onboarding } = onboardingBody({ ...values, language: '' });
       const new_administrator = { local: values.local.trim(), password };
       return call(
         api.POST('/domains', {
-          body: { name: values.name.trim(), plan: values.plan, new_administrator, onboarding },
+          body: {
+            name: values.name.trim(),
+            plan: values.plan,
+            language: values.language || null,
+            new_administrator,
+            onboarding,
+          },
         }),
       );
     },
@@ -86,6 +94,7 @@ function NewDomain({
         required
       />
       <Select {...form.field('plan')} label={t('creds-first-plan')} options={options} required />
+      <LanguageField {...form.field('language')} />
       <Fieldset legend={t('creds-first-administrator')} help={t('creds-first-administrator-help')}>
         <TextField
           {...form.field('local')}
@@ -93,7 +102,7 @@ function NewDomain({
           suffix={`@${form.values.name.trim() || 'example.org'}`}
           required
         />
-        <OnboardingFields form={form} />
+        <OnboardingFields form={form} withDomain />
       </Fieldset>
     </Form>
   );

@@ -55,13 +55,18 @@ export function onboardingBody({
   };
 }
 
-/** With `existing`, the fields are for an account that exists already. */
+/**
+ * With `existing`, the fields are for an account that exists already. With `withDomain`, the form has a
+ * field for the language of the domain, which the account follows.
+ */
 export function OnboardingFields({
   form,
   existing,
+  withDomain,
 }: {
   form: Pick<FormState<Values>, 'field' | 'values'>;
   existing?: boolean;
+  withDomain?: boolean;
 }) {
   const t = useT();
   const { access } = form.values;
@@ -95,7 +100,7 @@ export function OnboardingFields({
         <Checkbox {...form.field('must_change')} label={t('creds-must-change')} />
       )}
       {!existing && <Checkbox {...form.field('welcome')} label={t('creds-welcome')} />}
-      {!existing && (
+      {!existing && !withDomain && (
         <Select
           {...form.field('language')}
           label={t('language')}

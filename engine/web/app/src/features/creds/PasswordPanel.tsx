@@ -1,7 +1,7 @@
 // What an administrator sees of the credentials of an account.
 
 import { api, call, useGet } from '@/api';
-import { isOwner, path, useAccess } from '@/app';
+import { LdapPassword } from '@/features/ldap/Account';
 import { useFormat, useT } from '@/i18n';
 import {
   Alert,
@@ -185,7 +185,7 @@ function Facts({ account, status }: StatusProps) {
   return (
     <Details
       items={[
-        [
+        !status.ldap && [
           t('creds-last-changed'),
           changed ? (
             <Time value={changed} />
@@ -202,7 +202,7 @@ function Facts({ account, status }: StatusProps) {
             </Muted>
           ),
         ],
-        [t('creds-recovery'), address || <Muted>{t('creds-recovery-none')}</Muted>],
+        !status.ldap && [t('creds-recovery'), address || <Muted>{t('creds-recovery-none')}</Muted>],
       ]}
     />
   );
@@ -210,17 +210,12 @@ function Facts({ account, status }: StatusProps) {
 
 export default function PasswordPanel({ account }: AccountProps) {
   const t = useT();
-  const own = isOwner(useAccess(), { account });
   const query = useGet('/accounts/{account}/credentials', of(account));
   const [open, setOpen] = useState<'password' | 'settings' | 'take-back'>();
   const close = () => setOpen(undefined);
   const actions = (
     <>
-      {own ? (
-        <Button icon={KeyRound} to={path`/accounts/${account}/security`}>
-          {t('creds-security-title')}
-        </Button>
-      ) : (
+      {!query.data?.ldap && (
         <Button icon={KeyRound} onPress={() => setOpen('password')}>
           {t('creds-new-password')}
         </Button>
@@ -228,7 +223,7 @@ export default function PasswordPanel({ account }: AccountProps) {
       <Button icon={Send} onPress={() => setOpen('settings')}>
         {t('creds-send-settings')}
       </Button>
-      {!own && (
+      {!query.data?.ldap && (
         <Button icon={ShieldAlert} onPress={() => setOpen('take-back')}>
           {t('take-back')}
         </Button>
@@ -242,14 +237,9 @@ export default function PasswordPanel({ account }: AccountProps) {
       <Loaded query={query}>
         {(status) => (
           <>
-            {own ? (
-              <Details
-                items={[[t('creds-last-changed'), <Time value={date(status.password_ms)} />]]}
-              />
-            ) : (
-              <Facts account={account} status={status} />
-            )}
-            {!own && status.password_ms !== null && (
+            {status.ldap && <LdapPassword account={account} state={status.ldap} />}
+            <Facts account={account} status={status} />
+            {status.password_ms !== null && (
               <Switch
                 label={t('creds-must-change')}
                 value={status.must_change_password}

@@ -4,7 +4,7 @@ import { useT } from '@/i18n';
 import { Alert, Button, Card, CheckboxGroup, Form, Loaded, Page, useForm } from '@/ui';
 import { of } from './fields';
 
-const ROLES = ['operator', 'domain-administrator', 'owner'] as const;
+const ROLES = ['operator', 'support', 'reseller', 'domain-administrator', 'owner'] as const;
 
 function Roles({ policy }: { policy: Schemas['SecondFactorPolicy'] }) {
   const [t, { account, address }] = [useT(), useAccess()];

@@ -2,10 +2,11 @@
 
 import { api, call } from '@/api';
 import { useT } from '@/i18n';
-import { Alert, Button, Checkbox, Form, PublicPage, TextField, useForm } from '@/ui';
+import { Alert, Button, Checkbox, Form, PublicPage, useForm } from '@/ui';
 import { useState } from 'react';
 import {
   checkRepeated,
+  CodeField,
   LoginHint,
   newPassword,
   NewPasswordFields,
@@ -52,16 +53,7 @@ function SetPassword({ token, link }: LinkProps) {
       <Form form={form} submit={t('creds-set-password')}>
         <LoginHint login={login} />
         <NewPasswordFields form={form} autoFocus />
-        {link.second_factor && (
-          <TextField
-            {...form.field('code')}
-            label={t('creds-code')}
-            help={t('creds-code-help')}
-            autoComplete="one-time-code"
-            mono
-            required
-          />
-        )}
+        {link.second_factor && <CodeField form={form} />}
         {invited && link.sent_to && (
           <Checkbox
             {...form.field('keep_address')}

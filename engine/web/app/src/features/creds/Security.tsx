@@ -1,5 +1,6 @@
 import { useGet } from '@/api';
 import { useAccess, useAccount, useIsOwner } from '@/app';
+import { BindingCard } from '@/features/oidc/BindingCard';
 import HistoryPanel from '@/features/session/HistoryPanel';
 import SessionsPanel from '@/features/session/SessionsPanel';
 import TokensPanel from '@/features/session/TokensPanel';
@@ -7,6 +8,7 @@ import { useT } from '@/i18n';
 import { Alert, Button, Loaded, Page, Stack, Tabs } from '@/ui';
 import { AppPasswords } from './AppPasswords';
 import { of, type AccountProps } from './fields';
+import { PasskeysCard } from './Passkeys';
 import PasswordPanel from './PasswordPanel';
 import { PasswordCard, RecoveryCard, SecondFactorCard } from './SignInCards';
 
@@ -27,9 +29,11 @@ function OwnSignIn({ account }: AccountProps) {
               {t('creds-app-needed')}
             </Alert>
           )}
+          <BindingCard account={account} />
           <PasswordCard account={account} status={status} />
+          <PasskeysCard account={account} own />
           <SecondFactorCard account={account} status={status} />
-          <RecoveryCard account={account} status={status} />
+          {!status.ldap && <RecoveryCard account={account} status={status} />}
         </Stack>
       )}
     </Loaded>
@@ -38,11 +42,19 @@ function OwnSignIn({ account }: AccountProps) {
 
 export default function Security() {
   const [t, account, own] = [useT(), useAccount(), useIsOwner()];
-  const { operator, domains } = useAccess();
+  const { operator, domains, address } = useAccess();
   // Operators, administrators and delegates have a screen for their tokens.
   const tokens = { id: 'tokens', label: t('tokens-title'), content: <TokensPanel jmapOnly /> };
-  const hasTokens = own && !operator && domains.length === 0;
-  const signIn = own ? <OwnSignIn account={account} /> : <PasswordPanel account={account} />;
+  const hasTokens = own && !operator && Boolean(address) && domains.length === 0;
+  const signIn = own ? (
+    <OwnSignIn account={account} />
+  ) : (
+    <Stack>
+      <BindingCard account={account} />
+      <PasswordPanel account={account} />
+      <PasskeysCard account={account} own={false} />
+    </Stack>
+  );
   return (
     <Page
       title={t('creds-security-title')}

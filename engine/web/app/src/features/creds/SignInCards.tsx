@@ -71,6 +71,7 @@ export function PasswordCard({ account, status }: StatusProps) {
   const t = useT();
   const [open, setOpen] = useState(false);
   const permitted = useAccess().permissions.change_password;
+  if (status.ldap) return <Card title={t('creds-password')} description={t('ldap-own-password')} />;
   return (
     <Card
       title={t('creds-password')}

@@ -1,6 +1,6 @@
 // The fields and dialogs that several credential forms share.
 
-import type { Schemas } from '@/api';
+import { useGet, type Schemas } from '@/api';
 import { translate, useT } from '@/i18n';
 import { Dialog, Form, PasswordField, TextField, useForm, type FormState } from '@/ui';
 import type { ReactNode } from 'react';
@@ -70,6 +70,7 @@ export function NewPasswordFields({
   );
 }
 
+/** A session that began without a password confirms a change by its recent sign-in instead. */
 export function CurrentPassword({
   form,
   autoFocus,
@@ -78,11 +79,28 @@ export function CurrentPassword({
   autoFocus?: boolean;
 }) {
   const t = useT();
+  const method = useGet('/session', {}).data?.method;
+  if (method === 'passkey' || method === 'openid') return null;
   return (
     <PasswordField
       {...form.field('current_password')}
       label={t('creds-current-password')}
       autoFocus={autoFocus}
+      required
+    />
+  );
+}
+
+/** A code of the second factor. */
+export function CodeField({ form }: { form: Pick<FormState<{ code: string }>, 'field'> }) {
+  const t = useT();
+  return (
+    <TextField
+      {...form.field('code')}
+      label={t('creds-code')}
+      help={t('creds-code-help')}
+      autoComplete="one-time-code"
+      mono
       required
     />
   );
@@ -99,7 +117,6 @@ export function PasswordDialog(props: {
   success?: string;
   onClose: () => void;
 }) {
-  const t = useT();
   const { title, action, children, withCode, submit, success, onClose } = props;
   const form = useForm({
     initial: { current_password: '', code: '' },
@@ -113,16 +130,7 @@ export function PasswordDialog(props: {
       <p>{children}</p>
       <Form form={form} submit={action} onCancel={onClose} danger>
         <CurrentPassword form={form} autoFocus />
-        {withCode && (
-          <TextField
-            {...form.field('code')}
-            label={t('creds-code')}
-            help={t('creds-code-help')}
-            autoComplete="one-time-code"
-            mono
-            required
-          />
-        )}
+        {withCode && <CodeField form={form} />}
       </Form>
     </Dialog>
   );

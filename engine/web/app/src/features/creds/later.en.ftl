@@ -7,7 +7,7 @@ creds-last-changed = Last changed
 ## The Security screen
 
 creds-security-help = How you sign in, which devices have access, and what has happened in your account.
-creds-security-help-other = You can replace the password and revoke other credentials. Only the owner can add them.
+creds-security-help-other = How this account signs in. You can revoke its passkeys, app passwords and second factor, but only the owner can add them.
 creds-tab-sign-in = Sign-in
 creds-tab-sessions = Sessions
 creds-tab-history = History
@@ -97,6 +97,8 @@ creds-policy-effect = Whoever has none yet must set it up before doing anything 
 creds-policy-roles = Roles that must use a second factor
 creds-policy-operator = Operators
 creds-policy-domain-administrator = Domain administrators and delegates
+creds-policy-support = Support
+creds-policy-reseller = Resellers
 creds-policy-owner = Everyone with a mailbox
 creds-policy-owner-help = Once they have set it up, their mail apps need app passwords.
 creds-policy-self = This applies to you too. Set up your own second factor first.
@@ -117,7 +119,23 @@ creds-first-secure = Protect my account
 
 ## Errors
 
-creds-revoke-others = Also revoke my app passwords and API tokens
+creds-revoke-others = Also revoke my app passwords, passkeys and API tokens
+creds-passkeys = Passkeys
+creds-passkeys-help = A passkey signs in to these pages with a fingerprint, a face or a PIN, in place of the password and the code.
+creds-passkeys-unavailable = To add a passkey, open these pages by their host name in a recent browser.
+creds-passkeys-empty = No passkey has been added.
+creds-passkey-add = Add a passkey
+creds-passkey-added = The passkey was added.
+creds-passkey-name-help = The device or the password manager that will hold it.
+creds-passkey-used = For { $host }, last used on { $date }
+creds-passkey-unused = For { $host }, added on { $date }
+creds-passkey-revoke = Revoke { $name }
+creds-passkey-remove = Revoke the passkey { $name }?
+creds-passkey-remove-help = The sessions that began with it will end. Delete it from the device too.
+creds-passkey-removed = The passkey was revoked.
+error-unknown-passkey = This passkey no longer exists.
+error-no-account-links = An account that signs in through your organization’s identity provider or directory cannot link to other accounts.
+error-no-sign-in-link = Operators, resellers, support staff and accounts that require single sign-on get no sign-in links.
 take-back = Take the account back
 take-back-help = Use this if an intruder has the account. It gets a temporary password. Its sessions, API tokens, app passwords, links, second factor and recovery address end. All its queued and scheduled mail is deleted, including the owner’s. This cannot be undone.
 take-back-done = The credentials are revoked. Queued messages deleted: { $queued }. Scheduled messages cancelled: { $scheduled }.

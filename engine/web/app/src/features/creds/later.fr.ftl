@@ -7,7 +7,7 @@ creds-last-changed = Dernière modification
 ## The Security screen
 
 creds-security-help = Votre façon de vous connecter, les appareils qui ont accès à votre compte et ce qui s’y est passé.
-creds-security-help-other = Vous pouvez remplacer le mot de passe et révoquer les autres moyens d’accès. Seul le titulaire peut en ajouter.
+creds-security-help-other = Les moyens de connexion de ce compte. Vous pouvez révoquer ses clés d’accès, ses mots de passe d’application et son second facteur, mais seul le titulaire peut en ajouter.
 creds-tab-sign-in = Connexion
 creds-tab-sessions = Sessions
 creds-tab-history = Historique
@@ -97,6 +97,8 @@ creds-policy-effect = Qui n’en a pas encore doit le configurer avant toute aut
 creds-policy-roles = Rôles tenus d’utiliser un second facteur
 creds-policy-operator = Opérateurs
 creds-policy-domain-administrator = Administrateurs de domaine et délégués
+creds-policy-support = Assistance
+creds-policy-reseller = Revendeurs
 creds-policy-owner = Tous les titulaires d’une boîte
 creds-policy-owner-help = Une fois celui-ci configuré, leurs applications de messagerie auront besoin de mots de passe d’application.
 creds-policy-self = Cette règle vous concerne aussi. Configurez d’abord votre propre second facteur.
@@ -117,7 +119,23 @@ creds-first-secure = Protéger mon compte
 
 ## Errors
 
-creds-revoke-others = Révoquer aussi mes mots de passe d’application et mes jetons d’API
+creds-revoke-others = Révoquer aussi mes mots de passe d’application, mes clés d’accès et mes jetons d’API
+creds-passkeys = Clés d’accès
+creds-passkeys-help = Une clé d’accès ouvre ces pages avec une empreinte, un visage ou un code d’appareil, à la place du mot de passe et du second facteur.
+creds-passkeys-unavailable = Pour ajouter une clé d’accès, ouvrez ces pages par leur nom d’hôte dans un navigateur récent.
+creds-passkeys-empty = Aucune clé d’accès n’a été ajoutée.
+creds-passkey-add = Ajouter une clé d’accès
+creds-passkey-added = La clé d’accès a été ajoutée.
+creds-passkey-name-help = L’appareil ou le gestionnaire de mots de passe qui la conservera.
+creds-passkey-used = Pour { $host }, dernière utilisation le { $date }
+creds-passkey-unused = Pour { $host }, ajoutée le { $date }
+creds-passkey-revoke = Révoquer { $name }
+creds-passkey-remove = Révoquer la clé d’accès { $name } ?
+creds-passkey-remove-help = Les sessions qu’elle a ouvertes seront fermées. Supprimez-la aussi de l’appareil.
+creds-passkey-removed = La clé d’accès a été révoquée.
+error-unknown-passkey = Cette clé d’accès n’existe plus.
+error-no-account-links = Un compte qui se connecte par le fournisseur d’identité ou l’annuaire de votre organisation ne peut pas être lié à d’autres comptes.
+error-no-sign-in-link = Les opérateurs, les revendeurs, l’assistance et les comptes soumis à l’authentification unique n’ont pas de lien de connexion.
 take-back = Reprendre le compte
 take-back-help = À utiliser si un intrus a accès au compte. Celui-ci reçoit un mot de passe provisoire. Ses sessions, jetons d’API, mots de passe d’application et liens, son second facteur et son adresse de secours sont supprimés, ainsi que tout son courrier en attente ou programmé, même celui du titulaire. Cette action est irréversible.
 take-back-done = Les accès sont révoqués. Messages en attente supprimés : { $queued }. Messages programmés annulés : { $scheduled }.

@@ -17,13 +17,13 @@ export default [
     title: 'creds-policy-title',
     load: () => import('./Policy'),
     allow: isOperator,
-    nav: { icon: LockKeyhole, order: 68 },
+    nav: { icon: LockKeyhole, group: 'access', order: 68, entry: 'nav-access' },
   },
   {
     path: '/accounts/$account/security',
     title: 'creds-security-title',
     load: () => import('./Security'),
     allow: mayInAccount(),
-    nav: { icon: LockKeyhole, order: 260 },
+    nav: { icon: LockKeyhole, group: 'settings', order: 260, entry: 'nav-security' },
   },
 ] satisfies Screen[];

@@ -1,5 +1,5 @@
 import { api, call, useGet } from '@/api';
-import { path, useNavigate, useParams } from '@/app';
+import { path, sells, useAccess, useNavigate, useParams } from '@/app';
 import { CreateDomain } from '@/features/domains/CreateDomain';
 import { CustomerLimits } from '@/features/domains/CustomerLimits';
 import { CountMeter, SizeMeter } from '@/features/domains/shared';
@@ -7,16 +7,17 @@ import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Details, Grid, Link, Loaded, Page, Row, Stack, confirm } from '@/ui';
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
+import { ResellerChoice } from './allowance';
 import { Pool } from './Pool';
 import { CustomerDialog, ofCustomer, suspendCustomer, type Customer } from './shared';
 
 export default function CustomerScreen() {
-  const [t, name] = [useT(), useParams().customer];
+  const [t, name, access] = [useT(), useParams().customer, useAccess()];
   const query = useGet('/customers/{customer}', ofCustomer(name));
   // A dialog keeps the customer as it was when the dialog opened.
   const [editing, setEditing] = useState<Customer>();
   const [adding, setAdding] = useState<Customer>();
-  const actions = query.data && (
+  const actions = query.data && sells(access) && (
     <>
       <Button onPress={() => setEditing(query.data)}>{t('edit')}</Button>
       <Button variant="primary" icon={Plus} onPress={() => setAdding(query.data)}>
@@ -53,9 +54,14 @@ export default function CustomerScreen() {
                 </Stack>
               </Card>
             </Grid>
-            <CustomerLimits customer={customer.name} />
-            <Pool customer={customer.name} />
-            <Removal customer={customer} />
+            {(access.operator || access.role === 'support') && (
+              <>
+                <CustomerLimits customer={customer.name} />
+                <Pool customer={customer.name} />
+              </>
+            )}
+            {access.operator && <ResellerChoice customer={customer} />}
+            {sells(access) && <Removal customer={customer} />}
           </Stack>
         )}
       </Loaded>
@@ -86,6 +92,7 @@ function Usage({ customer }: { customer: Customer }) {
             [t('customers-extra-storage'), f.size(customer.extra_storage_bytes)],
             [t('customers-extra-mailboxes'), f.number(customer.extra_mailboxes)],
             [t('domains-administrator'), customer.administrator ?? t('none')],
+            Boolean(customer.reseller) && [t('resellers-reseller'), customer.reseller],
           ]}
         />
       </Stack>
@@ -93,20 +100,25 @@ function Usage({ customer }: { customer: Customer }) {
   );
 }
 
-function Removal({ customer: { name, suspended, domains } }: { customer: Customer }) {
-  const [t, navigate] = [useT(), useNavigate()];
+function Removal({ customer }: { customer: Customer }) {
+  const [t, navigate, { operator }] = [useT(), useNavigate(), useAccess()];
+  const { name, suspended, domains } = customer;
   const remove = async () => {
     const [title, body] = [t('customers-delete-title', { name }), t('customers-delete-body')];
     if (!(await confirm({ title, body, action: t('delete'), danger: true }))) return;
-    await navigate('/operator/customers');
+    await navigate('/customers');
     await call(api.DELETE('/customers/{customer}', ofCustomer(name)));
   };
   return (
     <Card tone="danger" title={t('domains-removal')} description={t('customers-removal-help')}>
       <Row>
-        <Button onPress={() => suspendCustomer(name, !suspended)}>
-          {t(suspended ? 'domains-resume' : 'domains-suspend')}
-        </Button>
+        {customer.suspension_imposed && !operator ? (
+          <p>{t('customers-suspension-imposed')}</p>
+        ) : (
+          <Button onPress={() => suspendCustomer(name, !suspended)}>
+            {t(suspended ? 'domains-resume' : 'domains-suspend')}
+          </Button>
+        )}
         {domains.used === 0 && (
           <Button variant="danger" onPress={remove}>
             {t('delete')}

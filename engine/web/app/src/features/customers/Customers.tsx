@@ -1,13 +1,15 @@
 import { api, call } from '@/api';
+import { isReseller, sells, useAccess } from '@/app';
 import { CountMeter, SizeMeter } from '@/features/domains/shared';
 import { useT } from '@/i18n';
 import { Badge, Button, DataTable, Empty, Link, Page, type Column } from '@/ui';
 import { Building2, Plus } from 'lucide-react';
 import { useState } from 'react';
+import { OwnAllowance } from './allowance';
 import { changeCustomer, CustomerDialog, pageOf, suspendCustomer, type Customer } from './shared';
 
 export default function Customers() {
-  const t = useT();
+  const [t, access] = [useT(), useAccess()];
   const [creating, setCreating] = useState(false);
   const count = (id: 'domains' | 'mailboxes', header: string): Column<Customer> => ({
     id,
@@ -19,7 +21,14 @@ export default function Customers() {
       id: 'name',
       header: t('name'),
       sortable: true,
-      cell: ({ name }) => <Link to={pageOf(name)}>{name}</Link>,
+      cell: ({ name, reseller }) => (
+        <div>
+          <Link to={pageOf(name)}>{name}</Link>
+          {reseller && !isReseller(access) && (
+            <p className="muted">{t('customers-via', { reseller })}</p>
+          )}
+        </div>
+      ),
     },
     { id: 'plan', header: t('plans-plan'), cell: (row) => row.plan || t('none') },
     count('domains', t('domains-title')),
@@ -54,13 +63,14 @@ export default function Customers() {
     each: (row: Customer) => changeCustomer(row.name, { suspended }),
     undo: (row: Customer) => changeCustomer(row.name, { suspended: row.suspended }),
   });
-  const create = (
+  const create = sells(access) && (
     <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
       {t('customers-create')}
     </Button>
   );
   return (
     <Page title={t('customers-title')} help={t('customers-help')} actions={create}>
+      {isReseller(access) && <OwnAllowance reseller={access.account} />}
       <DataTable
         id="customers"
         label={t('customers-title')}
@@ -69,9 +79,10 @@ export default function Customers() {
         rowName={(row) => row.name}
         defaultSort={{ sort: 'name', order: 'asc' }}
         load={(query) => call(api.GET('/customers', { params: { query } }))}
-        bulk={[suspension(true), suspension(false)]}
-        rowActions={({ name, suspended }) => [
+        bulk={sells(access) ? [suspension(true), suspension(false)] : undefined}
+        rowActions={({ name, suspended, suspension_imposed }) => [
           {
+            hidden: !sells(access) || (suspension_imposed && !access.operator),
             label: t(suspended ? 'domains-resume' : 'domains-suspend'),
             onAction: () => suspendCustomer(name, !suspended),
           },

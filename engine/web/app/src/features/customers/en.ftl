@@ -23,3 +23,55 @@ customers-pool-title = Source addresses
 customers-pool = Address pool
 customers-pool-help = A pool from the settings file. All mail of this customer then leaves from it, including forwards and queued mail. If empty, the pools of its domains apply.
 customers-pool-apply = Set the pool
+customers-via = Reseller: { $reseller }
+customers-suspension-imposed = Your provider has suspended this customer. Only it can end the suspension.
+customers-deleted-help = The domains of your customers that were deleted and can still be restored.
+resellers-title = Resellers
+resellers-help = A reseller creates customers within its allowance, and sees only those. It can be removed once it has no customers.
+resellers-add = Add a reseller
+resellers-empty = No resellers yet
+resellers-edit = Change the allowance
+resellers-allowance-of = Allowance of { $name }
+resellers-remove-title = Remove the reseller { $name }?
+resellers-removed = Reseller removed.
+resellers-plans = Plans that it may assign
+resellers-customers = Customers
+resellers-domains = Domains
+resellers-mailboxes = Mailboxes
+resellers-storage_bytes = Storage
+resellers-unlimited = No limit
+resellers-no-limit = { $label }: no limit
+resellers-counting = Each customer counts with all that its plan and its extras allow, even if it uses less.
+resellers-any-domain = Accept domains whose MX records do not name this server
+resellers-any-domain-help = Otherwise such a domain stays in preparation, and cannot send. A live domain gets the mail that any customer sends to it.
+resellers-own = Your allowance
+resellers-no-plans = Your provider has not given you a plan to assign yet.
+resellers-of-customer = Resale
+resellers-reseller = Reseller
+resellers-none = None: served by the provider
+resellers-assign = Assign
+resellers-take-title = Take this customer from { $name }?
+resellers-take-body = The reseller loses all access, and open invitations are revoked. Passwords that it knows stay valid until they are changed.
+support-accounts-title = Support
+support-accounts-help = Support diagnoses, answers tickets and views the settings of all customers. It cannot read mail or change settings, and the audit log shows what it opens.
+support-accounts-add = Add a support account
+support-accounts-remove-title = Remove the support account { $name }?
+support-accounts-removed = Support account removed.
+error-unknown-reseller = This reseller does not exist.
+error-fixed-role = Resellers and support have accounts of their own, whose role cannot be changed. Create another account.
+error-has-customers = The reseller still has the customer { $name }. Assign its customers to somebody else first.
+error-allowance-exceeded =
+    The allowance of { $reseller } for { $total ->
+        [customers] customers
+        [domains] domains
+        [mailboxes] mailboxes
+       *[storage] storage
+    } is { $allowed }, but this would need { $needed }.
+error-allowance-needs-limit =
+    The allowance of { $reseller } limits { $total ->
+        [domains] domains
+        [mailboxes] mailboxes
+       *[storage] storage
+    }, so the plans of its customers must too.
+error-foreign-name = The name { $name } is not available. Ask your provider.
+error-mx-elsewhere = The MX records of { $name } do not name this server. Change them, or ask your provider.

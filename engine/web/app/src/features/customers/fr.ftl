@@ -23,3 +23,55 @@ customers-pool-title = Adresses sources
 customers-pool = Groupe d’adresses
 customers-pool-help = Un groupe du fichier de configuration. Tout le courrier de ce client en partira, y compris les transferts et le courrier en attente. S’il est vide, les groupes de ses domaines s’appliquent.
 customers-pool-apply = Appliquer le groupe
+customers-via = Revendeur : { $reseller }
+customers-suspension-imposed = Votre hébergeur a suspendu ce client. Lui seul peut lever la suspension.
+customers-deleted-help = Les domaines de vos clients qui ont été supprimés et peuvent encore être restaurés.
+resellers-title = Revendeurs
+resellers-help = Un revendeur crée des clients dans la limite de sa dotation et ne voit que ceux-ci. Il peut être retiré lorsqu’il n’a plus de client.
+resellers-add = Ajouter un revendeur
+resellers-empty = Aucun revendeur pour l’instant
+resellers-edit = Modifier la dotation
+resellers-allowance-of = Dotation de { $name }
+resellers-remove-title = Retirer le revendeur { $name } ?
+resellers-removed = Revendeur retiré.
+resellers-plans = Offres qu’il peut attribuer
+resellers-customers = Clients
+resellers-domains = Domaines
+resellers-mailboxes = Boîtes aux lettres
+resellers-storage_bytes = Stockage
+resellers-unlimited = Sans limite
+resellers-no-limit = { $label } : sans limite
+resellers-counting = Chaque client compte pour tout ce que son offre et ses suppléments permettent, même s’il en utilise moins.
+resellers-any-domain = Accepter les domaines dont les enregistrements MX ne désignent pas ce serveur
+resellers-any-domain-help = Sinon, un tel domaine reste en préparation et ne peut rien envoyer. Un domaine en service reçoit le courrier que tout client lui envoie.
+resellers-own = Votre dotation
+resellers-no-plans = Votre hébergeur ne vous a pas encore donné d’offre à attribuer.
+resellers-of-customer = Revente
+resellers-reseller = Revendeur
+resellers-none = Aucun : servi par l’hébergeur
+resellers-assign = Attribuer
+resellers-take-title = Retirer ce client à { $name } ?
+resellers-take-body = Le revendeur perd tout accès et les invitations en cours sont révoquées. Les mots de passe qu’il connaît restent valables jusqu’à leur changement.
+support-accounts-title = Assistance
+support-accounts-help = L’assistance établit des diagnostics, répond aux tickets et consulte les réglages de tous les clients. Elle ne peut ni lire le courrier ni modifier les réglages, et le journal d’audit indique ce qu’elle consulte.
+support-accounts-add = Ajouter un compte d’assistance
+support-accounts-remove-title = Retirer le compte d’assistance { $name } ?
+support-accounts-removed = Compte d’assistance retiré.
+error-unknown-reseller = Ce revendeur n’existe pas.
+error-fixed-role = Les revendeurs et l’assistance ont leurs propres comptes, dont le rôle ne peut pas changer. Créez un autre compte.
+error-has-customers = Le revendeur a encore le client { $name }. Attribuez d’abord ses clients à quelqu’un d’autre.
+error-allowance-exceeded =
+    La dotation de { $reseller } en { $total ->
+        [customers] clients
+        [domains] domaines
+        [mailboxes] boîtes aux lettres
+       *[storage] stockage
+    } est de { $allowed }, mais il en faudrait { $needed }.
+error-allowance-needs-limit =
+    La dotation de { $reseller } limite { $total ->
+        [domains] les domaines
+        [mailboxes] les boîtes aux lettres
+       *[storage] le stockage
+    } : les offres de ses clients doivent en faire autant.
+error-foreign-name = Le nom { $name } n’est pas disponible. Adressez-vous à votre hébergeur.
+error-mx-elsewhere = Les enregistrements MX de { $name } ne désignent pas ce serveur. Modifiez-les ou adressez-vous à votre hébergeur.

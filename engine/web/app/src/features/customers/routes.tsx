@@ -1,19 +1,27 @@
-import { isOperator, type Screen } from '@/app';
-import { Building2 } from 'lucide-react';
+import { administersCustomer, isReseller, soleCustomer, type Screen } from '@/app';
+import { Building2, Trash2 } from 'lucide-react';
 
 export default [
   {
-    path: '/operator/customers',
+    path: '/customers',
     title: 'customers-title',
     load: () => import('./Customers'),
-    allow: isOperator,
-    nav: { icon: Building2, order: 19 },
+    allow: administersCustomer,
+    nav: { icon: Building2, group: 'overview', order: 19, show: (access) => !soleCustomer(access) },
   },
   {
-    path: '/operator/customers/$customer',
-    title: 'customers-customer',
+    path: '/customers/$customer',
+    title: 'domains-overview',
     crumb: ({ customer }) => customer ?? '',
     load: () => import('./Customer'),
-    allow: isOperator,
+    allow: administersCustomer,
+    nav: { icon: Building2, group: 'overview', order: 0 },
+  },
+  {
+    path: '/deleted-domains',
+    title: 'customers-deleted',
+    load: () => import('./Deleted'),
+    allow: isReseller,
+    nav: { icon: Trash2, group: 'overview', order: 300 },
   },
 ] satisfies Screen[];

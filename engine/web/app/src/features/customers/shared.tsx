@@ -19,7 +19,7 @@ import {
 export type Customer = Schemas['Customer'];
 
 export const ofCustomer = (customer: string) => ({ params: { path: { customer } } });
-export const pageOf = (name: string) => path`/operator/customers/${name}`;
+export const pageOf = (name: string) => path`/customers/${name}`;
 
 export const changeCustomer = (name: string, body: Schemas['CustomerUpdate']) =>
   call(api.PATCH('/customers/{customer}', { ...ofCustomer(name), body }));
@@ -47,6 +47,7 @@ export function CustomerDialog({
       extra_storage_bytes: customer?.extra_storage_bytes || null,
       extra_mailboxes: customer?.extra_mailboxes || null,
     },
+    fields: { 'allowance-exceeded': 'plan', 'allowance-needs-limit': 'plan' },
     submit: async (values) => {
       const body = {
         name: values.name.trim(),

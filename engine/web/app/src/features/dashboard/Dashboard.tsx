@@ -1,45 +1,38 @@
-import { useGet } from '@/api';
+import { useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
-import { Alert, Button, Card, Grid, Loaded, Page, Stack, Stat } from '@/ui';
+import { Alert, Grid, Loaded, Page, Stat } from '@/ui';
 import { LoadCharts, MailCharts } from './charts';
-import { findings, type Facts } from './findings';
+import { Checks, hasFailed, type Check } from './checks';
 
 const LIVE = { refetchInterval: 30000 };
 
-function Health({ facts, complete }: { facts: Facts; complete: boolean }) {
+function Health({ checks }: { checks: Check[] }) {
   const t = useT();
-  const found = findings(facts);
+  const found = checks.filter(hasFailed);
   const count = found.length;
-  if (count === 0 && !complete) return <Alert title={t('dashboard-incomplete')} />;
-  if (count === 0)
-    return (
-      <Alert
-        tone="success"
-        title={t('dashboard-healthy', { count: facts.cluster?.nodes.length || 1 })}
-      />
-    );
   return (
-    <Card title={t(found[0].urgent ? 'dashboard-urgent' : 'dashboard-attention', { count })}>
-      <Stack gap="s">
-        {found.map(({ id, values, urgent, to }) => (
-          <Alert
-            key={id}
-            tone={urgent ? 'danger' : 'warning'}
-            action={
-              <Button small to={to}>
-                {t('dashboard-look')}
-              </Button>
-            }
-          >
-            {t(`dashboard-finding-${id}`, values)}
-          </Alert>
-        ))}
-      </Stack>
-    </Card>
+    <>
+      {found.some(({ severity }) => severity === 'critical') ? (
+        <Alert tone="danger" title={t('dashboard-urgent', { count })} />
+      ) : count > 0 ? (
+        <Alert tone="warning" title={t('dashboard-attention', { count })} />
+      ) : checks.some(({ status }) => status === 'unknown') ? (
+        <Alert title={t('dashboard-incomplete')} />
+      ) : (
+        <Alert tone="success" title={t('dashboard-healthy')} />
+      )}
+      <Checks checks={checks} />
+    </>
   );
 }
 
-function Figures({ status, activity }: Facts) {
+function Figures({
+  status,
+  activity,
+}: {
+  status: Schemas['NodeStatus'];
+  activity?: Schemas['ClusterActivity'];
+}) {
   const [t, f] = [useT(), useFormat()];
   const sessions = activity?.nodes.reduce((sum, node) => sum + node.sessions, 0);
   const disks = activity?.nodes.flatMap(({ disk }) => disk ?? []) ?? [];
@@ -76,28 +69,13 @@ function Figures({ status, activity }: Facts) {
 export default function Dashboard() {
   const t = useT();
   const status = useGet('/status', {}, LIVE);
-  const cluster = useGet('/cluster', {}, LIVE);
+  const checks = useGet('/status/checks', {}, LIVE);
   const activity = useGet('/cluster/activity', {}, LIVE);
-  const queue = useGet('/queue/summary', {}, LIVE);
-  // Those in trouble come first in this order.
-  const certificates = useGet('/certificates', { params: { query: { sort: 'state' } } }, LIVE);
-  const complete = [cluster, activity, queue, certificates].every((query) => query.isSuccess);
-  const others = {
-    cluster: cluster.data,
-    activity: activity.data,
-    queue: queue.data,
-    certificates: certificates.data?.items,
-  };
   return (
     <Page title={t('dashboard-title')} help={t('dashboard-help')}>
-      <Loaded query={status}>
-        {(data) => (
-          <>
-            <Health facts={{ status: data, ...others }} complete={complete} />
-            <Figures status={data} {...others} />
-          </>
-        )}
-      </Loaded>
+      {/* An earlier result must not vouch for a server that no longer answers. */}
+      <Loaded query={checks}>{({ items }) => !checks.error && <Health checks={items} />}</Loaded>
+      <Loaded query={status}>{(data) => <Figures status={data} activity={activity.data} />}</Loaded>
       <MailCharts />
       <Loaded query={activity}>{(data) => <LoadCharts activity={data} />}</Loaded>
     </Page>

@@ -1,10 +1,5 @@
 dashboard-title = Tableau de bord
 dashboard-help = L’état et la charge de l’ensemble du serveur. Les graphiques sur 24 heures commencent au dernier démarrage des nœuds.
-dashboard-healthy = { $count ->
-    [one] Tout va bien : le serveur accepte le courrier et rien ne demande votre attention.
-   *[other] Tout va bien : les { $count } nœuds fonctionnent et rien ne demande votre attention.
-}
-dashboard-incomplete = Le serveur accepte le courrier. Certaines vérifications n’ont pas encore répondu.
 dashboard-attention = { $count ->
     [one] Le serveur accepte le courrier, mais un point demande votre attention.
    *[other] Le serveur accepte le courrier, mais { $count } points demandent votre attention.
@@ -12,45 +7,6 @@ dashboard-attention = { $count ->
 dashboard-urgent = { $count ->
     [one] Le service est perturbé : un point demande votre attention immédiate.
    *[other] Le service est perturbé : { $count } points demandent votre attention immédiate.
-}
-dashboard-look = Examiner
-dashboard-finding-deferring = Ce nœud diffère le courrier entrant. Les expéditeurs réessaieront plus tard.
-dashboard-finding-leaderless = Aucun leader pour { $names }. Rétablissez assez de nœuds pour atteindre le quorum.
-dashboard-finding-stalled = Une réplique est bloquée sur une commande en échec : { $names }.
-dashboard-finding-set-aside = { $count ->
-    [one] La commande { $names } a échoué et a été mise de côté.
-   *[other] Les commandes { $names } ont échoué et ont été mises de côté.
-}
-dashboard-finding-store = { $count ->
-    [one] Le nœud { $names } ne peut pas écrire ses données.
-   *[other] Les nœuds { $names } ne peuvent pas écrire leurs données.
-}
-dashboard-finding-disk-full = { $count ->
-    [one] Le disque du nœud { $names } est plein. Libérez de l’espace.
-   *[other] Les disques des nœuds { $names } sont pleins. Libérez de l’espace.
-}
-dashboard-finding-disk-low = { $count ->
-    [one] Il reste moins d’un dixième d’espace libre sur le nœud { $names }.
-   *[other] Il reste moins d’un dixième d’espace libre sur les nœuds { $names }.
-}
-dashboard-finding-unreachable = { $count ->
-    [one] Le nœud { $names } est arrêté.
-   *[other] Les nœuds { $names } sont arrêtés.
-}
-dashboard-finding-versions = Les nœuds exécutent des versions différentes : { $names }. Terminez la mise à jour.
-dashboard-finding-stuck = Du courrier pour { $names } attend depuis plus de quatre heures.
-dashboard-finding-held = { $count ->
-    [one] Les envois d’un compte sont bloqués.
-   *[other] Les envois de { $count } comptes sont bloqués.
-}
-dashboard-finding-expired = { $count ->
-    [one] Le certificat de { $names } a expiré.
-   *[other] Les certificats de { $names } ont expiré.
-}
-dashboard-finding-renewal = Aucun certificat n’a pu être obtenu ou renouvelé pour { $names }.
-dashboard-finding-expiring = { $count ->
-    [one] Le certificat de { $names } expire dans moins de deux semaines.
-   *[other] Les certificats de { $names } expirent dans moins de deux semaines.
 }
 dashboard-accounts = Comptes
 dashboard-domains = { $count ->
@@ -75,3 +31,163 @@ dashboard-series-rejected = Rejetés
 dashboard-series-queue = Messages
 dashboard-series-sessions = Sessions
 dashboard-series-disk = Utilisé sur tous les nœuds
+dashboard-healthy = Tout va bien : le serveur accepte le courrier et rien ne demande votre attention.
+dashboard-incomplete = Le serveur accepte le courrier, mais certaines vérifications n’ont pas encore pu être faites.
+
+health-look = Examiner
+health-set-up = Configurer
+health-checklist = Étapes de la mise en service
+health-checklist-done = Étapes terminées : { $done } sur { $total }.
+health-passed = { $count ->
+    [one] { $count } vérification a réussi.
+   *[other] { $count } vérifications ont réussi.
+}
+health-unknown = { $count ->
+    [one] Une n’a pas encore pu être faite.
+   *[other] { $count } n’ont pas encore pu être faites.
+}
+health-is-passed = fait
+health-is-failed = à faire
+health-is-unknown = non vérifié
+health-mail-accepted = Le courrier entrant est accepté.
+health-mail-accepted-failed = { $count ->
+    [one] Le nœud { $names } diffère le courrier entrant. Les expéditeurs réessaieront plus tard.
+   *[other] Les nœuds { $names } diffèrent le courrier entrant. Les expéditeurs réessaieront plus tard.
+}
+health-leaders = Chaque groupe Raft a un leader.
+health-leaders-failed = Aucun leader pour { $names }. Rétablissez assez de nœuds pour atteindre le quorum.
+health-replicas = Aucune réplique n’est bloquée.
+health-replicas-failed = Une réplique est bloquée sur une commande en échec : { $names }.
+health-commands = Aucune commande n’a été mise de côté.
+health-commands-failed = { $count ->
+    [one] La commande { $names } a échoué et a été mise de côté.
+   *[other] Les commandes { $names } ont échoué et ont été mises de côté.
+}
+health-stores = Chaque nœud peut écrire ses données.
+health-stores-failed = { $count ->
+    [one] Le nœud { $names } ne peut pas écrire ses données.
+   *[other] Les nœuds { $names } ne peuvent pas écrire leurs données.
+}
+health-disk-reserve = Aucun disque n’est plein.
+health-disk-reserve-failed = { $count ->
+    [one] Le disque du nœud { $names } est plein. Libérez de l’espace.
+   *[other] Les disques des nœuds { $names } sont pleins. Libérez de l’espace.
+}
+health-disk-space = Au moins un dixième de chaque disque est libre.
+health-disk-space-failed = { $count ->
+    [one] Il reste moins d’un dixième d’espace libre sur le nœud { $names }.
+   *[other] Il reste moins d’un dixième d’espace libre sur les nœuds { $names }.
+}
+health-nodes = Tous les nœuds répondent.
+health-nodes-failed = { $count ->
+    [one] Le nœud { $names } est arrêté.
+   *[other] Les nœuds { $names } sont arrêtés.
+}
+health-versions = Tous les nœuds exécutent la même version.
+health-versions-failed = Les nœuds exécutent des versions différentes : { $names }. Terminez la mise à jour.
+health-queue = Aucun courrier n’attend depuis quatre heures.
+health-queue-failed = Du courrier pour { $names } attend depuis plus de quatre heures.
+health-senders = Aucun expéditeur n’est bloqué.
+health-senders-failed = { $count ->
+    [one] Les envois d’un compte sont bloqués.
+   *[other] Les envois de { $count } comptes sont bloqués.
+}
+health-certificate-installed = Le serveur a un certificat à son nom.
+health-certificate-installed-step = Installer un certificat
+health-certificate-installed-failed = { $names } n’a qu’un certificat autosigné, ou établi pour un autre nom. Les logiciels de messagerie et les navigateurs afficheront une alerte.
+health-certificates-valid = Aucun certificat n’a expiré.
+health-certificates-valid-failed = { $count ->
+    [one] Le certificat de { $names } a expiré.
+   *[other] Les certificats de { $names } ont expiré.
+}
+health-certificates-renewed = Aucune demande de certificat n’a échoué.
+health-certificates-renewed-failed = Aucun certificat n’a pu être obtenu ou renouvelé pour { $names }.
+health-certificates-lasting = Aucun certificat n’est bientôt à remplacer à la main.
+health-certificates-lasting-failed = { $count ->
+    [one] Le certificat de { $names } expire dans moins de deux semaines.
+   *[other] Les certificats de { $names } expirent dans moins de deux semaines.
+}
+health-domain-created = Un domaine existe.
+health-domain-created-step = Créer un domaine
+health-domain-created-failed = Créez le premier domaine pour recevoir du courrier.
+health-host-names = Les noms du serveur figurent dans le DNS.
+health-host-names-step = Publier les noms du serveur dans le DNS
+health-host-names-failed = L’adresse ou le DNS inverse d’un nom du serveur est absent ou incorrect. C’est l’opérateur qui publie ces enregistrements.
+health-domains-dns = Tous les domaines ont leurs enregistrements DNS.
+health-domains-dns-step = Publier les enregistrements DNS des domaines
+health-domains-dns-failed = { $count ->
+    [one] Un enregistrement MX, SPF, DKIM ou DMARC de { $names } est absent ou incorrect.
+   *[other] { $count } domaines ont un enregistrement MX, SPF, DKIM ou DMARC absent ou incorrect : { $names }
+}
+health-backup-configured = Les sauvegardes sont configurées.
+health-backup-configured-step = Configurer les sauvegardes
+health-backup-configured-failed = Aucune sauvegarde n’est faite. Renseignez backup.repository dans le fichier de configuration.
+health-backup-readable = Le dépôt des sauvegardes est lisible.
+health-backup-readable-failed = Le dépôt des sauvegardes est illisible.
+health-backup-succeeded = Aucune sauvegarde n’est en échec.
+health-backup-succeeded-failed = La dernière sauvegarde a échoué.
+health-backup-recent = Une sauvegarde récente existe.
+health-backup-recent-step = Faire la première sauvegarde
+health-backup-recent-failed = Aucune sauvegarde n’a été faite depuis 36 heures.
+health-backup-intact = Aucun dommage n’a été trouvé dans la dernière sauvegarde.
+health-backup-intact-failed = La dernière sauvegarde est endommagée. Faites-en une autre.
+health-scanner-configured = Un antivirus est configuré.
+health-scanner-configured-step = Configurer un antivirus
+health-scanner-configured-failed = { $count ->
+    [one] Aucun antivirus n’est configuré sur le nœud { $names }. Renseignez filter.antivirus dans son fichier de configuration.
+   *[other] Aucun antivirus n’est configuré sur les nœuds { $names }. Renseignez filter.antivirus dans leurs fichiers de configuration.
+}
+health-scanner-responding = L’antivirus répond.
+health-scanner-responding-failed = { $count ->
+    [one] L’antivirus du nœud { $names } ne répond pas. Vérifiez que clamd fonctionne.
+   *[other] Les antivirus des nœuds { $names } ne répondent pas. Vérifiez que clamd fonctionne.
+}
+health-jobs = Aucune tâche de fond n’est en échec.
+health-jobs-failed = { $count ->
+    [one] La tâche de fond { $names } est en échec.
+   *[other] Les tâches de fond { $names } sont en échec.
+}
+health-tickets = Aucun ticket n’attend l’hébergeur.
+health-tickets-failed = { $count ->
+    [one] Le ticket { $names } attend votre réponse.
+   *[other] { $count } tickets attendent votre réponse.
+}
+health-domain-storage = Le stockage de l’offre n’est pas épuisé.
+health-domain-storage-failed = Le stockage est épuisé et le courrier entrant est différé. Supprimez du courrier ou demandez une offre supérieure.
+health-domain-quotas = Aucune boîte n’est presque pleine.
+health-domain-quotas-failed = { $count ->
+    [one] Une boîte est presque pleine. Augmentez son quota ou demandez à son titulaire de faire du tri.
+   *[other] { $count } boîtes sont presque pleines. Augmentez leurs quotas ou demandez à leurs titulaires de faire du tri.
+}
+health-domain-destinations = Aucun alias ni transfert n’a de destination injoignable.
+health-domain-destinations-failed = Une destination de { $names } est supprimée ou n’accepte pas de courrier.
+health-domain-queue = Aucun courrier n’attend depuis une heure.
+health-domain-queue-failed = { $count ->
+    [one] Un message attend depuis plus d’une heure. Le journal des messages en donne la raison.
+   *[other] { $count } messages attendent depuis plus d’une heure. Le journal des messages en donne les raisons.
+}
+health-domain-mx = L’enregistrement MX mène à ce serveur.
+health-domain-mx-step = Diriger le courrier vers ce serveur
+health-domain-mx-failed = L’enregistrement MX est absent ou incorrect : le courrier risque de ne pas arriver.
+health-domain-spf = L’enregistrement SPF autorise ce serveur à envoyer.
+health-domain-spf-step = Autoriser ce serveur à envoyer
+health-domain-spf-failed = L’enregistrement SPF est absent ou incorrect : vos messages risquent d’être pris pour du spam.
+health-domain-dkim = La clé DKIM est publiée.
+health-domain-dkim-step = Publier la clé DKIM
+health-domain-dkim-failed = L’enregistrement DKIM est absent ou incorrect : personne ne peut vérifier vos messages.
+health-domain-dmarc = Une politique DMARC est publiée.
+health-domain-dmarc-step = Publier une politique DMARC
+health-domain-dmarc-failed = L’enregistrement DMARC est absent ou incorrect : les grands fournisseurs risquent de refuser vos messages.
+health-domain-records = Aucun autre enregistrement DNS n’est incorrect.
+health-domain-records-failed = Absent ou incorrect dans le DNS : { $names }.
+health-webhooks = Aucun webhook n’est en échec.
+health-webhooks-failed = { $count ->
+    [one] Un webhook ne remet pas ses événements.
+   *[other] { $count } webhooks ne remettent pas leurs événements.
+}
+health-sign-on = Le fournisseur d’identité répond.
+health-sign-on-failed = Le fournisseur d’identité ne répond pas, et l’authentification unique échoue.
+health-customer-sign-on = Les fournisseurs d’identité des clients répondent.
+health-customer-sign-on-failed = L’authentification unique échoue pour { $names }, car le fournisseur d’identité ne répond pas.
+health-ldap = Aucune synchronisation LDAP n’est en échec.
+health-ldap-failed = La dernière synchronisation LDAP de { $names } a échoué ou attend une confirmation.

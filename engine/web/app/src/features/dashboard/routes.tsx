@@ -1,5 +1,5 @@
 import { isOperator, type Screen } from '@/app';
-import { Gauge } from 'lucide-react';
+import { Gauge, Timer } from 'lucide-react';
 
 export default [
   {
@@ -8,6 +8,13 @@ export default [
     load: () => import('./Dashboard'),
     allow: isOperator,
     light: true,
-    nav: { icon: Gauge, order: 10 },
+    nav: { icon: Gauge, group: 'overview', order: 5 },
+  },
+  {
+    path: '/operator/jobs',
+    title: 'jobs-title',
+    load: () => import('./Jobs'),
+    allow: isOperator,
+    nav: { icon: Timer, group: 'server', order: 31, entry: 'cluster-title' },
   },
 ] satisfies Screen[];

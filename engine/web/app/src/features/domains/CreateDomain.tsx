@@ -6,7 +6,7 @@ import {
   onboardingInitial,
   OnboardingOutcome,
 } from '@/features/creds/Onboarding';
-import { useT } from '@/i18n';
+import { useLanguage, useT } from '@/i18n';
 import {
   Button,
   Copyable,
@@ -22,6 +22,7 @@ import {
   useForm,
 } from '@/ui';
 import { useState } from 'react';
+import { LanguageField } from './LanguageField';
 import { usePlanOptions } from './shared';
 
 /** Adds a domain to `customer`, or else to a new customer. */
@@ -33,7 +34,7 @@ export function CreateDomain({
   onClose: () => void;
 }) {
   const needsAdministrator = !customer?.administrator;
-  const t = useT();
+  const [t, pageLanguage] = [useT(), useLanguage()];
   const plans = usePlanOptions();
   const [created, setCreated] = useState<Schemas['CreatedDomain']>();
   const form = useForm({
@@ -45,16 +46,20 @@ export function CreateDomain({
       local: 'admin',
       real_name: '',
       ...onboardingInitial,
+      language: pageLanguage as typeof onboardingInitial.language,
     },
     fields: {
       'name-taken': 'name',
       'invalid-domain': 'name',
+      'foreign-name': 'name',
+      'allowance-exceeded': 'plan',
+      'allowance-needs-limit': 'plan',
       'prefix-taken': 'prefix',
       'invalid-prefix': 'prefix',
       'plan-limit': customer ? 'name' : 'plan',
     },
     submit: (values) => {
-      const { password, onboarding } = onboardingBody(values);
+      const { password, onboarding } = onboardingBody({ ...values, language: '' });
       const new_administrator = {
         local: values.local.trim(),
         real_name: values.real_name,
@@ -66,6 +71,7 @@ export function CreateDomain({
         customer: customer?.name,
         state: values.state,
         prefix: values.prefix.trim() || null,
+        language: values.language || null,
         ...(needsAdministrator ? { new_administrator, onboarding } : {}),
       };
       return call(api.POST('/domains', { body }));
@@ -130,6 +136,7 @@ export function CreateDomain({
             required
           />
         )}
+        <LanguageField {...form.field('language')} />
         <TextField
           {...form.field('prefix')}
           label={t('domains-prefix')}
@@ -146,7 +153,7 @@ export function CreateDomain({
               autoComplete="off"
             />
             <TextField {...form.field('real_name')} label={t('name')} autoComplete="off" />
-            <OnboardingFields form={form} />
+            <OnboardingFields form={form} withDomain />
           </Fieldset>
         )}
       </Form>

@@ -1,27 +1,12 @@
-import { api, ApiError, call, useGet, type Schemas } from '@/api';
-import { administers, path, useAccess, useNavigate, useSearchParam } from '@/app';
+import { api, ApiError, call, type Schemas } from '@/api';
+import { administers, path, sells, useAccess, useNavigate } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import {
-  Badge,
-  Button,
-  Card,
-  DataTable,
-  Empty,
-  Grid,
-  Link,
-  Loaded,
-  Muted,
-  Page,
-  Row,
-  Stack,
-  TextField,
-  type Column,
-} from '@/ui';
+import { Badge, Button, DataTable, Empty, Link, Page, type Column } from '@/ui';
 import { Globe, Plus } from 'lucide-react';
-import { useEffect, useState } from 'react';
+import { useState } from 'react';
 import { changeDomain, deleteDomain, suspendDomain } from './actions';
 import { CreateDomain } from './CreateDomain';
-import { CountMeter, hasDnsFault, SizeMeter, usePlanOptions, useWarnings } from './shared';
+import { CountMeter, SizeMeter, usePlanOptions, useWarnings } from './shared';
 import './domains.css';
 
 type Domain = Schemas['DomainOverview'];
@@ -29,9 +14,9 @@ type Domain = Schemas['DomainOverview'];
 export default function Domains() {
   const [t, f, access, navigate] = [useT(), useFormat(), useAccess(), useNavigate()];
   const [creating, setCreating] = useState(false);
-  const plans = usePlanOptions(access.operator);
-  const hidden = !access.operator;
-  const create = access.operator && (
+  const plans = usePlanOptions(sells(access));
+  const hidden = !sells(access);
+  const create = sells(access) && (
     <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
       {t('domains-create')}
     </Button>
@@ -94,7 +79,6 @@ export default function Domains() {
   });
   return (
     <Page title={t('domains-title')} help={t('domains-help')} actions={create}>
-      <Search />
       <DataTable
         id="domains"
         label={t('domains-title')}
@@ -107,9 +91,9 @@ export default function Domains() {
         defaultSort={{ sort: 'name', order: 'asc' }}
         search={t('domains-filter')}
         filters={
-          access.operator ? [{ id: 'plan', label: t('plans-plan'), options: plans }] : undefined
+          sells(access) ? [{ id: 'plan', label: t('plans-plan'), options: plans }] : undefined
         }
-        bulk={access.operator ? [suspension(true), suspension(false)] : undefined}
+        bulk={sells(access) ? [suspension(true), suspension(false)] : undefined}
         rowActions={(row) => [
           { label: t('domains-overview'), onAction: () => navigate(path`/domains/${row.name}`) },
           {
@@ -135,127 +119,31 @@ export default function Domains() {
   );
 }
 
+/** The short form of each finding. The other findings concern the DNS. */
+const BADGES: Record<string, string | undefined> = {
+  'domain-storage': 'domains-warn-storage',
+  'domain-quotas': 'domains-warn-full',
+  'domain-destinations': 'domains-warn-dead',
+  'domain-queue': 'domains-warn-stuck',
+};
+
 function State({ domain }: { domain: Domain }) {
   const t = useT();
-  const { data } = useWarnings(domain.name);
+  const checks = useWarnings(domain.name).data?.checks ?? [];
+  const found = checks.filter(({ status }) => status === 'failed');
   const badges = [
     domain.suspended && t('domains-suspended'),
     domain.state !== 'live' && t(`domains-state-${domain.state}`),
-    data?.storage_full && t('domains-warn-storage'),
-    domain.nearly_full > 0 && t('domains-warn-full', { count: domain.nearly_full }),
-    data && data.dead_destinations.length > 0 && t('domains-warn-dead'),
-    data && hasDnsFault(data) && t('domains-warn-dns'),
-    data && data.stuck_messages > 0 && t('domains-warn-stuck', { count: data.stuck_messages }),
+    ...new Set(found.map(({ code, count }) => t(BADGES[code] ?? 'domains-warn-dns', { count }))),
   ].filter((text) => typeof text === 'string');
   if (badges.length === 0) return <Badge tone="success">{t('domains-active')}</Badge>;
   return (
-    <Row>
+    <div className="row domain-state">
       {badges.map((text) => (
         <Badge key={text} tone="warning">
           {text}
         </Badge>
       ))}
-    </Row>
-  );
-}
-
-/** One search over customers, domains, accounts and aliases. */
-function Search() {
-  const [t, { operator }] = [useT(), useAccess()];
-  const [wanted, setWanted] = useSearchParam('find');
-  const [typed, setTyped] = useState(wanted);
-  useEffect(() => setTyped(wanted), [wanted]);
-  useEffect(() => {
-    const timer = setTimeout(() => typed !== wanted && setWanted(typed), 250);
-    return () => clearTimeout(timer);
-  }, [typed, wanted, setWanted]);
-  const search = wanted.trim();
-  const found = useGet(
-    '/search',
-    { params: { query: { search, limit: 8 } } },
-    { enabled: search !== '' },
-  );
-  return (
-    <Card>
-      <Stack>
-        <TextField
-          name="find"
-          type="search"
-          label={t('domains-search')}
-          placeholder={t('domains-search-example')}
-          value={typed}
-          onChange={setTyped}
-        />
-        {search && (
-          <Loaded query={found}>
-            {({ customers, domains, accounts, aliases }) => (
-              <Grid columns={operator ? 4 : 3}>
-                {operator && (
-                  <Found
-                    title={t('customers-title')}
-                    more={customers.more}
-                    links={customers.items.map((one) => [
-                      one.name,
-                      path`/operator/customers/${one.name}`,
-                      one.plan,
-                    ])}
-                  />
-                )}
-                <Found
-                  title={t('domains-title')}
-                  more={domains.more}
-                  links={domains.items.map((one) => [
-                    one.name,
-                    path`/domains/${one.name}`,
-                    one.description,
-                  ])}
-                />
-                <Found
-                  title={t('accounts-title')}
-                  more={accounts.more}
-                  links={accounts.items.map((one) => [
-                    one.addresses[0]?.address ?? one.username,
-                    one.domain
-                      ? path`/domains/${one.domain}/accounts/${one.username}`
-                      : '/operator/access',
-                    one.real_name,
-                  ])}
-                />
-                <Found
-                  title={t('aliases-title')}
-                  more={aliases.more}
-                  links={aliases.items.map((one) => [
-                    one.address,
-                    path`/domains/${one.address.split('@').at(-1) ?? ''}/aliases?search=${one.address}`,
-                    one.destinations.slice(0, 3).join(', '),
-                  ])}
-                />
-              </Grid>
-            )}
-          </Loaded>
-        )}
-      </Stack>
-    </Card>
-  );
-}
-
-function Found(props: {
-  title: string;
-  more: boolean;
-  links: [name: string, to: string, note: string][];
-}) {
-  const t = useT();
-  return (
-    <section className="found" aria-label={t('domains-found', { kind: props.title })}>
-      <strong>{props.title}</strong>
-      {props.links.map(([name, to, note]) => (
-        <div key={name}>
-          <Link to={to}>{name}</Link>
-          <p className="muted">{note}</p>
-        </div>
-      ))}
-      {props.links.length === 0 && <Muted>{t('domains-found-none')}</Muted>}
-      {props.more && <Muted>{t('domains-found-more')}</Muted>}
-    </section>
+    </div>
   );
 }

@@ -1,11 +1,10 @@
 // What a domain's users see of the server: its host names, and the language of its mail.
 
-import { api, call, useGet, type Schemas } from '@/api';
-import { LANGUAGES } from '@/features/creds/Onboarding';
+import type { Schemas } from '@/api';
 import { useT } from '@/i18n';
-import { Card, Form, Loaded, Select, TextField, useForm } from '@/ui';
+import { Card, Form, TextField, useForm } from '@/ui';
 import { changeDomain } from './actions';
-import { inDomain } from './shared';
+import { LanguageField } from './LanguageField';
 
 type Props = { domain: Schemas['Domain'] };
 
@@ -55,29 +54,18 @@ export function HostNames({ domain }: Props) {
   );
 }
 
-function LanguageForm({ name, language }: { name: string; language: string }) {
+export function MailLanguage({ domain }: Props) {
   const t = useT();
   const form = useForm({
-    initial: { language },
-    submit: async (body) => {
-      await call(api.PATCH('/domains/{domain}/sending', { ...inDomain(name), body }));
-    },
+    initial: { language: (domain.language ?? '') as Schemas['PreferredLanguage'] | '' },
+    submit: ({ language }) => changeDomain(domain.name, { language: language || null }),
     success: t('saved'),
   });
   return (
-    <Form form={form} submit={t('save')}>
-      <Select {...form.field('language')} label={t('language')} options={LANGUAGES} />
-    </Form>
-  );
-}
-
-export function MailLanguage({ domain: { name } }: Props) {
-  const t = useT();
-  return (
-    <Card title={t('support-mail')} description={t('domains-language-help')}>
-      <Loaded query={useGet('/domains/{domain}/sending', inDomain(name))}>
-        {({ language }) => <LanguageForm name={name} language={language} />}
-      </Loaded>
+    <Card title={t('support-mail')}>
+      <Form form={form} submit={t('save')}>
+        <LanguageField {...form.field('language')} />
+      </Form>
     </Card>
   );
 }

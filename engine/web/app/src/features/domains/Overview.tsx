@@ -1,17 +1,19 @@
 import { useGet, type Schemas } from '@/api';
-import { administers, mayInDomain, path, useAccess, useDomain, type Right } from '@/app';
+import {
+  administers,
+  administersCustomer,
+  mayInDomain,
+  path,
+  useAccess,
+  useDomain,
+  type Right,
+} from '@/app';
+import { Checks, type Check } from '@/features/dashboard/checks';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Details, Grid, Link, Loaded, Muted, Page, Stack } from '@/ui';
 import { AtSign, Users } from 'lucide-react';
 import { AccountAddress } from './AccountAddress';
-import {
-  CountMeter,
-  hasDnsFault,
-  inDomain,
-  SizeMeter,
-  useDomainDetails,
-  useWarnings,
-} from './shared';
+import { CountMeter, inDomain, SizeMeter, useDomainDetails, useWarnings } from './shared';
 
 export default function Overview() {
   const [t, domain, access] = [useT(), useDomain(), useAccess()];
@@ -63,66 +65,22 @@ export default function Overview() {
   );
 }
 
+/** The right that opens the page of each remedy. The other pages are for administrators. */
+const REMEDY_RIGHTS: Record<string, Right | undefined> = {
+  'domain-storage': 'accounts',
+  'domain-quotas': 'accounts',
+  'domain-destinations': 'aliases',
+  'domain-queue': 'log',
+};
+
 function Warnings({ domain, may }: { domain: string; may: (right: Right) => boolean }) {
-  const [t, f, access] = [useT(), useFormat(), useAccess()];
+  const access = useAccess();
   const { data } = useWarnings(domain);
-  if (!data) return null;
-  const show = (allowed: boolean, rest: string, label: string) =>
-    allowed && (
-      <Button small to={path`/domains/${domain}/` + rest}>
-        {t(label)}
-      </Button>
-    );
-  const records = f.list(data.dns_faults.map((purpose) => purpose.toUpperCase()));
-  return (
-    <>
-      {data.storage_full && (
-        <Alert
-          tone="danger"
-          title={t('domains-warn-storage')}
-          action={show(may('accounts'), 'accounts?sort=used&order=desc', 'domains-show-accounts')}
-        >
-          {t('domains-warn-storage-help')}
-        </Alert>
-      )}
-      {data.nearly_full > 0 && (
-        <Alert
-          tone="warning"
-          title={t('domains-warn-full', { count: data.nearly_full })}
-          action={show(may('accounts'), 'accounts?state=nearly-full', 'domains-show-accounts')}
-        >
-          {t('domains-warn-full-help')}
-        </Alert>
-      )}
-      {data.dead_destinations.length > 0 && (
-        <Alert
-          tone="warning"
-          title={t('domains-warn-dead')}
-          action={show(may('aliases'), 'aliases', 'domains-show-aliases')}
-        >
-          {t('domains-warn-dead-help', { names: f.list(data.dead_destinations) })}
-        </Alert>
-      )}
-      {hasDnsFault(data) && (
-        <Alert
-          tone="warning"
-          title={t('domains-warn-dns')}
-          action={show(administers(access, { domain }), 'dns', 'domains-show-dns')}
-        >
-          {records ? t('domains-warn-dns-help', { records }) : t('domains-warn-dns-hosts')}
-        </Alert>
-      )}
-      {data.stuck_messages > 0 && (
-        <Alert
-          tone="warning"
-          title={t('domains-warn-stuck', { count: data.stuck_messages })}
-          action={show(may('log'), 'log', 'domains-show-log')}
-        >
-          {t('domains-warn-stuck-help')}
-        </Alert>
-      )}
-    </>
-  );
+  const mayOpen = ({ code }: Check) => {
+    const right = REMEDY_RIGHTS[code];
+    return right ? may(right) : administers(access, { domain });
+  };
+  return data ? <Checks checks={data.checks} mayOpen={mayOpen} /> : null;
 }
 
 function Usage({ details }: { details: Schemas['DomainDetails'] }) {
@@ -154,7 +112,7 @@ function Usage({ details }: { details: Schemas['DomainDetails'] }) {
 
 function Facts({ domain }: { domain: Schemas['Domain'] }) {
   const [t, f] = [useT(), useFormat()];
-  const { operator } = useAccess();
+  const access = useAccess();
   const { subdomain_of: parent, customer } = domain;
   const address = (name: string) => <AccountAddress name={name} domain={domain.name} />;
   return (
@@ -163,8 +121,8 @@ function Facts({ domain }: { domain: Schemas['Domain'] }) {
         items={[
           [
             t('customers-customer'),
-            operator ? (
-              <Link key="customer" to={path`/operator/customers/${customer}`}>
+            access.role === 'support' || administersCustomer(access, { customer }) ? (
+              <Link key="customer" to={path`/customers/${customer}`}>
                 {customer}
               </Link>
             ) : (

@@ -1,5 +1,6 @@
 import { api, call, type Schemas } from '@/api';
 import { path } from '@/app';
+import { FEATURES } from '@/features/roles/features';
 import { useFormat, useT } from '@/i18n';
 import {
   Badge,
@@ -23,9 +24,11 @@ import {
 } from '@/ui';
 import { Package, Plus } from 'lucide-react';
 import { useState } from 'react';
+import { PlanRates } from './PlanRates';
 
 type Plan = Schemas['Plan'];
 const COUNTS = ['mailboxes', 'aliases', 'max_domains', 'subdomains'] as const;
+const RATES = ['account_limits', 'customer_limits'] as const;
 const labelOf = (id: string) => `plans-${id.replace('_', '-')}`;
 
 const fieldsOf = (plan?: Plan) => ({
@@ -36,6 +39,9 @@ const fieldsOf = (plan?: Plan) => ({
   subdomains: plan?.subdomains ?? null,
   max_domains: plan?.max_domains ?? null,
   overcommit: plan?.overcommit ?? false,
+  disabled_features: plan?.disabled_features ?? [],
+  account_limits: plan?.account_limits ?? ({} as Schemas['PlanRates']),
+  customer_limits: plan?.customer_limits ?? ({} as Schemas['PlanRates']),
 });
 const named = (plan: Plan) => ({ params: { path: { plan: plan.name } } });
 const remove = (plan: Plan) => call(api.DELETE('/plans/{plan}', named(plan)));
@@ -64,6 +70,12 @@ export default function Plans() {
       align: 'end',
       cell: (plan) => (plan[id] === null ? t('unlimited') : f.number(plan[id])),
     })),
+    {
+      id: 'features',
+      header: t('plans-without'),
+      cell: ({ disabled_features: all }) =>
+        all.length > 0 ? all.map((name) => t(`permission-${name}`)).join(', ') : t('none'),
+    },
     {
       id: 'domains',
       header: t('plans-used-by'),
@@ -123,6 +135,20 @@ function PlanDialog({ plan, onClose }: { plan?: Plan; onClose: () => void }) {
     success: t('saved'),
     onDone: onClose,
   });
+  const disabled = form.values.disabled_features;
+  const feature = (name: Schemas['Feature']) => (
+    <Checkbox
+      key={name}
+      label={t(`permission-${name}`)}
+      value={!disabled.includes(name)}
+      onChange={(on) =>
+        form.set(
+          'disabled_features',
+          on ? disabled.filter((one) => one !== name) : [...disabled, name],
+        )
+      }
+    />
+  );
   return (
     <Dialog title={plan?.name ?? t('plans-create')} onClose={onClose}>
       <Form form={form} submit={t(plan ? 'save' : 'create')} onCancel={onClose}>
@@ -150,6 +176,14 @@ function PlanDialog({ plan, onClose }: { plan?: Plan; onClose: () => void }) {
           label={t('plans-overcommit')}
           help={t('plans-overcommit-help')}
         />
+        <Fieldset legend={t('permissions-features')} help={t('plans-features-help')}>
+          <Grid>{FEATURES.map(feature)}</Grid>
+        </Fieldset>
+        <Fieldset legend={t('plans-rates')} help={t('plans-rates-help')}>
+          {RATES.map((id) => (
+            <PlanRates key={id} {...form.field(id)} label={t(labelOf(id))} errors={form.errors} />
+          ))}
+        </Fieldset>
       </Form>
     </Dialog>
   );

@@ -1,8 +1,9 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { useAccess, useDomain, useNavigate } from '@/app';
+import { sells, useAccess, useDomain, useNavigate } from '@/app';
 import { RenameCard } from '@/features/import/cards';
 import { useFormat, useT } from '@/i18n';
 import {
+  AddressField,
   Button,
   Card,
   Checkbox,
@@ -15,7 +16,6 @@ import {
   Stack,
   Tabs,
   TextArea,
-  TextField,
   useForm,
 } from '@/ui';
 import { changeDomain, deleteDomain, suspendDomain } from './actions';
@@ -81,8 +81,8 @@ export default function Settings() {
 }
 
 function General({ domain }: Props) {
-  const [t, f, { operator }] = [useT(), useFormat(), useAccess()];
-  const plans = usePlanOptions(operator);
+  const [t, f, setsPlan] = [useT(), useFormat(), sells(useAccess())];
+  const plans = usePlanOptions(setsPlan);
   const form = useForm({
     initial: {
       description: domain.description,
@@ -119,11 +119,10 @@ function General({ domain }: Props) {
     <Card title={domain.name} description={t('domains-created-on', { created })}>
       <Form form={form} submit={t('save')}>
         <TextArea {...form.field('description')} label={t('description')} rows={2} />
-        <TextField
+        <AddressField
           {...form.field('contact')}
           label={t('domains-contact')}
           help={t('domains-contact-help')}
-          type="email"
         />
         <SizeField
           {...form.field('default_quota_bytes')}
@@ -131,7 +130,7 @@ function General({ domain }: Props) {
           help={t('domains-default-quota-help')}
           required
         />
-        {operator && !domain.subdomain_of && (
+        {setsPlan && !domain.subdomain_of && (
           <Select
             {...form.field('plan')}
             label={t('plans-plan')}
@@ -139,8 +138,9 @@ function General({ domain }: Props) {
             options={plans}
           />
         )}
-        <TextField
+        <AddressField
           {...form.field('administrator')}
+          offer="accounts"
           label={t('domains-administrator')}
           help={t('domains-administrator-change')}
           required
@@ -157,8 +157,8 @@ function General({ domain }: Props) {
 
 /** An administrator deletes a subdomain from the settings of its parent. */
 function Removal({ domain: { name, suspended, suspended_with } }: Props) {
-  const [t, navigate, { operator }] = [useT(), useNavigate(), useAccess()];
-  if (!operator) return null;
+  const [t, navigate, access] = [useT(), useNavigate(), useAccess()];
+  if (!sells(access)) return null;
   return (
     <Card tone="danger" title={t('domains-removal')} description={t('domains-suspended-help')}>
       <Row>

@@ -12,11 +12,6 @@ domains-quota-is = { $size } per account
 domains-administrator = Administrator
 domains-administrator-help = This account manages the domain and receives the mail for postmaster and abuse.
 domains-filter = Filter the domains
-domains-search = Find a domain, an account or an alias
-domains-search-example = A name, an address or a part of one
-domains-found = Found: { $kind }
-domains-found-none = Nothing found.
-domains-found-more = There are more. Type further letters.
 domains-empty = No domains yet
 domains-empty-help = Create a domain to start receiving mail.
 domains-active = Active
@@ -37,16 +32,12 @@ domains-warn-full = { $count ->
     [one] { $count } mailbox nearly full
    *[other] { $count } mailboxes nearly full
 }
-domains-warn-full-help = A full mailbox receives no mail. Raise its quota, or ask its owner to delete mail.
 domains-warn-dns = Check the DNS
-domains-warn-dns-help = Missing or wrong: { $records }. Mail may not arrive, or be taken for spam.
 domains-warn-stuck = { $count ->
     [one] { $count } message stuck
    *[other] { $count } messages stuck
 }
-domains-warn-stuck-help = Delivery has been pending for more than an hour. The message log gives the reason.
 domains-warn-dead = Dead destinations
-domains-warn-dead-help = A destination of { $names } is deleted or accepts no mail.
 domains-show-dns = Show the DNS records
 plans-help = A plan limits all domains of a customer together. A plan in use cannot be deleted.
 plans-plan = Plan
@@ -87,3 +78,70 @@ domains-state-live = Live
 domains-state-preparing-help = Accounts can be set up and filled. Mail follows the MX records, and is not accepted here.
 domains-state-migrating-help = The old server remains responsible for the accounts that have not moved, and for unknown recipients.
 domains-state-live-help = Mail for the accounts of this domain is delivered here.
+domains-language-of-mail = For invitations, warnings and delivery reports, unless an account chooses its own.
+domains-language-default = As the parent domain or the server
+error-plan-limit =
+    { $case ->
+        [unlimited] The plan allows { $allowed_gib } GB of storage, so no quota can be unlimited.
+        [excess] { plan-error-holder } has { plan-error-used }; the plan allows { plan-error-allowed }.
+       *[growth] The plan allows { plan-error-limit }; this needs { plan-error-needed }. Free some, or ask for a larger plan.
+    }
+plan-error-holder =
+    { $limit ->
+        [domains] The customer
+       *[other] { $domains ->
+            [1] The domain
+           *[other] The customer
+        }
+    }
+plan-error-used =
+    { $limit ->
+        [storage] quotas of { $needed_gib } GB in total
+        [domains] { $needed } { $needed ->
+            [one] domain
+           *[other] domains
+        }
+        [subdomains] { $needed } { $needed ->
+            [one] subdomain
+           *[other] subdomains
+        }
+        [aliases] { $needed } { $needed ->
+            [one] alias
+           *[other] aliases
+        }
+       *[mailboxes] { $needed } { $needed ->
+            [one] mailbox
+           *[other] mailboxes
+        }
+    }
+plan-error-limit =
+    { $limit ->
+        [storage] { $allowed_gib } GB of storage
+        [domains] { $allowed } { $allowed ->
+            [one] domain
+           *[other] domains
+        }
+        [subdomains] { $allowed } { $allowed ->
+            [one] subdomain
+           *[other] subdomains
+        }
+        [aliases] { $allowed } { $allowed ->
+            [one] alias
+           *[other] aliases
+        }
+       *[mailboxes] { $allowed } { $allowed ->
+            [one] mailbox
+           *[other] mailboxes
+        }
+    }
+plan-error-allowed =
+    { $limit ->
+        [storage] { $allowed_gib } GB
+       *[other] { $allowed }
+    }
+plan-error-needed =
+    { $limit ->
+        [storage] { $needed_gib } GB
+       *[other] { $needed }
+    }
+error-address-pattern = An address is not a pattern: “{ $name }” would match only itself. Use subaddresses such as shop+anything@, or the catch-all.

@@ -12,11 +12,6 @@ domains-quota-is = { $size } par compte
 domains-administrator = Administrateur
 domains-administrator-help = Ce compte gère le domaine et reçoit le courrier de postmaster et d’abuse.
 domains-filter = Filtrer les domaines
-domains-search = Trouver un domaine, un compte ou un alias
-domains-search-example = Un nom, une adresse ou un fragment
-domains-found = Résultats : { $kind }
-domains-found-none = Aucun résultat.
-domains-found-more = Il y en a d’autres. Précisez la recherche.
 domains-empty = Aucun domaine pour l’instant
 domains-empty-help = Créez un domaine pour commencer à recevoir du courrier.
 domains-active = Actif
@@ -37,16 +32,12 @@ domains-warn-full = { $count ->
     [one] { $count } boîte presque pleine
    *[other] { $count } boîtes presque pleines
 }
-domains-warn-full-help = Une boîte pleine ne reçoit plus de courrier. Augmentez son quota ou demandez à son titulaire de faire du tri.
 domains-warn-dns = DNS à corriger
-domains-warn-dns-help = Absent ou incorrect : { $records }. Le courrier risque de ne pas arriver ou d’être pris pour du spam.
 domains-warn-stuck = { $count ->
     [one] { $count } message bloqué
    *[other] { $count } messages bloqués
 }
-domains-warn-stuck-help = La remise est en attente depuis plus d’une heure. Le journal des messages en donne la raison.
 domains-warn-dead = Destinations injoignables
-domains-warn-dead-help = Une destination de { $names } est supprimée ou n’accepte pas de courrier.
 domains-show-dns = Voir les enregistrements DNS
 plans-help = Une offre limite l’ensemble des domaines d’un client. Une offre utilisée ne peut pas être supprimée.
 plans-plan = Offre
@@ -87,3 +78,64 @@ domains-state-live = En service
 domains-state-preparing-help = Les comptes peuvent être créés et remplis. Le courrier suit les enregistrements MX et n’est pas accepté ici.
 domains-state-migrating-help = L’ancien serveur reste responsable des comptes non transférés et des destinataires inconnus.
 domains-state-live-help = Le courrier des comptes de ce domaine est distribué ici.
+domains-language-of-mail = Pour les invitations, avertissements et rapports de remise, sauf si un compte choisit la sienne.
+domains-language-default = Celle du domaine parent ou du serveur
+error-plan-limit =
+    { $case ->
+        [unlimited] L’offre autorise { $allowed_gib } Go de stockage : aucun quota ne peut être illimité.
+        [excess] { plan-error-holder } a { plan-error-used } ; l’offre en autorise { plan-error-allowed }.
+       *[growth] L’offre autorise { plan-error-limit } ; il en faudrait { plan-error-needed }. Libérez-en ou demandez une offre supérieure.
+    }
+plan-error-holder =
+    { $limit ->
+        [domains] Le client
+       *[other] { $domains ->
+            [1] Le domaine
+           *[other] Le client
+        }
+    }
+plan-error-used =
+    { $limit ->
+        [storage] { $needed_gib } Go de quotas
+        [domains] { $needed } { $needed ->
+            [one] domaine
+           *[other] domaines
+        }
+        [subdomains] { $needed } { $needed ->
+            [one] sous-domaine
+           *[other] sous-domaines
+        }
+        [aliases] { $needed } alias
+       *[mailboxes] { $needed } { $needed ->
+            [one] boîte aux lettres
+           *[other] boîtes aux lettres
+        }
+    }
+plan-error-limit =
+    { $limit ->
+        [storage] { $allowed_gib } Go de stockage
+        [domains] { $allowed } { $allowed ->
+            [one] domaine
+           *[other] domaines
+        }
+        [subdomains] { $allowed } { $allowed ->
+            [one] sous-domaine
+           *[other] sous-domaines
+        }
+        [aliases] { $allowed } alias
+       *[mailboxes] { $allowed } { $allowed ->
+            [one] boîte aux lettres
+           *[other] boîtes aux lettres
+        }
+    }
+plan-error-allowed =
+    { $limit ->
+        [storage] { $allowed_gib } Go
+       *[other] { $allowed }
+    }
+plan-error-needed =
+    { $limit ->
+        [storage] { $needed_gib } Go
+       *[other] { $needed }
+    }
+error-address-pattern = Une adresse n’est pas un motif : « { $name } » ne correspondrait qu’à elle-même. Utilisez des sous-adresses comme boutique+mot@, ou l’adresse attrape-tout.

@@ -19,10 +19,7 @@ domains-plan-is = Plan “{ $plan }”
 domains-plan-shared = All domains of the customer share these limits. Its administrator does not count as a mailbox.
 domains-storage-used = Storage in use
 domains-storage-promised = Sum of the quotas
-domains-warn-dns-hosts = The records of the server’s own names are faulty. Tell the operator.
-domains-show-aliases = Show the aliases
 domains-show-accounts = Show the accounts
-domains-show-log = Open the log
 domains-aliases = Domain aliases
 domains-aliases-help = Every address of { $domain } also works with these names.
 domains-aliases-none = This domain has no other name.
@@ -88,8 +85,28 @@ domains-host-smtp = Host name for sending (SMTP)
 domains-host-webmail = Host name for these pages
 domains-host-works = { $name } is in use.
 domains-host-waits = { $name } is not in use yet. It must lead to this server and have a certificate.
-domains-language-help = The language of invitations, warnings and delivery reports for accounts that have chosen none.
 dns-purpose-mail-host = Mail host
 dns-purpose-mail-host-help = Leads mail apps to this server under the domain’s own name.
 dns-purpose-manager = Manager
 dns-purpose-manager-help = Leads to these pages under the domain’s own name.
+plans-without = Features left out
+plans-features-help = No domain or account on this plan can use a feature that is not ticked. Open sessions end at once.
+plans-rates = Sending limits
+plans-rates-help = They count mail to other servers. An empty field keeps the server’s default.
+plans-account-limits = For each account
+plans-customer-limits = For a whole customer
+plans-rate-default = Default
+plans-rates-set = { $label } ({ $count ->
+    [0] defaults
+    [one] one limit
+   *[other] { $count } limits
+})
+plans-rate = { $kind ->
+    [messages] Messages
+    [recipients] Recipients
+    [new_recipients] New recipients
+   *[forwarded_recipients] Forwarded recipients
+} { $period ->
+    [hour] per hour
+   *[day] per day
+}

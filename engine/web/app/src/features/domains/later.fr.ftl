@@ -19,10 +19,7 @@ domains-plan-is = Offre « { $plan } »
 domains-plan-shared = Tous les domaines du client se partagent ces limites. Son administrateur ne compte pas comme boîte aux lettres.
 domains-storage-used = Stockage utilisé
 domains-storage-promised = Somme des quotas
-domains-warn-dns-hosts = Les enregistrements des noms du serveur sont incorrects. Prévenez l’opérateur.
-domains-show-aliases = Voir les alias
 domains-show-accounts = Voir les comptes
-domains-show-log = Ouvrir le journal
 domains-aliases = Alias de domaine
 domains-aliases-help = Chaque adresse de { $domain } fonctionne aussi avec ces noms.
 domains-aliases-none = Ce domaine n’a pas d’autre nom.
@@ -88,8 +85,28 @@ domains-host-smtp = Nom d’hôte pour l’envoi (SMTP)
 domains-host-webmail = Nom d’hôte de ces pages
 domains-host-works = { $name } est utilisé.
 domains-host-waits = { $name } n’est pas encore utilisé. Il doit mener à ce serveur et avoir un certificat.
-domains-language-help = La langue des invitations, avertissements et rapports de remise pour les comptes qui n’en ont pas choisi.
 dns-purpose-mail-host = Hôte de messagerie
 dns-purpose-mail-host-help = Mène les applications de messagerie à ce serveur sous le nom propre au domaine.
 dns-purpose-manager = Gestionnaire
 dns-purpose-manager-help = Mène à ces pages sous le nom propre au domaine.
+plans-without = Fonctions exclues
+plans-features-help = Aucun domaine ni compte de cette offre ne peut utiliser une fonction décochée. Les sessions ouvertes prennent fin aussitôt.
+plans-rates = Limites d’envoi
+plans-rates-help = Elles comptent le courrier vers d’autres serveurs. Un champ vide garde la valeur par défaut du serveur.
+plans-account-limits = Pour chaque compte
+plans-customer-limits = Pour l’ensemble d’un client
+plans-rate-default = Par défaut
+plans-rates-set = { $label } ({ $count ->
+    [0] valeurs par défaut
+    [one] une limite
+   *[other] { $count } limites
+})
+plans-rate = { $kind ->
+    [messages] Messages
+    [recipients] Destinataires
+    [new_recipients] Nouveaux destinataires
+   *[forwarded_recipients] Destinataires de transferts
+} { $period ->
+    [hour] par heure
+   *[day] par jour
+}

@@ -60,6 +60,3 @@ export function useWarnings(domain: string) {
     refetchInterval: ({ state }) => (state.data?.dns === null ? 2000 : 60000),
   });
 }
-
-export const hasDnsFault = ({ dns }: Schemas['DomainWarnings']) =>
-  dns === 'missing' || dns === 'wrong';

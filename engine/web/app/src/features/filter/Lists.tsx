@@ -78,6 +78,7 @@ function AddDialog({
       <Form form={form} submit={action} onCancel={onClose}>
         <ListField
           {...form.field('entries')}
+          offer={kind === 'senders' ? undefined : 'none'}
           autoFocus
           label={t(`filter-entries-${kind}`)}
           help={t(`filter-entries-${kind}-help`)}

@@ -10,6 +10,7 @@ import { Classifier } from './Classifier';
 import { Explain } from './Explain';
 import { List } from './Lists';
 import { NoWarning } from './NoWarning';
+import { useProtection } from './protection';
 import { readPolicy, useIsFrozen, useScope, type Scope } from './scope';
 import { Settings } from './Settings';
 import { Sources } from './Sources';
@@ -20,6 +21,7 @@ function Services({ account }: { account: string }) {
   const query = useGet('/accounts/{account}', { params });
   const [access, isOwner, frozen] = [useAccess(), useIsOwner(), useIsFrozen()];
   const disabled = frozen || (isOwner && access.permissions?.switch_services === false);
+  const effect = useProtection(account);
   const set = (body: { filter?: boolean; antivirus?: boolean }) =>
     call(api.PATCH('/accounts/{account}/services', { params, body }));
   const change = (name: 'filter' | 'antivirus') => async (on: boolean) => {
@@ -37,6 +39,7 @@ function Services({ account }: { account: string }) {
               disabled={disabled}
               value={services.filter}
               onChange={change('filter')}
+              {...effect('filter', services)}
             />
             <Switch
               label={t('filter-antivirus')}
@@ -44,6 +47,7 @@ function Services({ account }: { account: string }) {
               disabled={disabled}
               value={services.antivirus}
               onChange={change('antivirus')}
+              {...effect('antivirus', services)}
             />
           </>
         )}

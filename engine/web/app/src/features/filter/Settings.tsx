@@ -40,6 +40,7 @@ const valuesOf = (policy: Policy) => ({
   quota_warning_percent: policy.quota_warning_percent,
   challenge: switchOf(policy.stages.challenge),
   allowlist_on_release: switchOf(policy.allowlist_on_release),
+  quarantine_digest: switchOf(policy.quarantine_digest),
   auto_allowlist: switchOf(policy.stages.auto_allowlist),
 });
 
@@ -54,6 +55,7 @@ const updateOf = (values: ReturnType<typeof valuesOf>): Update => ({
   junk_days: values.junk_days,
   quota_warning_percent: values.quota_warning_percent,
   allowlist_on_release: stateOf(values.allowlist_on_release),
+  quarantine_digest: stateOf(values.quarantine_digest),
   stages: { challenge: stateOf(values.challenge), auto_allowlist: stateOf(values.auto_allowlist) },
 });
 
@@ -149,6 +151,13 @@ export function Settings({ scope, policy }: { scope: Scope; policy: Policy }) {
             label={t('filter-junk-days')}
             min={0}
             max={3650}
+          />
+          <Select
+            {...form.field('quarantine_digest')}
+            disabled={disabled}
+            label={t('filter-digest')}
+            help={t('filter-digest-help')}
+            options={onOff(inherited.quarantine_digest, inherited.sources.quarantine_digest)}
           />
         </Fieldset>
         <Fieldset legend={t('filter-rejecting')} help={t('filter-rejecting-help')}>

@@ -14,6 +14,7 @@ import {
   Link,
   Loaded,
   Page,
+  Interactive,
   Select,
   Stat,
   type Column,
@@ -125,16 +126,18 @@ export default function Statistics() {
     },
   ];
   const periods = (
-    <Select
-      label={t('statistics-period')}
-      hideLabel
-      value={period}
-      onChange={choose}
-      options={PERIODS.map((value) => ({
-        value,
-        label: t('statistics-days', { count: Number(value) }),
-      }))}
-    />
+    <Interactive>
+      <Select
+        label={t('statistics-period')}
+        hideLabel
+        value={period}
+        onChange={choose}
+        options={PERIODS.map((value) => ({
+          value,
+          label: t('statistics-days', { count: Number(value) }),
+        }))}
+      />
+    </Interactive>
   );
   return (
     <Page title={t('statistics-title')} help={t(`statistics-help-${by}`)} actions={periods}>
@@ -142,7 +145,7 @@ export default function Statistics() {
         <Alert
           tone="info"
           action={
-            <Button small onPress={() => setAddress('')}>
+            <Button small reads onPress={() => setAddress('')}>
               {t('show-all')}
             </Button>
           }

@@ -85,6 +85,8 @@ filter-known-senders = Known senders
 filter-challenge-unavailable = None are sent until the operator has set up the release page.
 filter-allow-on-release = Allow the sender after release
 filter-allow-on-release-help = A sender who passes the human check joins the recipient’s allow list.
+filter-digest = Daily quarantine digest
+filter-digest-help = One message a day lists what is new in the quarantine. None is sent if nothing is new.
 filter-mailbox = Full mailboxes
 filter-quota-warning = Quota warning
 filter-quota-warning-help = The owner gets a message when the mailbox is this full. 0 sends none.
@@ -377,3 +379,7 @@ filter-level-value = { $level ->
     [7] 7, most lenient
    *[other] { $level }
 }
+filter-none = The spam filter is switched off on this server.
+filter-antivirus-none = No virus scanner is set up on this server, so mail is not scanned.
+filter-antivirus-unchecked = Mail is not scanned, because the check “Viruses” is off in the filter’s settings.
+filter-antivirus-anyway = Mail is still scanned, as long as spam is filtered.

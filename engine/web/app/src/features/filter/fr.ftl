@@ -85,6 +85,8 @@ filter-known-senders = Expéditeurs connus
 filter-challenge-unavailable = Aucun avis n’est envoyé tant que l’opérateur n’a pas configuré la page de libération.
 filter-allow-on-release = Autoriser l’expéditeur après libération
 filter-allow-on-release-help = L’expéditeur qui réussit la vérification rejoint les expéditeurs autorisés du destinataire.
+filter-digest = Résumé quotidien de la quarantaine
+filter-digest-help = Un message par jour énumère les nouveautés de la quarantaine. Sans nouveauté, rien n’est envoyé.
 filter-mailbox = Boîtes pleines
 filter-quota-warning = Alerte de quota
 filter-quota-warning-help = Le titulaire reçoit un message quand sa boîte atteint ce taux. 0 n’en envoie aucun.
@@ -380,3 +382,7 @@ filter-level-value = { $level ->
     [7] 7, le plus tolérant
    *[other] { $level }
 }
+filter-none = Le filtre antispam est désactivé sur ce serveur.
+filter-antivirus-none = Aucun antivirus n’est configuré sur ce serveur : le courrier n’est pas analysé.
+filter-antivirus-unchecked = Le courrier n’est pas analysé, car le contrôle « Virus » est désactivé dans les réglages du filtre.
+filter-antivirus-anyway = Le courrier reste analysé tant que les indésirables sont filtrés.

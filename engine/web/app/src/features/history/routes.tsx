@@ -7,6 +7,6 @@ export default [
     title: 'past-title',
     load: () => import('./Restore'),
     allow: isOwner,
-    nav: { icon: History, order: 282, show: hasAddress },
+    nav: { icon: History, group: 'settings', order: 282, entry: 'nav-storage', show: hasAddress },
   },
 ] satisfies Screen[];

@@ -1,12 +1,13 @@
 import { api, ApiError, call, type Schemas } from '@/api';
 import { useAccess } from '@/app';
+import { CsvFields } from '@/features/accounts/CsvFields';
 import { errorText, useT } from '@/i18n';
 import {
+  AddressField,
   Alert,
   Button,
   Checkbox,
   Dialog,
-  FileField,
   Form,
   NumberField,
   PasswordField,
@@ -14,7 +15,6 @@ import {
   Select,
   TextArea,
   TextField,
-  textOf,
   useForm,
 } from '@/ui';
 import { useRef, useState } from 'react';
@@ -31,7 +31,6 @@ export function StartDialog({
   onClose: () => void;
 }) {
   const [t, { operator }] = [useT(), useAccess()];
-  const [file, setFile] = useState<File | null>(null);
   const [rows, setRows] = useState<Schemas['ImapImportStart'][]>([]);
   const testing = useRef(false);
   const form = useForm({
@@ -65,10 +64,6 @@ export function StartDialog({
     testing.current = true;
     await form.submit();
     testing.current = false;
-  };
-  const choose = async (chosen: File | null) => {
-    setFile(chosen);
-    if (chosen) form.set('csv', await textOf(chosen));
   };
   const securities: Security[] = operator ? ['tls', 'starttls', 'none'] : ['tls', 'starttls'];
   const { scope, master, security } = form.values;
@@ -113,10 +108,10 @@ export function StartDialog({
         />
         {scope === 'one' ? (
           <>
-            <TextField
+            <AddressField
               {...form.field('account')}
+              offer="accounts"
               label={t('mail-import-account')}
-              type="email"
               required
             />
             <TextField
@@ -128,23 +123,7 @@ export function StartDialog({
             />
           </>
         ) : (
-          <>
-            <FileField
-              name="file"
-              label={t('import-file')}
-              accept=".csv,.tsv,.txt,text/csv"
-              value={file}
-              onChange={(chosen) => void choose(chosen)}
-            />
-            <TextArea
-              {...form.field('csv')}
-              label={t('import-rows')}
-              help={t('mail-import-rows-help')}
-              placeholder={EXAMPLE}
-              mono
-              required
-            />
-          </>
+          <CsvFields form={form} help={t('mail-import-rows-help')} example={EXAMPLE} />
         )}
         <TextField
           {...form.field('master')}

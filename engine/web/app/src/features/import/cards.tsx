@@ -63,7 +63,8 @@ export function MoveCard({ account }: { account: string }) {
     submit: (body) =>
       call(api.POST('/accounts/{account}/move', { params: { path: { account } }, body })),
     success: t('account-moved'),
-    onDone: (moved) => navigate(path`/domains/${moved.domain ?? ''}/accounts/${account}`),
+    // The URL may have the old address.
+    onDone: () => navigate(path`/accounts/${account}/administration`, { replace: true }),
   });
   if (!operator) return null;
   return (

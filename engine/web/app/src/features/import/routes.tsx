@@ -7,6 +7,6 @@ export default [
     title: 'mail-import-title',
     load: () => import('./MailImport'),
     allow: mayInDomain('accounts'),
-    nav: { icon: Import, order: 115 },
+    nav: { icon: Import, group: 'people', order: 115, entry: 'migration-title' },
   },
 ] satisfies Screen[];

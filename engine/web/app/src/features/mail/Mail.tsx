@@ -2,6 +2,7 @@
 
 import { painted } from '@/api';
 import { preloadable, useSearchParams } from '@/app';
+import { HelpLink } from '@/app/HelpLink';
 import { UserMenu } from '@/app/UserMenu';
 import { Sections } from '@/app/WebmailLayout';
 import {
@@ -10,6 +11,7 @@ import {
   useMailSettings,
   useMailSettingsQuery,
 } from '@/features/compose';
+import { windowTitle } from '@/branding';
 import { useT } from '@/i18n';
 import { accountOf, bareId, getMailboxes, jmap, knownSession, onChange } from '@/jmap';
 import { sharedAccounts, useMailboxes, type GetResponse, type Mailbox } from '@/jmap';
@@ -195,6 +197,7 @@ function Drawer({ isPhone, onClose }: { isPhone: boolean; onClose: () => void })
           {isPhone && (
             <div className="wm-sections" onClick={onClose}>
               <Sections at="/webmail" />
+              <HelpLink withText />
             </div>
           )}
           <div onClick={({ target }) => (target as Element).closest('a') && onClose()}>
@@ -261,7 +264,7 @@ function Panes({ folders }: { folders: Mailbox[] }) {
     />
   );
   const unread = folder?.unreadEmails ? `(${folder.unreadEmails}) ` : '';
-  const title = `${unread}${folder ? placeOf(folder) : t('wm-results')} · Estafette`;
+  const title = windowTitle(`${unread}${folder ? placeOf(folder) : t('wm-results')}`);
   useEffect(() => void (document.title = title), [title]);
   return (
     <ViewContext value={view}>

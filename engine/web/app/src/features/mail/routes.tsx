@@ -1,4 +1,4 @@
-import { hasMailbox, type Screen, type Slots } from '@/app';
+import { hasWebmail, type Screen, type Slots } from '@/app';
 import { loadMailMessages } from '@/i18n';
 import { Mail } from 'lucide-react';
 
@@ -9,8 +9,8 @@ export default [
     load: async () => (await Promise.all([import('./Mail'), loadMailMessages()]))[0],
     prepare: async () => (await import('./Mail')).prepare(),
     light: true,
-    allow: hasMailbox,
-    nav: { icon: Mail, order: -10 },
+    allow: hasWebmail,
+    nav: { icon: Mail, group: 'overview', order: -10 },
     webmail: true,
   },
 ] satisfies Screen[];

@@ -40,7 +40,7 @@ export default function Migration() {
 }
 
 function State({ status, mayChange }: PartProps) {
-  const [t, f, { operator }] = [useT(), useFormat(), useAccess()];
+  const [t, f, { operator, role }] = [useT(), useFormat(), useAccess()];
   const { state, counts, finishing, uncollected } = status;
   return (
     <Card title={t(`domains-state-${state}`)} description={t(`domains-state-${state}-help`)}>
@@ -52,11 +52,13 @@ function State({ status, mayChange }: PartProps) {
           )}
         />
       )}
+      {state === 'preparing' && role === 'reseller' && <Alert>{t('migration-needs-mx')}</Alert>}
       {finishing && <Alert>{t('migration-finishing')}</Alert>}
       {uncollected > 0 && (
         <Alert tone="warning">{t('migration-uncollected', { count: uncollected })}</Alert>
       )}
-      {operator || (mayChange && state === 'migrating') ? (
+      {operator ||
+      (mayChange && (state === 'migrating' || (state === 'preparing' && role === 'reseller'))) ? (
         <Transitions status={status} />
       ) : (
         <Muted>
@@ -98,7 +100,7 @@ function Transitions({ status }: Pick<PartProps, 'status'>) {
   };
   return (
     <Row>
-      {state !== 'migrating' && (
+      {operator && state !== 'migrating' && (
         <Button
           variant={state === 'live' ? 'secondary' : 'primary'}
           disabled={!server}

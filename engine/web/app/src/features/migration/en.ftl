@@ -9,6 +9,7 @@ migration-finish-help = Late mail is collected from the old mailboxes once more.
 migration-force = Go live anyway
 migration-force-help = Nothing more is copied. Mail that is only on the old server stays there, and all accounts are served here at once.
 migration-lose-login = These accounts have not logged in yet, and will need a new password: { $names }
+migration-needs-mx = Unless your provider has exempted you, the domain cannot send yet, and can go live only once an MX record names this server. Add that record behind the existing ones, make the domain live, and then remove the others.
 migration-finishing = Late mail is being collected. The domain goes live afterwards.
 migration-uncollected = Accounts whose late mail could not be collected: { $count }
 migration-by-operator = Your provider carries out this migration.

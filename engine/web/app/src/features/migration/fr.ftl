@@ -9,6 +9,7 @@ migration-finish-help = Le courrier tardif est relevé une dernière fois dans l
 migration-force = Mettre en service malgré tout
 migration-force-help = Plus rien n’est copié. Le courrier présent seulement sur l’ancien serveur y reste, et tous les comptes sont aussitôt servis ici.
 migration-lose-login = Ces comptes ne se sont pas encore connectés et auront besoin d’un nouveau mot de passe : { $names }
+migration-needs-mx = Sauf dispense de votre hébergeur, la mise en service et l’envoi exigent qu’un enregistrement MX désigne ce serveur. Ajoutez-le après ceux qui existent, mettez le domaine en service, puis retirez les autres.
 migration-finishing = Le courrier tardif est en cours de relève. Le domaine sera ensuite mis en service.
 migration-uncollected = Comptes dont le courrier tardif n’a pas pu être relevé : { $count }
 migration-by-operator = Votre fournisseur se charge de cette migration.

@@ -7,6 +7,6 @@ export default [
     title: 'migration-title',
     load: () => import('./Migration'),
     allow: administers,
-    nav: { icon: ArrowRightLeft, order: 114 },
+    nav: { icon: ArrowRightLeft, group: 'people', order: 114, entry: 'migration-title' },
   },
 ] satisfies Screen[];

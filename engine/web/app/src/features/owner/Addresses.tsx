@@ -1,5 +1,6 @@
 import { api, call, useGet, type Schemas } from '@/api';
-import { useAccount } from '@/app';
+import { mayInDomain, useAccess, useAccount } from '@/app';
+import { ManagedAddresses } from '@/features/accounts/Addresses';
 import { useFormat, useT } from '@/i18n';
 import {
   Alert,
@@ -32,6 +33,27 @@ const LIST = '/accounts/{account}/disposable-aliases';
 const ONE = '/accounts/{account}/disposable-aliases/{alias}';
 
 export default function Addresses() {
+  const [t, access, { data }] = [useT(), useAccess(), useDetails()];
+  const manages = data?.domain && mayInDomain('accounts')(access, { domain: data.domain });
+  return (
+    <Page title={t('own-addresses')} help={t('own-addresses-help')}>
+      {data && manages && <ManagedAddresses account={data} />}
+      {data && !manages && (
+        <Card title={t('accounts-addresses')} description={t('accounts-addresses-help')}>
+          {data.addresses.map(({ address, enabled }) => (
+            <Row key={address}>
+              <Copyable text={address} />
+              {!enabled && <Badge tone="warning">{t('off')}</Badge>}
+            </Row>
+          ))}
+        </Card>
+      )}
+      <Disposables />
+    </Page>
+  );
+}
+
+function Disposables() {
   const [t, f, account, may, { path }] = [
     useT(),
     useFormat(),
@@ -60,17 +82,18 @@ export default function Addresses() {
   });
   const isFull = total >= may.aliases;
   return (
-    <Page
-      title={t('own-disposables')}
-      help={t('own-disposables-help')}
-      actions={
-        <Button variant="primary" icon={Plus} disabled={isFull} onPress={() => setEditing({})}>
-          {t('own-disposable-new')}
-        </Button>
-      }
-    >
-      {isFull && <Alert>{t('error-disposable-limit', { max: may.aliases })}</Alert>}
-      <Card flush>
+    <>
+      <Card
+        flush
+        title={t('own-disposables')}
+        description={t('own-disposables-help')}
+        actions={
+          <Button variant="primary" icon={Plus} disabled={isFull} onPress={() => setEditing({})}>
+            {t('own-disposable-new')}
+          </Button>
+        }
+      >
+        {isFull && <Alert>{t('error-disposable-limit', { max: may.aliases })}</Alert>}
         <DataTable
           id="disposable-aliases"
           label={t('own-disposables')}
@@ -151,7 +174,7 @@ export default function Addresses() {
         />
       </Card>
       {editing && <AliasDialog stored={editing.alias} onClose={() => setEditing(undefined)} />}
-    </Page>
+    </>
   );
 }
 

@@ -16,6 +16,7 @@ import {
   Table,
   toast,
   useForm,
+  useReadOnly,
 } from '@/ui';
 import { MessageSquareReply, Pencil, Plus, Power, PowerOff, Trash2 } from 'lucide-react';
 import { useState } from 'react';
@@ -23,7 +24,7 @@ import { ReplyForm, saveReply, type Reply } from './ReplyForm';
 import { ServiceOff, useParamsOfAccount, VACATION } from './shared';
 
 export default function AutoReplies() {
-  const t = useT();
+  const [t, isReadOnly] = [useT(), useReadOnly()];
   const replies = useGet('/accounts/{account}/auto-replies', { params: useParamsOfAccount() });
   const [editing, setEditing] = useState<{ reply?: Reply }>();
   const close = () => setEditing(undefined);
@@ -50,7 +51,7 @@ export default function AutoReplies() {
                 rows={items.filter((reply) => reply !== vacation)}
                 edit={(reply) => setEditing({ reply })}
               />
-              <Files replies={items} />
+              {!isReadOnly && <Files replies={items} />}
               {editing && (
                 <Dialog
                   wide

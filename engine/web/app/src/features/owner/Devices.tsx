@@ -9,6 +9,7 @@ import { useParamsOfAccount } from './shared';
 type Settings = Schemas['ClientSettings'];
 
 const APPS = ['apple', 'android', 'outlook', 'thunderbird'] as const;
+const PROTOCOLS = ['imap', 'pop3', 'submission', 'dav'] as const;
 const STEPS = [1, 2, 3];
 
 export default function Devices() {
@@ -19,7 +20,7 @@ export default function Devices() {
       title={t('own-devices')}
       help={t('own-devices-help')}
       actions={
-        <Button icon={Printer} onPress={() => print()}>
+        <Button reads icon={Printer} onPress={() => print()}>
           {t('own-print')}
         </Button>
       }
@@ -27,23 +28,39 @@ export default function Devices() {
       <Loaded query={settings}>
         {(data) => (
           <>
+            <SwitchedOff />
             <Login data={data} />
-            <Servers data={data} />
+            {data.servers.length > 0 && <Servers data={data} />}
             {data.dav_url && (
               <Card title={t('own-dav')} description={t('own-dav-help')}>
                 <Details items={[[t('own-dav-url'), <Copyable text={data.dav_url} />]]} />
               </Card>
             )}
-            <Grid columns={2}>
-              {APPS.map((app) => (
-                <Steps key={app} app={app} data={data} />
-              ))}
-            </Grid>
+            {data.servers.some(({ protocol }) => protocol !== 'smtp') && (
+              <Grid columns={2}>
+                {APPS.map((app) => (
+                  <Steps key={app} app={app} data={data} />
+                ))}
+              </Grid>
+            )}
           </>
         )}
       </Loaded>
     </Page>
   );
+}
+
+/** Names the protocols that the page leaves out, and why. */
+function SwitchedOff() {
+  const t = useT();
+  const { data } = useGet('/accounts/{account}/permissions', { params: useParamsOfAccount() });
+  const off = PROTOCOLS.filter((name) => data && !data.effective[name]);
+  if (off.length === 0) return null;
+  const line = (name: (typeof PROTOCOLS)[number]) =>
+    t(data?.not_in_plan.includes(name) ? 'own-protocol-not-in-plan' : 'own-protocol-off', {
+      name: t(`permission-${name}`),
+    });
+  return <Alert tone="info">{off.map(line).join(' ')}</Alert>;
 }
 
 function Login({ data }: { data: Settings }) {

@@ -1,4 +1,5 @@
 import { api, batch, call, useGet, type Schemas } from '@/api';
+import { GroupPolicy } from '@/features/aliases/Policy';
 import { useT } from '@/i18n';
 import { Alert, Card, Checkbox, Form, ListField, Loaded, Page, Switch, useForm } from '@/ui';
 import {
@@ -44,6 +45,7 @@ export default function Forwarding() {
                   ))}
                 </Card>
                 <Group stored={group} hasMailbox={account.services.mailbox} />
+                {account.services.group && <GroupPolicy account={account.username} />}
               </>
             )}
           </Loaded>

@@ -12,9 +12,9 @@ export default function Preferences() {
     <Page title={t('own-preferences')} help={t('own-preferences-help')}>
       <Card>
         <Loaded query={details}>
-          {({ real_name }) => (
+          {({ real_name, ldap }) => (
             <Loaded query={preferences}>
-              {(stored) => <Fields name={real_name} stored={stored} />}
+              {(stored) => <Fields name={real_name} isSynced={Boolean(ldap)} stored={stored} />}
             </Loaded>
           )}
         </Loaded>
@@ -24,7 +24,8 @@ export default function Preferences() {
   );
 }
 
-function Fields({ name, stored }: { name: string; stored: Schemas['Preferences'] }) {
+function Fields(props: { name: string; isSynced: boolean; stored: Schemas['Preferences'] }) {
+  const { name, isSynced, stored } = props;
   const [t, params, isOwner] = [useT(), useParamsOfAccount(), useIsOwner()];
   const form = useForm({
     initial: {
@@ -51,7 +52,7 @@ function Fields({ name, stored }: { name: string; stored: Schemas['Preferences']
       <TextField
         {...form.field('real_name')}
         label={t('name')}
-        help={t('own-name-help')}
+        help={t(isSynced ? 'ldap-name' : 'own-name-help')}
         autoComplete="name"
       />
       <Grid columns={2}>

@@ -3,6 +3,7 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
 import {
+  AddressField,
   Button,
   Checkbox,
   CheckboxGroup,
@@ -208,15 +209,13 @@ function MoreFields({ form }: { form: FormState<Values> }) {
         help={t('own-reply-words-help')}
       />
       <Grid columns={2}>
-        <TextField
+        <AddressField
           {...form.field('reply_to')}
-          type="email"
           label={t('own-reply-to')}
           help={t('own-reply-to-help')}
         />
-        <TextField
+        <AddressField
           {...form.field('forward_to')}
-          type="email"
           label={t('own-reply-forward')}
           help={t('own-reply-forward-help')}
         />

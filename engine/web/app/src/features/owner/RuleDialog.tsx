@@ -1,6 +1,7 @@
 import type { Schemas } from '@/api';
 import { useT } from '@/i18n';
 import {
+  AddressField,
   Alert,
   Button,
   Checkbox,
@@ -210,6 +211,7 @@ export function RuleDialog(props: {
             <Checkbox {...form.field('flag')} label={t('own-action-flag')} />
             <ListField
               {...form.field('labels')}
+              offer="none"
               label={t('own-action-labels')}
               help={t('own-action-labels-help')}
             />
@@ -293,6 +295,13 @@ function ConditionRow({ form, index }: { form: FormState<Values>; index: number 
           small
           value={bytes ?? null}
           onChange={(size) => change({ bytes: size })}
+        />
+      ) : field === 'sender' || field === 'recipient' ? (
+        <AddressField
+          {...entry}
+          asTyped
+          value={value}
+          onChange={(text) => change({ value: text })}
         />
       ) : (
         <TextField {...entry} value={value} onChange={(text) => change({ value: text })} />

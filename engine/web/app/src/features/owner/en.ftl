@@ -23,23 +23,17 @@ own-folder-files = Attachments of automatic replies
 own-home-help = The mailbox at a glance, and what happens to the mail that it receives.
 own-no-mailbox = This account manages the server and has no mailbox.
 own-address-main = Main address
-own-notice-reply = An automatic reply is being sent to people who write.
-own-notice-forward = Mail is forwarded to { $to }. No copy is kept here.
-own-notice-forward-copy = Mail is forwarded to { $to }, and a copy is kept here.
 own-services = Services
 own-services-help = A service that is off keeps its settings.
 own-service-mailbox = Mailbox
 own-service-mailbox-help = Stores mail here. Without it, mail is only forwarded.
 own-service-mailbox-link = See the storage
 own-service-forward = Forwarding and copies
-own-service-forward-help = Allows mail to be passed to addresses that you choose.
 own-service-forward-link = Set up forwarding
 own-service-forward-off = The forwarding service is off, so nothing is forwarded or copied.
 own-service-group = Group
-own-service-group-help = Passes each message to a list of members.
 own-service-group-link = Choose the members
 own-service-auto_reply = Automatic replies
-own-service-auto_reply-help = Allows replies in your absence.
 own-service-auto_reply-link = Write a reply
 own-service-auto_reply-off = The service for automatic replies is off, so no reply is sent.
 own-service-filter = Spam filter
@@ -65,9 +59,6 @@ own-may-forward = Forward to outside addresses
 own-may-services = Switch services
 own-may-filter = Change the spam filter
 own-up-to = Up to { $count }
-own-member-of = Groups
-own-member-of-help = Mail to these addresses also arrives here.
-own-member-of-none = This account is in no group.
 
 ## Forwarding
 own-forwarding-help = Send the mail that arrives here on to other addresses.
@@ -257,6 +248,7 @@ own-scripts-delete-help = It is kept as the previous script until the next chang
 
 ## Addresses
 own-disposables = Disposable addresses
+own-addresses-help = The addresses that belong to this account.
 own-disposables-help = Give each shop or website its own address. Its mail arrives in this mailbox, and if it attracts spam, you switch it off.
 own-disposables-none = No disposable addresses yet
 own-disposables-none-help = Create one the next time that a website asks for your address.
@@ -393,3 +385,29 @@ error-invalid-sieve = Line { $line }, column { $column }: { $kind ->
     [value] “{ $token }” is not valid here.
    *[syntax] the syntax is wrong.
 } ({ $reason })
+own-protocol-off = { $name }: switched off by an administrator.
+own-protocol-not-in-plan = { $name }: not included in the plan.
+own-arriving-help = Mail to these addresses arrives here.
+own-arriving-alias = Alias
+own-arriving-group = Group
+own-arriving-catch-all = Any unknown address
+own-arriving-sends = Can send
+own-arriving-receives = Receives only
+own-arriving-domains = The same names also work at { $domains }.
+own-arriving-more = Further aliases or groups may lead here.
+own-now-forward-none = Not forwarded
+own-now-forward = Forwarded to { $to }; no copy is kept here
+own-now-forward-copy = Forwarded to { $to }; a copy is kept here
+own-now-redirects = Rules or automatic replies may pass mail on to { $to }
+own-now-copies = Copies go to { $to }
+own-now-group-none = Not a group
+own-now-group = { $count ->
+    [one] Passed on to one member
+   *[other] Passed on to { $count } members
+}
+own-now-reply-none = No automatic reply
+own-now-reply = Replying automatically
+own-now-away = Away
+own-now-away-until = Away until { $date }
+own-now-reply-from = Replies begin on { $date }
+own-now-service-off = The service is off.

@@ -23,23 +23,17 @@ own-folder-files = Pièces jointes des réponses automatiques
 own-home-help = La boîte aux lettres en un coup d’œil, et ce que devient le courrier qu’elle reçoit.
 own-no-mailbox = Ce compte sert à gérer le serveur et n’a pas de boîte aux lettres.
 own-address-main = Adresse principale
-own-notice-reply = Une réponse automatique est envoyée aux personnes qui écrivent.
-own-notice-forward = Le courrier est transféré à { $to }. Aucune copie n’est gardée ici.
-own-notice-forward-copy = Le courrier est transféré à { $to }, et une copie est gardée ici.
 own-services = Services
 own-services-help = Un service désactivé conserve ses réglages.
 own-service-mailbox = Boîte aux lettres
 own-service-mailbox-help = Conserve le courrier ici. Sans elle, il est seulement transféré.
 own-service-mailbox-link = Voir le stockage
 own-service-forward = Transfert et copies
-own-service-forward-help = Permet de transmettre le courrier aux adresses de votre choix.
 own-service-forward-link = Configurer le transfert
 own-service-forward-off = Le service de transfert est désactivé : rien n’est transféré ni copié.
 own-service-group = Groupe
-own-service-group-help = Transmet chaque message à une liste de membres.
 own-service-group-link = Choisir les membres
 own-service-auto_reply = Réponses automatiques
-own-service-auto_reply-help = Permet de répondre en votre absence.
 own-service-auto_reply-link = Rédiger une réponse
 own-service-auto_reply-off = Le service de réponses automatiques est désactivé : aucune réponse n’est envoyée.
 own-service-filter = Filtre antispam
@@ -65,9 +59,6 @@ own-may-forward = Transférer vers l’extérieur
 own-may-services = Activer les services
 own-may-filter = Régler le filtre antispam
 own-up-to = Jusqu’à { $count }
-own-member-of = Groupes
-own-member-of-help = Le courrier envoyé à ces adresses arrive aussi ici.
-own-member-of-none = Ce compte ne fait partie d’aucun groupe.
 
 ## Forwarding
 own-forwarding-help = Transmettez à d’autres adresses le courrier qui arrive ici.
@@ -257,6 +248,7 @@ own-scripts-delete-help = Il est conservé comme script précédent jusqu’à l
 
 ## Addresses
 own-disposables = Adresses jetables
+own-addresses-help = Les adresses qui appartiennent à ce compte.
 own-disposables-help = Donnez à chaque boutique ou site sa propre adresse. Son courrier arrive dans cette boîte et, si elle attire du spam, vous la désactivez.
 own-disposables-none = Aucune adresse jetable pour l’instant
 own-disposables-none-help = Créez-en une la prochaine fois qu’un site vous demande votre adresse.
@@ -393,3 +385,29 @@ error-invalid-sieve = Ligne { $line }, colonne { $column } : { $kind ->
     [value] « { $token } » n’est pas valide ici.
    *[syntax] la syntaxe est incorrecte.
 } ({ $reason })
+own-protocol-off = { $name } : un administrateur a désactivé cette fonction.
+own-protocol-not-in-plan = { $name } : l’offre ne comprend pas cette fonction.
+own-arriving-help = Le courrier envoyé à ces adresses arrive ici.
+own-arriving-alias = Alias
+own-arriving-group = Groupe
+own-arriving-catch-all = Toute adresse inconnue
+own-arriving-sends = Envoi possible
+own-arriving-receives = Réception seule
+own-arriving-domains = Les mêmes noms fonctionnent aussi sur { $domains }.
+own-arriving-more = D’autres alias ou groupes peuvent mener ici.
+own-now-forward-none = Aucun transfert
+own-now-forward = Transféré à { $to }, sans garder de copie ici
+own-now-forward-copy = Transféré à { $to }, en gardant une copie ici
+own-now-redirects = Des règles ou des réponses automatiques peuvent transmettre du courrier à { $to }
+own-now-copies = Des copies vont à { $to }
+own-now-group-none = Ce compte n’est pas un groupe
+own-now-group = { $count ->
+    [one] Transmis à un membre
+   *[other] Transmis à { $count } membres
+}
+own-now-reply-none = Aucune réponse automatique
+own-now-reply = Réponse automatique active
+own-now-away = Absence en cours
+own-now-away-until = Absence jusqu’au { $date }
+own-now-reply-from = Les réponses commencent le { $date }
+own-now-service-off = Le service est désactivé.

@@ -148,7 +148,7 @@ export function Messages() {
         empty={<EmptyQueue />}
         {...actions}
         rowActions={(row) => [
-          { label: t('queue-details'), icon: Info, onAction: () => show(row.id) },
+          { label: t('queue-details'), icon: Info, reads: true, onAction: () => show(row.id) },
           ...actions.rowActions(row),
         ]}
       />

@@ -1,6 +1,6 @@
 import { useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
-import { Alert, DataTable, Empty, Loaded, Select, Stack, type Column } from '@/ui';
+import { Alert, DataTable, Empty, Loaded, Interactive, Select, Stack, type Column } from '@/ui';
 import { Send } from 'lucide-react';
 import { useState } from 'react';
 import { REFRESH_MS } from './actions';
@@ -27,13 +27,15 @@ export function Rates() {
   });
   return (
     <Stack>
-      <Select
-        label={t('queue-rates-by')}
-        help={t('queue-rates-help')}
-        value={by}
-        onChange={(value) => setBy(value)}
-        options={GROUPINGS.map((value) => ({ value, label: t(`queue-rates-${value}`) }))}
-      />
+      <Interactive>
+        <Select
+          label={t('queue-rates-by')}
+          help={t('queue-rates-help')}
+          value={by}
+          onChange={(value) => setBy(value)}
+          options={GROUPINGS.map((value) => ({ value, label: t(`queue-rates-${value}`) }))}
+        />
+      </Interactive>
       <Loaded query={rates}>
         {({ items, more }) => (
           <>

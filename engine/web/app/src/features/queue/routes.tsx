@@ -7,6 +7,6 @@ export default [
     title: 'queue-title',
     load: () => import('./Queue'),
     allow: isOperator,
-    nav: { icon: Send, order: 40 },
+    nav: { icon: Send, group: 'mail', order: 40 },
   },
 ] satisfies Screen[];

@@ -2,6 +2,7 @@ import { api, call, useGet } from '@/api';
 import { useAccess } from '@/app';
 import { useT } from '@/i18n';
 import {
+  AddressField,
   Badge,
   Button,
   Card,
@@ -10,7 +11,6 @@ import {
   IconButton,
   Loaded,
   Table,
-  TextField,
   toast,
   useForm,
 } from '@/ui';
@@ -33,8 +33,10 @@ function AssignDialog({ domain, onClose }: { domain: string; onClose: () => void
   return (
     <Dialog title={t('administrators-assign')} onClose={onClose}>
       <Form form={form} submit={t('add')} onCancel={onClose}>
-        <TextField
+        <AddressField
           {...form.field('account')}
+          offer="accounts"
+          anyCustomer
           label={t('account')}
           help={t('administrators-account-help')}
           autoFocus

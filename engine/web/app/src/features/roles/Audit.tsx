@@ -15,7 +15,15 @@ const GROUPS = [
   'delegate',
   'administrator',
 ];
-const OPERATOR_GROUPS = ['customer', 'plan', 'operator', 'certificate', 'cluster'];
+const OPERATOR_GROUPS = [
+  'customer',
+  'plan',
+  'operator',
+  'reseller',
+  'support',
+  'certificate',
+  'cluster',
+];
 
 /** The beginning of the day that follows a date by `days`, in milliseconds. */
 function dayStart(date: string | undefined, days = 0) {
@@ -50,7 +58,7 @@ export default function Audit() {
       title={t('audit-title')}
       help={t(domain ? 'audit-help' : 'audit-help-operator')}
       actions={
-        <Button icon={Download} onPress={exportCsv}>
+        <Button reads icon={Download} onPress={exportCsv}>
           {t('audit-export')}
         </Button>
       }
@@ -68,7 +76,14 @@ export default function Audit() {
             )
           }
           rowKey={(entry) => entry.sequence}
-          columns={[time, actor, action, object, ...(domain ? [] : [home]), fields]}
+          columns={[
+            time,
+            actor,
+            { ...action, brief: true },
+            { ...object, brief: true },
+            ...(domain ? [] : [home]),
+            fields,
+          ]}
           filters={[
             {
               id: 'action',

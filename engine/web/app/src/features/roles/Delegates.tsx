@@ -2,6 +2,7 @@ import { api, call, type Schemas } from '@/api';
 import { useDomain } from '@/app';
 import { useT } from '@/i18n';
 import {
+  AddressField,
   Badge,
   Button,
   Card,
@@ -14,7 +15,6 @@ import {
   Page,
   Row,
   Switch,
-  TextField,
   toast,
   useForm,
 } from '@/ui';
@@ -62,8 +62,9 @@ function DelegateDialog({ delegate, onClose }: { delegate?: Delegate; onClose: (
   return (
     <Dialog title={t(delegate ? 'delegates-edit' : 'delegates-add')} onClose={onClose}>
       <Form form={form} submit={t('save')} onCancel={onClose}>
-        <TextField
+        <AddressField
           {...form.field('account')}
+          offer="accounts"
           label={t('account')}
           help={t('delegates-account-help')}
           placeholder={`name@${domain}`}

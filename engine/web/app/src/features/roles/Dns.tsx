@@ -13,6 +13,7 @@ import {
   Page,
   Pre,
   Row,
+  Interactive,
   Select,
   Stack,
   Stat,
@@ -36,7 +37,7 @@ function Zone({ domain }: { domain: string }) {
           actions={
             <Row>
               <CopyButton text={zone} label={t('copy')} />
-              <Button icon={Download} onPress={() => download(`${domain}.zone`, zone)}>
+              <Button reads icon={Download} onPress={() => download(`${domain}.zone`, zone)}>
                 {t('download')}
               </Button>
             </Row>
@@ -117,13 +118,15 @@ export default function Dns() {
   const [chosen, choose] = useSearchParam('name');
   const name = aliases.includes(chosen) ? chosen : domain;
   const names = (
-    <Select
-      label={t('domain')}
-      hideLabel
-      value={name}
-      onChange={choose}
-      options={[domain, ...aliases].map((value) => ({ value, label: value }))}
-    />
+    <Interactive>
+      <Select
+        label={t('domain')}
+        hideLabel
+        value={name}
+        onChange={choose}
+        options={[domain, ...aliases].map((value) => ({ value, label: value }))}
+      />
+    </Interactive>
   );
   return (
     <Page title={t('dns-title')} help={t('dns-help')} actions={aliases.length > 0 && names}>

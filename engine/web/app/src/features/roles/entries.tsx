@@ -17,6 +17,7 @@ const CODED: Record<string, string> = {
   roles: 'audit-role-',
   mode: 'filter-mode-',
   theme: 'theme-',
+  writers: 'aliases-writers-',
   language: 'audit-value-',
   state: 'audit-value-',
   phase: 'migration-phase-',

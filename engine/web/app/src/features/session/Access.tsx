@@ -1,3 +1,4 @@
+import { Resellers } from '@/features/customers/Resellers';
 import { useT } from '@/i18n';
 import { Button, Card, Page, Tabs } from '@/ui';
 import { ShieldCheck } from 'lucide-react';
@@ -26,7 +27,13 @@ export default function Access() {
       <Tabs
         label={t('access-title')}
         tabs={[
-          { id: 'operators', label: t('operators-title'), content: <Operators /> },
+          { id: 'operators', label: t('operators-title'), content: <Operators kind="operators" /> },
+          { id: 'resellers', label: t('resellers-title'), content: <Resellers /> },
+          {
+            id: 'support',
+            label: t('support-accounts-title'),
+            content: <Operators kind="support-accounts" />,
+          },
           { id: 'sessions', label: t('sessions-title'), content: sessions },
           { id: 'blocks', label: t('blocks-title'), content: <Blocks /> },
           { id: 'tokens', label: t('tokens-title'), content: <TokensPanel /> },

@@ -1,75 +1,31 @@
 import { api, call, type Schemas } from '@/api';
 import { path, useAccess } from '@/app';
 import { useFormat, useT } from '@/i18n';
-import {
-  Badge,
-  Button,
-  Card,
-  DataTable,
-  Dialog,
-  Form,
-  Link,
-  PasswordField,
-  Row,
-  Secret,
-  TextField,
-  confirm,
-  toast,
-  useForm,
-} from '@/ui';
+import { Badge, Button, Card, DataTable, Link, Row, confirm, toast, useForm } from '@/ui';
 import { Ban, CircleCheck, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
+import { StaffDialog } from './StaffDialog';
 
 type Operator = Schemas['Account'];
+/** The path of the list in the API, and the beginning of its messages. */
+type Kind = 'operators' | 'support-accounts';
 
-function NewOperator({ onClose }: { onClose: () => void }) {
+function NewOperator({ kind, onClose }: { kind: Kind; onClose: () => void }) {
   const t = useT();
   const [generated, setGenerated] = useState<string>();
   const form = useForm({
     initial: { username: '', real_name: '', password: '' },
     fields: { 'name-taken': 'username', 'invalid-operator-name': 'username' },
     submit: (values) =>
-      call(api.POST('/operators', { body: { ...values, password: values.password || undefined } })),
+      call(api.POST(`/${kind}`, { body: { ...values, password: values.password || undefined } })),
     onDone: ({ password }) => (password ? setGenerated(password) : onClose()),
   });
   return (
-    <Dialog title={t('operators-add')} onClose={onClose}>
-      {generated ? (
-        <>
-          <Secret
-            label={t('operators-password-of', { name: form.values.username })}
-            value={generated}
-          />
-          <Row>
-            <Button variant="primary" onPress={onClose}>
-              {t('done')}
-            </Button>
-          </Row>
-        </>
-      ) : (
-        <Form form={form} submit={t('create')} onCancel={onClose}>
-          <TextField
-            {...form.field('username')}
-            label={t('operators-username')}
-            help={t('operators-username-help')}
-            autoComplete="off"
-            autoFocus
-            required
-          />
-          <TextField {...form.field('real_name')} label={t('name')} />
-          <PasswordField
-            {...form.field('password')}
-            label={t('sign-in-password')}
-            help={t('operators-password-help')}
-            autoComplete="new-password"
-          />
-        </Form>
-      )}
-    </Dialog>
+    <StaffDialog title={t(`${kind}-add`)} form={form} generated={generated} onClose={onClose} />
   );
 }
 
-export function Operators() {
+export function Operators({ kind }: { kind: Kind }) {
   const [t, f] = [useT(), useFormat()];
   const me = useAccess().account;
   const [adding, setAdding] = useState(false);
@@ -83,30 +39,30 @@ export function Operators() {
   const remove = async (row: Operator) => {
     const name = row.username;
     const body = t(row.domain ? 'operators-demote-body' : 'operators-delete-body');
-    const question = { title: t('operators-remove-title', { name }), body, action: t('remove') };
+    const question = { title: t(`${kind}-remove-title`, { name }), body, action: t('remove') };
     if (!(await confirm({ ...question, danger: true, typeName: row.domain ? undefined : name })))
       return;
     const params = { path: { account: name }, query: { confirm: name } };
     await (row.domain
       ? change(row, { role: 'owner' })
       : call(api.DELETE('/accounts/{account}', { params })));
-    toast(t('operators-removed'));
+    toast(t(`${kind}-removed`));
   };
   return (
     <>
       <Card
         flush
-        description={t('operators-help')}
+        description={t(`${kind}-help`)}
         actions={
           <Button variant="primary" icon={Plus} onPress={() => setAdding(true)}>
-            {t('operators-add')}
+            {t(`${kind}-add`)}
           </Button>
         }
       >
         <DataTable<Operator>
-          id="operators"
-          label={t('operators-title')}
-          load={(query) => call(api.GET('/operators', { params: { query } }))}
+          id={kind}
+          label={t(`${kind}-title`)}
+          load={(query) => call(api.GET(`/${kind}`, { params: { query } }))}
           rowKey={(row) => row.username}
           defaultSort={{ sort: 'username', order: 'asc' }}
           columns={[
@@ -149,7 +105,7 @@ export function Operators() {
           ]}
         />
       </Card>
-      {adding && <NewOperator onClose={() => setAdding(false)} />}
+      {adding && <NewOperator kind={kind} onClose={() => setAdding(false)} />}
     </>
   );
 }

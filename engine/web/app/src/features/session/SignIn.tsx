@@ -23,7 +23,11 @@ function SignOutDue() {
 export default function SignIn() {
   const t = useT();
   const [[next], [account]] = [useSearchParam('next'), useSearchParam('account')];
-  const step = useSignIn({ wanted: account || undefined, onDone: () => signedIn(next) });
+  const step = useSignIn({
+    wanted: account || undefined,
+    next: next || undefined,
+    onDone: () => signedIn(next),
+  });
   const notice = isSignOutDue() && <SignOutDue />;
   if (!step) return notice;
   return (

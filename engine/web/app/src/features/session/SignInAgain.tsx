@@ -19,6 +19,7 @@ export default function SignInAgain({ onDone }: { onDone: () => void }) {
   // The waiting requests must never be repeated in another user's name.
   const step = useSignIn({
     wanted: account,
+    stays: true,
     onDone: ({ username }) => (username === account ? onDone() : signedIn()),
   });
   if (!step) return <Skeleton />;

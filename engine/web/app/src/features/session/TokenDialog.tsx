@@ -30,6 +30,7 @@ const AREAS: Area[] = [
   'mail',
   'tickets',
   'queue',
+  'billing',
 ];
 const OPERATOR_AREAS: Area[] = ['cluster', 'metrics'];
 const DAY_MS = 86400000;

@@ -4,18 +4,24 @@ import { KeySquare, UserLock } from 'lucide-react';
 export default [
   { path: '/sign-in', title: 'sign-in-title', public: true, load: () => import('./SignIn') },
   {
+    path: '/sign-in/link',
+    title: 'sign-in-title',
+    public: true,
+    load: () => import('./SignInLink'),
+  },
+  {
     path: '/operator/access',
     title: 'access-title',
     load: () => import('./Access'),
     allow: isOperator,
-    nav: { icon: UserLock, order: 70 },
+    nav: { icon: UserLock, group: 'access', order: 60, entry: 'nav-access' },
   },
   {
     path: '/api-tokens',
     title: 'tokens-title',
     load: () => import('./Tokens'),
     allow: mayInDomain(),
-    nav: { icon: KeySquare, order: 310, show: (access) => !access.operator },
+    nav: { icon: KeySquare, group: 'overview', order: 310, show: (access) => !access.operator },
   },
 ] satisfies Screen[];
 

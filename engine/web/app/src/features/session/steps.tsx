@@ -2,12 +2,14 @@
 
 import { api, ApiError, call, type Schemas } from '@/api';
 import { signOut } from '@/app';
+import { SingleSignOn } from '@/features/oidc/buttons';
 import { useT } from '@/i18n';
 import {
   Button,
   Checkbox,
   Form,
   Link,
+  Muted,
   PasswordField,
   RadioGroup,
   Row,
@@ -15,6 +17,8 @@ import {
   useForm,
 } from '@/ui';
 import { lazy, useEffect, useState, type ReactNode } from 'react';
+import { PasskeyButton } from './passkey';
+import './session.css';
 
 export type Status = Schemas['SignInStatus'];
 
@@ -34,15 +38,18 @@ interface StepProps {
   onStatus: (status: Status, password?: string) => unknown;
 }
 
-function PasswordStep({ name, onStatus }: StepProps & { name?: string }) {
-  const t = useT();
+function PasswordStep(props: StepProps & { name?: string; next?: string; onVouched?: () => void }) {
+  const [t, { name, next, onStatus, onVouched }] = [useT(), props];
   const form = useForm({
     initial: { username: name ?? '', password: '', remember: false },
     submit: async (body) =>
       onStatus(await call(api.POST('/session', { body }), quiet), body.password),
     guard: false,
   });
-  return (
+  const { username, remember } = form.values;
+  const withPasskey = async (passkey: Schemas['PasskeyAnswer']) =>
+    onStatus(await call(api.POST('/session/passkey', { body: { passkey, remember } }), quiet));
+  const withPassword = (
     <Form form={form} submit={t('sign-in-title')}>
       <TextField
         {...form.field('username')}
@@ -63,6 +70,16 @@ function PasswordStep({ name, onStatus }: StepProps & { name?: string }) {
         {!name && <Link to="/forgot">{t('sign-in-forgot')}</Link>}
       </Row>
     </Form>
+  );
+  return (
+    <div className="stack sign-in-ways">
+      {withPassword}
+      <div className="sign-in-others">
+        <Muted>{t('sign-in-or')}</Muted>
+        <PasskeyButton onSigned={withPasskey} />
+        <SingleSignOn username={username} next={next} remember={remember} onDone={onVouched} />
+      </div>
+    </div>
   );
 }
 
@@ -144,6 +161,10 @@ export interface Step {
  */
 export function useSignIn(options: {
   wanted?: string;
+  /** The path to return to from an identity provider. */
+  next?: string;
+  /** Whether the page must stay, so that an identity provider opens in another tab. */
+  stays?: boolean;
   onDone: (status: Status) => void;
 }): Step | undefined {
   const t = useT();
@@ -177,7 +198,15 @@ export function useSignIn(options: {
 
   if (status === undefined) return undefined;
   if (status === null) {
-    return { name: 'password', content: <PasswordStep name={options.wanted} onStatus={advance} /> };
+    const content = (
+      <PasswordStep
+        name={options.wanted}
+        next={options.next}
+        onStatus={advance}
+        onVouched={options.stays ? reread : undefined}
+      />
+    );
+    return { name: 'password', content };
   }
   const duty = { account: status.username, password: status.direct ? password : undefined };
   const changed = (typed?: string) => {

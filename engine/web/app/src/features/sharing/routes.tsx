@@ -7,6 +7,6 @@ export default [
     title: 'share-title',
     load: () => import('./Sharing'),
     allow: mayInAccount(),
-    nav: { icon: Users, order: 275, show: hasAddress },
+    nav: { icon: Users, group: 'settings', order: 275, entry: 'nav-security', show: hasAddress },
   },
 ] satisfies Screen[];

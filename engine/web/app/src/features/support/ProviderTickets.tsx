@@ -1,6 +1,7 @@
 import { api, call, useGet, type Schemas } from '@/api';
+import { useAccess } from '@/app';
 import { useT } from '@/i18n';
-import { Card, Form, Loaded, Page, TextField, useForm } from '@/ui';
+import { AddressField, Card, Form, Loaded, Page, TextField, useForm } from '@/ui';
 import { TicketTable } from './TicketTable';
 
 function Settings({ settings }: { settings: Schemas['SupportSettings'] }) {
@@ -16,7 +17,7 @@ function Settings({ settings }: { settings: Schemas['SupportSettings'] }) {
   });
   return (
     <Form form={form} submit={t('save')}>
-      <TextField
+      <AddressField
         {...form.field('address')}
         label={t('support-address')}
         help={t('support-address-help')}
@@ -27,7 +28,7 @@ function Settings({ settings }: { settings: Schemas['SupportSettings'] }) {
 }
 
 export default function ProviderTickets() {
-  const t = useT();
+  const [t, { operator }] = [useT(), useAccess()];
   const settings = useGet('/support', {});
   return (
     <Page title={t('support-tickets')} help={t('support-provider-help')}>
@@ -37,9 +38,11 @@ export default function ProviderTickets() {
         load={(query) => call(api.GET('/tickets', { params: { query } }))}
         empty={t('support-empty-provider')}
       />
-      <Card title={t('support-settings')}>
-        <Loaded query={settings}>{(data) => <Settings settings={data} />}</Loaded>
-      </Card>
+      {operator && (
+        <Card title={t('support-settings')}>
+          <Loaded query={settings}>{(data) => <Settings settings={data} />}</Loaded>
+        </Card>
+      )}
     </Page>
   );
 }

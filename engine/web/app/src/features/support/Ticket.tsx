@@ -89,7 +89,8 @@ function Conversation({ ticket }: { ticket: Schemas['Ticket'] }) {
 function listOf(access: Access, ticket: Schemas['Ticket']) {
   const owner = ticket.account;
   if (owner === access.address) return path`/accounts/${access.account}/support`;
-  if (access.operator && ticket.escalated) return '/operator/tickets';
+  if ((access.operator || access.role === 'support') && ticket.escalated)
+    return '/operator/tickets';
   const domain = owner.split('@')[1];
   return domain && path`/domains/${domain}/tickets`;
 }

@@ -71,7 +71,7 @@ function MessageMenu({ email, body }: { email: Summary; body: Body }) {
       t('wm-block'),
       Ban,
       () => blockSender(access.account, address),
-      !from || isShared || !access.permissions.change_filter,
+      !from || isShared || !access.permissions.change_filter || !access.permissions.manager,
     ),
     item(t('wm-rule'), ListFilter, () => navigate(rules), !from || isShared),
     item(t('wm-why'), CircleHelp, () => dialog.set({ kind: 'why', emailId }), isShared),

@@ -33,7 +33,7 @@ function Impersonation({ body, header }: { body: Body; header: string }) {
   const params = { path: { account } };
   const policy = useGet('/accounts/{account}/filter', { params }, { enabled });
   if (enabled && policy.data?.no_warning.includes(address)) return null;
-  const dismiss = enabled && permissions.change_filter && (
+  const dismiss = enabled && permissions.change_filter && permissions.manager && (
     <Button small onPress={() => dismissWarning(account, address)}>
       {t('wm-fraud-dismiss')}
     </Button>

@@ -1,0 +1,12 @@
+oidc-sign-in = Continuer avec { $name }
+oidc-confirm = Confirmer avec { $name }
+oidc-confirmed = Votre connexion est confirmée. Vous pouvez fermer cet onglet.
+oidc-back = Retour à la connexion
+error-oidc-denied = Le fournisseur d’identité ne vous a pas connecté ({ $reason }).
+error-oidc-no-account = Aucun compte ne correspond ici à votre identité. Transmettez cet identifiant de sujet à votre administrateur :
+error-oidc-unavailable = Le fournisseur d’identité est indisponible. Réessayez plus tard.
+error-oidc-refused = La réponse du fournisseur d’identité n’est pas valide. Reconnectez-vous.
+error-oidc-unknown-flow = Cette connexion a expiré ou a commencé dans un autre navigateur. Reconnectez-vous.
+error-oidc-foreign-host = Ce compte ne peut pas utiliser l’authentification unique à cette adresse. Connectez-vous sur { $host }.
+error-oidc-other-account = Vous vous êtes connecté chez le fournisseur d’identité sous une autre identité.
+error-oidc-no-provider = Aucun fournisseur d’identité n’est configuré pour cela.
