@@ -86,6 +86,7 @@ test('the editors say what a sync overwrites', async () => {
   expect(await row(page, `postmaster@${DOMAIN}`).getByText('LDAP').count()).toBe(0);
   await button(page, `team@${DOMAIN}`).click();
   await page.getByText('The LDAP directory supplies this alias.').waitFor();
+  await page.locator('.chip').getByText(`ann@${DOMAIN}`).waitFor();
   await inspect(page, 'alias');
 });
 

@@ -4,7 +4,7 @@ import { api, call, useGet } from '@/api';
 import { useParams } from '@/app/url';
 import { useT } from '@/i18n';
 import { X } from 'lucide-react';
-import { useRef, useState } from 'react';
+import { useRef, useState, type ReactNode } from 'react';
 import { IconButton } from './Button';
 import { entriesIn, splitTyped } from './entries';
 import { Field, type FieldProps } from './fields';
@@ -105,7 +105,10 @@ export function AddressField(props: FieldProps<string> & AddressOptions) {
 }
 
 /** A list of addresses or patterns. Enter, a comma or leaving the field ends an entry. */
-export function ListField(props: FieldProps<string[]> & AddressOptions) {
+export function ListField(
+  props: FieldProps<string[]> &
+    AddressOptions & { show?: (entry: string, index: number) => ReactNode },
+) {
   const { value, onChange, placeholder, readOnly } = props;
   const t = useT();
   const [draft, setDraft] = useState('');
@@ -131,9 +134,9 @@ export function ListField(props: FieldProps<string[]> & AddressOptions) {
     <Field {...props} required={props.required && value.length === 0}>
       {(control) => (
         <div className="input chips">
-          {entries.map((entry) => (
+          {entries.map((entry, index) => (
             <span className="chip" key={entry}>
-              <span>{entry}</span>
+              <span>{props.show?.(entry, index) ?? entry}</span>
               {!props.disabled && !readOnly && (
                 <IconButton
                   icon={X}

@@ -34,6 +34,8 @@ type Alias = Schemas['Alias'];
 const OPTIONS = ['deliver_locally', 'everyone', 'bounce'] as const;
 /** The destinations that a row of the list shows. */
 const SHOWN = 4;
+/** The stored usernames that the dialog shows as addresses. Each takes a request. */
+const RESOLVED_MAX = 50;
 
 const optionId = (option: string) => `aliases-${option.replace('_', '-')}`;
 const named = (alias: string) => ({ params: { path: { alias } } });
@@ -284,6 +286,13 @@ function AliasDialog({
           {...form.field('destinations')}
           label={t('aliases-destinations')}
           help={t('aliases-destinations-help')}
+          show={(name, index) =>
+            index < RESOLVED_MAX && alias?.destinations.includes(name) ? (
+              <AccountAddress name={name} domain={domain} />
+            ) : (
+              name
+            )
+          }
         />
         {OPTIONS.map((option) => (
           <Checkbox key={option} {...form.field(option)} label={t(optionId(option))} />
