@@ -262,7 +262,7 @@ def test_the_commands_confirm_what_they_have_set(server, tenant, tmp_path):
     said = lambda *words: server.command("alias", *words).stdout.splitlines()[-1]
     everyone = f"{address} expands to everyone in the domain"
     assert said("create", address, "--everyone", "yes", "--writers", "domain") == f"{everyone}; writers: domain"
-    assert said("change", address, "--allow", "ann") == f"{everyone}; writers: ann@{tenant.name}"
+    assert said("change", address, "--allow", tenant.ann["username"]) == f"{everyone}; writers: ann@{tenant.name}"
     assert said("change", address, "--writers", "anyone", "--members-send-as", "yes") == f"{everyone}; its members may send from it"
     file.write_text("address,destinations\nsales,ann\n")
     assert [said("import", tenant.name, str(file), *more) for more in (["--dry-run"], [])] == ["aliases saved: 0", "aliases saved: 1"]
