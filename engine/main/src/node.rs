@@ -56,6 +56,8 @@ pub(crate) enum StartError {
     #[error(transparent)]
     Storage(#[from] estafette_storage::Error),
     #[error(transparent)]
+    Directory(#[from] estafette_directory::Error),
+    #[error(transparent)]
     Raft(#[from] estafette_raft::Error),
     #[error(transparent)]
     Reactor(#[from] estafette_reactor::Error),
@@ -304,10 +306,12 @@ async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Sto
     let settings = config.storage.database(open_files);
     let folder = data.join("store");
     let opened = tokio::task::spawn_blocking(move || Store::open(&folder, settings)).await;
-    opened?.map_err(|error| match error {
+    let store = opened?.map_err(|error| match error {
         damage @ estafette_storage::Error::Damaged { .. } => StartError::Damaged(damage.to_string().into()),
         error => error.into(),
-    })
+    })?;
+    estafette_directory::require_known_format(&store)?;
+    Ok(store)
 }
 
 /// Returns the certificate files to load, and the CA certificate if they are self-signed.

@@ -78,6 +78,7 @@ impl Rebuild {
         store.set_waiting(false);
         let mut walk = Walk::new(run);
         write_rows(&mut walk, &parts, &store)?;
+        estafette_directory::require_known_format(&store)?;
         if self.allow_missing || walk.broken.is_empty() {
             write_blobs(&mut walk, &store)?;
         }

@@ -41,7 +41,8 @@ pub(super) fn open(data: &Path, settings: Settings) -> Result<Store, CommandErro
     }
     match Store::open(&folder, settings) {
         Err(estafette_storage::Error::Locked { .. }) => Err(CommandError::Running(data.to_owned())),
-        opened => Ok(opened?),
+        Err(error) => Err(error.into()),
+        Ok(store) => Ok(estafette_directory::require_known_format(&store).map(|()| store)?),
     }
 }
 

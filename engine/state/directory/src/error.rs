@@ -28,6 +28,16 @@ pub enum Error {
         /// The record's ID.
         id: u64,
     },
+    /// A newer program has activated its cluster format.
+    #[error(
+        "the data has cluster format {active}, but this program supports only up to format {}; install the \
+         newer program again",
+        crate::FORMAT_NEWEST
+    )]
+    NewerFormat {
+        /// The active format.
+        active: u32,
+    },
     /// The store failed.
     #[error(transparent)]
     Store(#[from] estafette_storage::Error),

@@ -157,7 +157,9 @@ fn machine_error(error: Error) -> MachineError {
         Error::Dangling { .. } => {
             MachineError::Inconsistent("a directory record refers to one that does not exist")
         }
-        Error::Encoding { .. } => MachineError::Inconsistent("a record of the directory cannot be decoded"),
+        Error::Encoding { .. } | Error::NewerFormat { .. } => {
+            MachineError::Inconsistent("a record of the directory cannot be decoded")
+        }
     }
 }
 

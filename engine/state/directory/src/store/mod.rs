@@ -32,6 +32,22 @@ pub(crate) fn membership_tables() -> impl Iterator<Item = u8> {
     RESTORES.iter().filter(|(_, restore)| *restore == Restore::Never).map(|(table, _)| *table)
 }
 
+/// Refuses a store whose active cluster format is newer than this program (decision 074). Call it before
+/// anything else reads the store. An unreadable row is left for [`Directory::load`] to report.
+///
+/// # Errors
+/// [`Error::NewerFormat`].
+pub fn require_known_format(rows: &dyn estafette_storage::Read) -> Result<(), Error> {
+    let (key, _) = Record::Options(Default::default()).row();
+    let row = rows.read(estafette_storage::Family::Directory, &key).ok().flatten();
+    match row.and_then(|row| Record::read(&key, &row).ok()) {
+        Some(Record::Options(options)) if options.format > crate::FORMAT_NEWEST => {
+            Err(Error::NewerFormat { active: options.format })
+        }
+        _ => Ok(()),
+    }
+}
+
 impl Directory {
     /// Loads the directory from its rows.
     ///
