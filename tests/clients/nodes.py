@@ -275,8 +275,8 @@ def is_whole(report, nodes):
     """Returns True if every group has a leader and all its voters have caught up."""
     def good(group):
         voters = [member for member in group["members"] if member["voter"] and member["lag"] is not None]
-        wanted = min(nodes, VOTERS_MAX if group["group"].startswith("shard-") else CONTROL_VOTERS_MAX)
-        return group["leader"] is not None and len(voters) == len(group["members"]) == wanted
+        members = min(nodes, VOTERS_MAX) if group["group"].startswith("shard-") else nodes
+        return group["leader"] is not None and len(group["members"]) == members and len(voters) == min(members, CONTROL_VOTERS_MAX)
 
     return len(report["nodes"]) == nodes and all(node["reachable"] for node in report["nodes"]) \
         and not any(node["state"] in ("behind", "rebuilding") for node in report["nodes"]) \

@@ -1,4 +1,4 @@
-"""Tests the filter on three nodes: shared counters and state, and cluster-wide retroactive junking.
+"""Tests the filter in clusters: shared counters and state, and cluster-wide retroactive junking.
 """
 
 import smtplib
@@ -78,6 +78,33 @@ def test_the_same_recipients_at_all_nodes_at_once_are_counted_once(three):
     for node in three.nodes:
         _, said = scanned(node, three.accounts[52], text)
         assert said["bulk"].startswith(f"{len(people) + 1} recipients received this or a near-identical message"), said
+
+
+def test_a_campaign_with_one_copy_at_each_of_seven_nodes_is_recognised(tmp_path):
+    """The copies differ, and arrive before any node has heard of another. Two nodes do not vote."""
+    made = Cluster(tmp_path, nodes=7, shards=1, accounts=9, config=CONFIG.replace("recipients = 5", "recipients = 7")).start()
+    try:
+        people, latecomer = strict(made).accounts[1:8], made.accounts[8]
+        greetings = "Hello Welcome Greetings Cheers Attention Listen Congratulations".split()
+        copies = [(node, person["address"], "offer", f"{word}! {PITCH}") for node, person, word in zip(made.nodes, people, greetings)]
+        with ThreadPoolExecutor(len(copies)) as pool:
+            list(pool.map(lambda copy: send(*copy), copies))
+        for person in people:
+            assert until(lambda: count(made, person, "Junk") == 1, 30), person["address"]
+        for node in made.nodes:
+            is_junk, said = scanned(node, latecomer, PITCH)
+            assert is_junk and said["bulk"].startswith("8 recipients"), (node.number, said)
+
+        # A node proposes its events twice a second, where each of three nodes would do so ten times.
+        def batches():
+            return metrics(made.nodes[0])['estafette_raft_commands_applied_total{group="shared-state"}']
+
+        start, before = time.monotonic(), batches()
+        while time.monotonic() < start + 4:
+            send(made.nodes[0], latecomer["address"], "more", PITCH)
+        assert 0 < batches() - before <= 4 * (time.monotonic() - start)
+    finally:
+        made.stop()
 
 
 def attempts(cluster, person, subject, text):

@@ -20,6 +20,9 @@ use std::time::Duration;
 /// Runs a query on a replica. The response is `None` if the node lacks the shard or cannot read it now.
 pub(crate) const QUERY: PeerCall<Request, Option<Response>> =
     PeerCall::new("shard-query", Channel::Entries, Duration::from_secs(3));
+/// Reads an account's usage without a read barrier. The response is `None` as for [`QUERY`].
+pub(crate) const RECENT_USAGE: PeerCall<(ShardId, AccountId), Option<Usage>> =
+    PeerCall::new("recent-usage", Channel::Entries, Duration::from_secs(3));
 /// The maximum number of accounts per query.
 const ACCOUNTS_MAX: usize = 4096;
 
@@ -114,6 +117,14 @@ impl MailStore {
     pub async fn usage(&self, accounts: &[AccountRef]) -> Vec<Option<Usage>> {
         let unpack = |response| if let Response::Usage(all) = response { all } else { Vec::new() };
         self.query_accounts(accounts, Query::Usage, unpack).await
+    }
+
+    /// Returns the usage of an account as the nearest other replica has it; `None` if no replica responds.
+    /// The leader is not asked, so the result may lack the latest changes.
+    #[crate::boxed]
+    pub async fn recent_usage(&self, at: AccountRef) -> Option<Usage> {
+        let replicas = self.peers.nearest_replicas_of(at.shard);
+        self.peers.call_any(RECENT_USAGE, replicas, &(at.shard, at.account)).await
     }
 
     /// Returns the activity of each account, in order; `None` where no replica responds.
@@ -433,6 +444,16 @@ pub(crate) async fn serve(mail: Arc<MailStore>, _: NodeId, request: Request) -> 
         Err(Error::NoShard(_)) => None,
         result => result.inspect_err(|error| tracing::warn!(%error, "remote query failed")).ok(),
     }
+}
+
+/// Serves [`RECENT_USAGE`]. It reads one row, which needs no blocking thread.
+pub(crate) async fn serve_recent_usage(
+    mail: Arc<MailStore>,
+    _: NodeId,
+    (shard, account): (ShardId, AccountId),
+) -> Option<Usage> {
+    let read = || mailboxes::usage(&mail.store, AccountRef { shard, account }).ok();
+    mail.shards.is_local(shard).then(read).flatten()
 }
 
 fn mailbox_info(listed: Listed) -> MailboxInfo {

@@ -101,6 +101,7 @@ impl MailStore {
             feedback: OnceLock::new(),
         });
         mail.peers.serve(crate::remote_query::QUERY, &mail, crate::remote_query::serve);
+        mail.peers.serve(crate::remote_query::RECENT_USAGE, &mail, crate::remote_query::serve_recent_usage);
         mail.directory().observe(Arc::clone(&mail.directory_signal) as _);
         mail
     }

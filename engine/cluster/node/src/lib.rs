@@ -216,6 +216,25 @@ impl Peers {
         placed
     }
 
+    /// Like [`Peers::replicas_of`], with the nodes in this node's zone first.
+    pub fn nearest_replicas_of(&self, shard: ShardId) -> Vec<NodeId> {
+        let (mut replicas, own) = (self.replicas_of(shard), self.id());
+        let directory = self.directory.read();
+        let zone = |id| directory.node(id).map(|node| &node.zone);
+        replicas.sort_by_key(|node| zone(*node) != zone(own));
+        replicas
+    }
+
+    /// Stretches the interval of a job that runs on each node and causes work on all others. The cost of
+    /// such a job would otherwise grow with the square of the cluster's size (decision 137).
+    ///
+    /// Each node beyond the third adds one `interval`, up to 30 in all.
+    pub fn paced(&self, interval: Duration) -> Duration {
+        const INTERVALS_MAX: u32 = 30;
+        let nodes = u32::try_from(self.directory.read().nodes().count()).unwrap_or(u32::MAX);
+        interval.saturating_mul(nodes.saturating_sub(2).clamp(1, INTERVALS_MAX))
+    }
+
     /// Validates, commits and applies a change of the directory. A change by a person also waits
     /// briefly for the connected nodes, so that the person sees it on any of them.
     ///

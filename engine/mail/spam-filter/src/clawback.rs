@@ -22,8 +22,8 @@ use std::time::Duration;
 
 /// The interval between polls for pending clawbacks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The pause after work, which gives the `ClawbackDone` events time to commit before the next poll.
-const COMMIT_PAUSE: Duration = Duration::from_millis(400);
+/// The pause after work, in which further copies gather.
+const WORK_PAUSE: Duration = Duration::from_millis(400);
 /// The most copies of one message that a Sieve script can create in an account.
 #[allow(clippy::cast_possible_truncation)] // Some dozens.
 const COPIES_MAX: u32 = estafette_sieve::MAILBOXES_MAX as u32 + 1;
@@ -38,7 +38,7 @@ pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
     jobs.add(
         Job::every("retroactive-junking", POLL_INTERVAL)
             .on_shared_state_leader()
-            .backoff(COMMIT_PAUSE, COMMIT_PAUSE),
+            .backoff(WORK_PAUSE, WORK_PAUSE),
         spam_filter,
         run,
     );
@@ -54,7 +54,9 @@ async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
     for moved in moves.buffer_unordered(CAMPAIGNS_AT_ONCE).collect::<Vec<_>>().await {
         moved?;
     }
-    Ok(Pause(COMMIT_PAUSE))
+    // Until the `ClawbackDone` events are applied, each poll would move the same copies again.
+    spam_filter.flush().await?;
+    Ok(Pause(WORK_PAUSE))
 }
 
 impl SpamFilter {

@@ -170,7 +170,7 @@ impl SpamFilter {
         tokio::spawn(async move {
             match reported.waits {
                 0 => drop(self.flush().await),
-                _ => tokio::time::sleep(CAMPAIGN_WAIT).await,
+                _ => tokio::time::sleep(self.mail.peers().paced(CAMPAIGN_WAIT)).await,
             }
             self.resume_report(Reported { waits: reported.waits + 1, ..reported }, marked, true);
         });

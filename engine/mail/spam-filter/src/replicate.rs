@@ -6,7 +6,7 @@ use super::stats::count_lost;
 use crate::SpamFilter;
 use crate::state::encode_command;
 use estafette_directory::Owner;
-use estafette_node::job::{Done, Job, Jobs};
+use estafette_node::job::{Job, Jobs, Pause};
 use estafette_raft::{Error, Proposal};
 use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
@@ -16,11 +16,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
 
-/// The interval over which events are batched into one proposal.
+/// The interval over which events are batched into one proposal, with up to three nodes.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
 /// The age at which a segment's new campaigns are looked up again. Other nodes may have created
 /// them by then, outside the window in which the state machine merges duplicates.
-const LATE: Duration = Duration::from_millis(500);
+const LATE: Duration = Duration::from_millis(200);
 /// The replication delay at which the group counts as unavailable. It exceeds an election.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -28,7 +28,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
     jobs.add(Job::every("filter-event-flush", FLUSH_INTERVAL), spam_filter, |spam_filter| async move {
         spam_filter.flush().await?;
-        Ok(Done)
+        Ok(Pause(spam_filter.mail.peers().paced(FLUSH_INTERVAL)))
     });
 }
 

@@ -85,10 +85,23 @@ impl Acceptor {
                 None => elsewhere.push(mailbox.account),
             }
         }
+        if let Some(first) = elsewhere.first()
+            && self.had_room_recently(*first, size).await
+        {
+            return Ok(());
+        }
         let full = self.full_mailboxes(&elsewhere, size).await;
         let has_room =
             full.len() < elsewhere.len() || (is_postmaster(path) && self.can_wait(targets.accounts()).await);
         if has_room { Ok(()) } else { Err(Problem::OverQuota) }
+    }
+
+    /// Returns whether the nearest replica sees room in a mailbox. A mailbox whose shard does not respond
+    /// counts as having room.
+    async fn had_room_recently(&self, account: AccountId, size: u64) -> bool {
+        let Some((mail, at)) = self.mail_store().zip(self.locator.of(account)) else { return true };
+        let usage = mail.recent_usage(at).await;
+        usage.zip(mail.quota(account)).is_none_or(|((used, _), quota)| !exceeds(used, size, quota))
     }
 
     /// Returns whether a copy can wait for any of `accounts`.

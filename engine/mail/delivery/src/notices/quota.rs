@@ -7,13 +7,13 @@
 use crate::notices::{Notice, Notifier, language, queue_id};
 use estafette_directory::Language;
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response};
-use estafette_node::job::{Done, Job, JobResult, Jobs};
+use estafette_node::job::{Job, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The interval between checks.
+/// The interval between checks, with up to three nodes. A check may query every shard.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The most accounts in one check. Others are checked after their next message.
 const ACCOUNTS_MAX: usize = 100_000;
@@ -52,7 +52,8 @@ impl Notifier {
             }
         }
         let usage = self.mail.usage(&accounts).await;
-        let (mut result, mut reported): (JobResult, _) = (Ok(Done), Vec::new());
+        let pause = Pause(self.mail.peers().paced(CHECK_INTERVAL));
+        let (mut result, mut reported): (JobResult, _) = (Ok(pause), Vec::new());
         for ((at, (limits, is_reported)), usage) in accounts.into_iter().zip(purposes).zip(usage) {
             let Some((used, _)) = usage else { continue };
             reported.extend(is_reported.then_some((at.account, used)));
