@@ -1,4 +1,4 @@
-"""The parts that `bench/disk` and `bench/throughput` share: real mail, Dovecot, and the size of a store."""
+"""The parts that the benchmarks of storage share: real mail, Dovecot, and the size of a store."""
 
 import contextlib
 import os
@@ -9,15 +9,21 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 import types
 
 from drivers import wait_until
 
 # `drivers` has put tests/clients on the path.
-from api import local
+from api import local, metrics
 from nodes import free_port
 
 INDEX_SECONDS_MAX = 600
+# The gauges of the store are updated within this time.
+SAMPLE_SECONDS = 6
+# The column families of each row of the table.
+PARTS = {"blobs": ["blob"], "rows": ["row", "blob_ref"], "parsed headers and MIME structures": ["structure"],
+         "search index": ["search"], "Raft logs": ["raft_log", "raft_meta"]}
 DOVECOT = """
 base_dir = {folder}/run
 state_dir = {folder}/state
@@ -82,6 +88,16 @@ def file_sizes(folder):
 
 def totals(sizes):
     return {"total": sum(length for length, _ in sizes.values()), "allocated": sum(blocks for _, blocks in sizes.values())}
+
+
+def usage(node):
+    """Returns the bytes of each part of the data directory."""
+    time.sleep(SAMPLE_SECONDS)
+    found, sizes = metrics(node), file_sizes(node.data)
+    parts = {title: sum(found.get(f'estafette_storage_{kind}_bytes{{column_family="{family}"}}', 0)
+                        for family in families for kind in ("sst", "blob")) for title, families in PARTS.items()}
+    parts["write-ahead log"] = sum(length for path, (length, _) in sizes.items() if path.suffix == ".log")
+    return parts | {"other": totals(sizes)["total"] - sum(parts.values())} | totals(sizes)
 
 
 @contextlib.contextmanager

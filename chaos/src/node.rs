@@ -159,7 +159,8 @@ impl Plan {
     }
 
     fn config(&self) -> String {
-        let mut text = String::from("[log]\nfilter = \"info\"\n[listen]\n");
+        // The fault `cold-crash` follows the steps of a move in the log.
+        let mut text = String::from("[log]\nfilter = \"info,estafette_cold_tier=debug\"\n[listen]\n");
         for (name, port) in LISTENERS {
             let _ = writeln!(text, "{name} = [\"{}\"]", self.home.listener(port));
         }

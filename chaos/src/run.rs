@@ -63,6 +63,10 @@ pub(crate) struct Run {
     /// Also submit mail for an unreliable relay host, and verify that it is relayed or bounced
     #[arg(long)]
     outbound: bool,
+    /// Move all mail to an unreliable object store, and add the `cold-*` faults; uses network
+    /// namespaces even for one node (needs root)
+    #[arg(long)]
+    cold_tier: bool,
     /// Plant a bug that the oracle must detect
     #[arg(long, value_enum)]
     planted: Option<Planted>,
@@ -116,7 +120,7 @@ impl Run {
     }
 
     fn several(&self) -> bool {
-        self.nodes > 1 || self.namespaces
+        self.nodes > 1 || self.namespaces || self.cold_tier
     }
 
     fn program(&self) -> Result<PathBuf, ChaosError> {
@@ -135,6 +139,7 @@ impl Run {
             load_ms_max: self.load_ms_max,
             flips: self.flips.max(1),
             outbound: self.outbound,
+            cold_tier: self.cold_tier,
             planted: self.planted,
         })
     }

@@ -287,6 +287,38 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_cold_store_up{job="estafette", instance="a"}'
+        values: 1x9 0x20
+      - series: 'estafette_cold_store_up{job="estafette", instance="b"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: EstafetteColdStoreUnreachable, eval_time: 14m, exp_alerts: []}
+      - alertname: EstafetteColdStoreUnreachable
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: a cannot reach the bucket of the cold tier.
+              runbook_url: docs/guides/monitoring.md#estafettecoldstoreunreachable
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_cold_unreadable_messages{job="estafette", instance="a"}'
+        values: 0x9 3x20
+      - series: 'estafette_cold_unreadable_messages{job="estafette", instance="b"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: EstafetteColdMailUnreadable, eval_time: 14m, exp_alerts: []}
+      - alertname: EstafetteColdMailUnreadable
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette}
+            exp_annotations:
+              summary: Old messages are missing or damaged in the bucket of the cold tier.
+              runbook_url: docs/guides/monitoring.md#estafettecoldmailunreadable
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_stored_certificate_expiry_timestamp_seconds{job="estafette", instance="a", kind="server"}'
         values: 606000x60
     alert_rule_test:

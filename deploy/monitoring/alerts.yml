@@ -176,6 +176,24 @@ groups:
           summary: 'The continuous backup is more than five minutes behind.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecontinuousbackupbehind'
 
+      - alert: EstafetteColdStoreUnreachable
+        expr: estafette_cold_store_up == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach the bucket of the cold tier.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecoldstoreunreachable'
+
+      - alert: EstafetteColdMailUnreadable
+        expr: sum by (job) (estafette_cold_unreadable_messages) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Old messages are missing or damaged in the bucket of the cold tier.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecoldmailunreadable'
+
       - alert: EstafetteStoredCertificateExpiring
         expr: min by (job, kind) (estafette_stored_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 15m

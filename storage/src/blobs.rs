@@ -28,7 +28,7 @@ impl Store {
     }
 
     /// Returns a handle to a blob whose length the caller knows, which saves a lookup. If the blob
-    /// is not stored, reading it fails with [`Error::Missing`].
+    /// is neither stored nor cached, reading it fails with [`Error::Missing`].
     #[must_use]
     pub fn blob_with_len(&self, hash: BlobHash, len: u64) -> Blob {
         Blob::with_hash(self.database(), hash, len)

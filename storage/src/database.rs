@@ -15,6 +15,7 @@ use rocksdb::{
 };
 use self_cell::self_cell;
 
+use crate::blob_cache::BlobCache;
 use crate::error::Error;
 use crate::family::Family;
 use crate::observe::Counters;
@@ -30,6 +31,7 @@ pub(crate) struct Opened {
     counters: Counters,
     verification: VerificationCache,
     unpacked: Unpacked,
+    blob_cache: BlobCache,
     compacting: Mutex<()>,
     _lock: Arc<File>,
 }
@@ -74,6 +76,10 @@ impl Database {
         Database::with_handles(db, lock, tuning)
     }
 
+    pub(crate) fn blob_cache(&self) -> &BlobCache {
+        &self.borrow_owner().blob_cache
+    }
+
     fn with_handles(db: DB, lock: Arc<File>, tuning: &options::Tuning<'_>) -> Result<Database, Error> {
         let mut uncached = ReadOptions::default();
         uncached.fill_cache(false);
@@ -90,6 +96,7 @@ impl Database {
             counters,
             verification,
             unpacked,
+            blob_cache: BlobCache::default(),
             compacting,
             _lock: lock,
         };

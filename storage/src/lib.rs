@@ -32,6 +32,7 @@
 
 mod batch;
 mod blob;
+mod blob_cache;
 mod blobs;
 mod chunks;
 mod committer;

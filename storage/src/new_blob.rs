@@ -125,6 +125,18 @@ impl NewBlob {
         }
     }
 
+    /// Like [`NewBlob::stored`], but reads a [transient](Blob::is_transient) blob into memory.
+    ///
+    /// # Errors
+    /// As for [`Blob::read`].
+    pub fn opened(blob: &Blob) -> Result<NewBlob, Error> {
+        Ok(if blob.is_transient() {
+            NewBlob::with_hash(blob.hash(), blob.all()?)
+        } else {
+            NewBlob::stored(blob)
+        })
+    }
+
     /// Refers by hash to a blob that may not be stored. If it is not, the commit records it as
     /// missing ([`crate::Store::missing`]) until a later commit supplies its content.
     #[must_use]

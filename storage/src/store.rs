@@ -358,7 +358,9 @@ impl Store {
         &self.0.shared
     }
 
-    pub(crate) fn settings(&self) -> &Settings {
+    /// Returns the settings with which the store was opened.
+    #[must_use]
+    pub fn settings(&self) -> &Settings {
         &self.0.settings
     }
 

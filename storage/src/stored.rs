@@ -13,6 +13,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunk_len, chunks, offset};
+use crate::blob_cache::Cached;
 use crate::database::Database;
 use crate::error::{self, Error};
 use crate::family::Family;
@@ -23,7 +24,7 @@ use crate::unpacked::KEPT_MAX_BYTES;
 /// Longer blobs bypass the block cache, because a few of them would evict everything else.
 const CACHED_MAX_BYTES: u64 = 128 * 1024;
 
-/// A handle to a stored blob. The content is read only on demand.
+/// A handle to a stored or [cached](crate::Store::cache_blob) blob. The content is read only on demand.
 #[derive(Clone)]
 pub struct Blob {
     database: Arc<Database>,
@@ -33,6 +34,8 @@ pub struct Blob {
     location: OnceLock<Location>,
     /// Whether reads fill the block cache.
     is_cached: bool,
+    /// The content, if it comes from the cache of blobs that are kept elsewhere.
+    copy: Option<Arc<Cached>>,
 }
 
 impl Blob {
@@ -41,17 +44,34 @@ impl Blob {
         Ok(known.stored().map(|stored| Blob::at(database, *hash, stored.len, stored.location)))
     }
 
-    /// Creates a handle from a hash and a length, without a lookup.
+    pub(crate) fn from_cache(database: &Arc<Database>, hash: BlobHash) -> Option<Blob> {
+        let copy = database.blob_cache().get(&hash)?;
+        let handle = Blob::new(database, hash, copy.len);
+        Some(Blob { copy: Some(copy), ..handle })
+    }
+
+    /// Creates a handle from a hash and a length, without a lookup in the database.
     pub(crate) fn with_hash(database: &Arc<Database>, hash: BlobHash, len: u64) -> Blob {
+        Blob::from_cache(database, hash).unwrap_or_else(|| Blob::new(database, hash, len))
+    }
+
+    fn new(database: &Arc<Database>, hash: BlobHash, len: u64) -> Blob {
         // A blob shorter than one chunk is never spooled, so its location is its hash.
         let known = len < CHUNK_BYTES as u64;
         let location = if known { OnceLock::from(Location::from(hash)) } else { OnceLock::new() };
-        Blob { database: Arc::clone(database), hash, len, location, is_cached: len <= CACHED_MAX_BYTES }
+        Blob {
+            database: Arc::clone(database),
+            hash,
+            len,
+            location,
+            is_cached: len <= CACHED_MAX_BYTES,
+            copy: None,
+        }
     }
 
     /// Creates a handle to a blob whose location is known.
     pub(crate) fn at(database: &Arc<Database>, hash: BlobHash, len: u64, location: Location) -> Blob {
-        Blob { location: OnceLock::from(location), ..Blob::with_hash(database, hash, len) }
+        Blob { location: OnceLock::from(location), ..Blob::new(database, hash, len) }
     }
 
     /// Makes reads bypass the block cache.
@@ -72,6 +92,12 @@ impl Blob {
     #[must_use]
     pub fn hash(&self) -> BlobHash {
         self.hash
+    }
+
+    /// Returns whether the content comes from [`crate::Store::cache_blob`], and may not be stored.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        self.copy.is_some()
     }
 
     /// Returns the length in bytes.
@@ -134,7 +160,7 @@ impl Blob {
     /// # Errors
     /// [`Error::Damaged`].
     pub fn require_undamaged(&self) -> Result<(), Error> {
-        match self.database.verification().is_damaged(&self.hash) {
+        match !self.is_transient() && self.database.verification().is_damaged(&self.hash) {
             true => Err(Error::damaged(format!("blob {}", self.hash), "it waits for its repair")),
             false => Ok(()),
         }
@@ -147,7 +173,7 @@ impl Blob {
     /// As for [`Blob::read`].
     pub fn probe(&self) -> Result<(), Error> {
         self.require_undamaged()?;
-        if !self.database.verification().is_recent(&self.hash) {
+        if !self.is_transient() && !self.database.verification().is_recent(&self.hash) {
             (0..chunks(self.len)).try_for_each(|number| self.value(number.into()).map(drop))?;
             self.database.verification().mark_recent(self.hash);
         }
@@ -156,7 +182,7 @@ impl Blob {
 
     /// Verifies the complete content, unless it has been verified since startup.
     fn verify_once(&self, pieces: &[Bytes]) -> Result<(), Error> {
-        if self.database.verification().is_verified(&self.location()?) {
+        if self.is_transient() || self.database.verification().is_verified(&self.location()?) {
             Ok(())
         } else {
             self.check_hash(BlobHash::of(pieces))
@@ -169,7 +195,9 @@ impl Blob {
         if found != self.hash {
             return Err(self.damaged("hash mismatch"));
         }
-        self.database.verification().mark_verified(&self.location()?);
+        if !self.is_transient() {
+            self.database.verification().mark_verified(&self.location()?);
+        }
         Ok(())
     }
 
@@ -211,6 +239,12 @@ impl Blob {
 
     /// Reads the stored form of a chunk.
     pub(crate) fn value(&self, number: u64) -> Result<Bytes, Error> {
+        if let Some(copy) = &self.copy {
+            return copy.chunk(number).ok_or_else(|| {
+                self.database.blob_cache().forget(&self.hash);
+                Error::Missing { hash: self.hash }
+            });
+        }
         self.chunk_at(&self.location()?, number)?.map_or_else(|| self.chunk_elsewhere(number), Ok)
     }
 

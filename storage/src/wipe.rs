@@ -52,6 +52,7 @@ impl Store {
         // An older snapshot, such as that of a backup, may still lead a reader to these blobs.
         self.wait_for_snapshots(stop)?;
         wait(stop, "the node is stopping", || start.elapsed() >= grace)?;
+        self.expire_cached_blobs(Duration::ZERO);
         while self.collect_until(until_ms, GC_BLOBS_MAX)?.more {
             if stop.load(Ordering::Relaxed) {
                 return Err(Error::Closed);

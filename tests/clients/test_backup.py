@@ -21,6 +21,7 @@ from jmap import Jmap
 from mail import wait_for
 from nodes import PROGRAM, Node, free_port
 from reference import ROOT
+from s3 import S3
 from tenants import Tenant, call, console
 
 MIB = 1 << 20
@@ -559,35 +560,14 @@ def test_a_new_installation_leaves_the_old_backups_alone(start, repository):
     wait_for(lambda: metrics(restored).get('estafette_backup_jobs_total{kind="scheduled",result="done"}'), "the backup", 60)
 
 
-@needs("weed", "curl", "openssl")
+@needs("weed", "openssl")
 def test_s3(start, tmp_path):
-    names = ("master.port", "volume.port", "filer.port", "s3.port")
-    ports = {name + suffix: free_port("127.0.0.1") for name in names for suffix in ("", ".grpc")}
-    identity = {"name": "a", "credentials": [{"accessKey": "access", "secretKey": "secret"}], "actions": ["Admin", "Read", "Write", "List"]}
-    (tmp_path / "s3.json").write_text(json.dumps({"identities": [identity]}))
-    (tmp_path / "weed").mkdir()
     secure = free_port("127.0.0.1")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "key.pem", "-out", "cert.pem", "-subj", "/CN=s3",
                     "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE"],
                    cwd=tmp_path, check=True, capture_output=True)
-    weed = subprocess.Popen(["weed", "server", "-s3", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-dir=weed", "-s3.config=s3.json",
-                             "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64", "-volume.max=20", "-volume.minFreeSpace=0",
-                             f"-s3.port.https={secure}", "-s3.cert.file=cert.pem", "-s3.key.file=key.pem",
-                             *(f"-{name}={port}" for name, port in ports.items())],
-                            cwd=tmp_path, stdout=subprocess.DEVNULL, stderr=(tmp_path / "weed.log").open("w"))
-    try:
-        endpoint = f"http://127.0.0.1:{ports['s3.port']}"
-        make = ["curl", "-sf", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", "access:secret", f"{endpoint}/mail",
-                "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
-
-        def has_bucket():
-            assert weed.poll() is None, (tmp_path / "weed.log").read_text()[-2000:]
-            time.sleep(1)
-            return subprocess.run(make, capture_output=True).returncode == 0
-
-        wait_for(has_bucket, "the bucket", 120)
-        repository, secret = Repository(tmp_path, "s3://mail/site one"), tmp_path / "secret"
-        secret.write_text("secret\n")
+    with S3(tmp_path, f"-s3.port.https={secure}", "-s3.cert.file=cert.pem", "-s3.key.file=key.pem") as s3:
+        repository, secret = Repository(tmp_path, "s3://mail/site one"), s3.secret_file
         node = start(config=f'{NO_HISTORY}[egress]\nca = "{tmp_path}/cert.pem"\n' + repository.settings(
             f'time = ""\ns3_endpoint = "https://127.0.0.1:{secure}"\ns3_access_key_id = "access"\ns3_secret_key_file = "{secret}"'))
         ann = fill(node).ann
@@ -599,16 +579,13 @@ def test_s3(start, tmp_path):
         assert repository(node, "verify")["messages"] == 44
         assert folders(start(repository.rebuild("restored", "--config", node.config_file)), ann) == wanted
         plain, untrusted = tmp_path / "plain.toml", tmp_path / "untrusted.toml"
-        plain.write_text(node.config_file.read_text().replace(f"https://127.0.0.1:{secure}", endpoint))
+        plain.write_text(node.config_file.read_text().replace(f"https://127.0.0.1:{secure}", s3.endpoint))
         untrusted.write_text(node.config_file.read_text().replace(f"{tmp_path}/cert.pem", ""))
         assert len(outcome(program("backup", "list", "--config", plain, "--json"))) == 1
         assert "certificate" in program("backup", "list", "--config", untrusted).stderr
         assert "NoSuchBucket" in node.command("backup", "list", "--repository", "s3://none", check=False).stderr
         secret.write_text("wrong")
         assert "SignatureDoesNotMatch" in repository(node, "create", code="backup-failed")["error"]
-    finally:
-        weed.kill()
-        weed.wait()
 
 
 def test_the_commands_of_the_guide(start, tmp_path):

@@ -1,7 +1,8 @@
 """Tests a rolling upgrade under load, and the rebalancing of a cluster that grows.
 
-ESTAFETTE_PREVIOUS_PROGRAM names an older program to upgrade from. Without it, this program plays
-the older one by offering only the first cluster format.
+The upgrade brings the cold tier. In the tier `long` it starts from the frozen build, which
+ESTAFETTE_PREVIOUS_PROGRAM must name. In the tier `full`, this program plays the older one by offering
+only the previous cluster format.
 """
 
 import json
@@ -12,10 +13,13 @@ import pytest
 
 from clustered import (CONFIG, RECONCILE_SECONDS_MAX, Senders, advice, configure, deliver, equal, found,
                        nothing_lost_or_doubled, text)
+from cold import STORAGE, move_out
+from cold_mail import MIB, assert_listed_locally, bucket, letters, listing, only, read, s3, store, with_attachment  # noqa: F401
 from mail import wait_for
 from nodes import PROGRAM, Cluster
 
 PREVIOUS = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM")
+OLD_FORMAT, NEW_FORMAT = 2, 3
 # The leader asks for the formats of all nodes twice in this time.
 ACTIVATION_SECONDS = 5
 # Two shards count as balanced while they differ by at most this many accounts.
@@ -25,35 +29,42 @@ GAP = 32
 @pytest.fixture
 def make_cluster(tmp_path):
     made = []
-    yield lambda **options: made.append(Cluster(tmp_path, config=CONFIG, **options)) or made[0]
+    yield lambda **options: made.append(Cluster(tmp_path, config=CONFIG + STORAGE, **options)) or made[0]
     for cluster in made:
         cluster.stop()
 
 
-def install(node, is_new):
-    if PREVIOUS:
-        node.program = PROGRAM if is_new else PREVIOUS
+def install(node, bucket, previous, is_new):
+    """Only the new program gets the section `[cold_tier]`, which the previous one does not know."""
+    section = bucket.settings(interval="1s")
+    node.config_file.write_text(node.config_file.read_text().replace(section, "") + section * is_new)
+    if previous:
+        node.program = PROGRAM if is_new else previous
     else:
-        configure(node, f"max_format = {0 if is_new else 1}")
+        configure(node, f"max_format = {0 if is_new else OLD_FORMAT}")
 
 
 def report(node, *command):
     return json.loads(node.command(*command, "--json").stdout)
 
 
-def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(make_cluster):
-    cluster = make_cluster(nodes=3, accounts=2, shards=1)
+def upgrade(cluster, bucket, previous):
+    """Upgrades three nodes under load, and rolls one of them back on the way."""
     for node in cluster.nodes:
-        install(node, is_new=False)
+        install(node, bucket, previous, is_new=False)
     cluster.start()
     first, second, third = cluster.nodes
-    account = cluster.accounts[1]
+    offered = [node["format"] for node in cluster.status()["nodes"]]
+    assert offered == [OLD_FORMAT] * 3, f"the previous program must offer format {OLD_FORMAT}, or nothing is upgraded"
+    account, owner = cluster.accounts[1:3]
+    old = store(first, owner, [*letters(100), with_attachment(2 * MIB)])
+    listed = dict(listing(first, owner))
 
     with Senders(cluster.nodes, account) as senders:
         def restart(node, is_new):
             wait_for(lambda: advice(cluster.status(), node.number)[0], f"leave to stop node {node.number}")
             node.stop()
-            install(node, is_new)
+            install(node, bucket, previous, is_new)
             senders.more(10)
             node.start()
             cluster.settle()
@@ -62,30 +73,50 @@ def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(make_cluster
         restart(first, is_new=True)
         restart(second, is_new=True)
         first.command("store", "compact")
-        refused = first.command("cluster", "set", "--auto-rebalance", "false", check=False)
-        assert "format 2" in refused.stderr, refused
+        refused = first.command("cold-tier", "run", check=False)
+        assert f"format {NEW_FORMAT}" in refused.stderr, refused
         restart(first, is_new=False)
+        assert read(first, owner) == old and dict(listing(first, owner)) == listed
         restart(third, is_new=True)
         time.sleep(ACTIVATION_SECONDS)
         status = report(third, "cluster", "status")
-        assert status["format"] == 1 and [node["format"] for node in status["nodes"]] == [1, 2, 2], status
+        assert status["format"] == OLD_FORMAT and [node["format"] for node in status["nodes"]] == [OLD_FORMAT, NEW_FORMAT, NEW_FORMAT], status
+        assert bucket.objects() == {}
 
         restart(first, is_new=True)
-        wait_for(lambda: all(report(node, "cluster", "status")["format"] == 2 for node in cluster.nodes), "format 2")
-        assert not cluster.status()["auto_rebalance"]
+        wait_for(lambda: all(report(node, "cluster", "status")["format"] == NEW_FORMAT for node in cluster.nodes), "the new format")
+        wait_for(bucket.packs, "the first pack", RECONCILE_SECONDS_MAX)
         senders.more(10)
+    assert move_out(cluster)["messages"] == len(old)
     nothing_lost_or_doubled(cluster, account, senders)
+    for node in cluster.nodes:
+        assert_listed_locally(node, bucket, owner, listed)
+        with bucket.counting() as requests:
+            assert read(node, owner) == old
+        assert only("get", requests), f"node {node.number} still has a copy"
     equal(cluster)
 
-    if PREVIOUS:
-        stranger = cluster.make(4)
-        install(stranger, is_new=False)
-        refused = stranger.join(first.command("cluster", "token").stdout.strip())
-        assert refused.returncode != 0 and "format 2" in refused.stderr, refused
-        first.stop()
-        install(first, is_new=False)
-        with pytest.raises(RuntimeError, match="format"):
-            first.start()
+
+def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(bucket, make_cluster):
+    upgrade(make_cluster(nodes=3, accounts=3, shards=1), bucket, previous=None)
+
+
+def test_the_frozen_build_is_upgraded_and_cannot_return_afterwards(bucket, make_cluster):
+    assert PREVIOUS, "the frozen build is missing; set ESTAFETTE_PREVIOUS_PROGRAM=$(deploy/previous)"
+    cluster = make_cluster(nodes=3, accounts=3, shards=1)
+    upgrade(cluster, bucket, PREVIOUS)
+    first, stranger = cluster.nodes[0], cluster.make(4)
+    install(stranger, bucket, PREVIOUS, is_new=False)
+    refused = stranger.join(first.command("cluster", "token").stdout.strip())
+    assert refused.returncode != 0 and f"format {NEW_FORMAT}" in refused.stderr, refused
+    first.stop()
+    install(first, bucket, PREVIOUS, is_new=False)
+    with pytest.raises(RuntimeError, match=f"has cluster format {NEW_FORMAT}, but this program"):
+        first.start()
+    install(first, bucket, PREVIOUS, is_new=True)
+    first.command("check")
+    first.start()
+    equal(cluster)
 
 
 def loads(node):

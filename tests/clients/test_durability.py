@@ -27,19 +27,19 @@ SECONDS_MAX = 240
 pytestmark = needs("estafette-chaos", "gcc", "mount", "umount")
 
 
-def chaos(folder, faults, rounds, *options):
+def chaos(folder, faults, rounds, *options, sessions=8):
     """Runs the given number of rounds. Returns the report and the exit status."""
     command = [beside("estafette-chaos", "ESTAFETTE_CHAOS"), "run", "--program", PROGRAM, "--faults", ",".join(faults), "--rounds", str(rounds),
-               "--accounts", "6", "--sessions", "8", "--load-ms-max", "500", "--folder", str(folder / "chaos"),
+               "--accounts", "6", "--sessions", str(sessions), "--load-ms-max", "500", "--folder", str(folder / "chaos"),
                "--json", *options]
     done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX)
     assert done.stdout, done.stderr
     return json.loads(done.stdout), done.returncode
 
 
-def run(folder, faults, rounds, *options):
+def run(folder, faults, rounds, *options, **load):
     """Runs the given number of rounds, asserts that the oracle passes, and returns the report."""
-    report, status = chaos(folder, faults, rounds, *options)
+    report, status = chaos(folder, faults, rounds, *options, **load)
     assert report["findings"] == [], json.dumps([report["seed"], report["failed_round"], report["findings"][:5], report["folder"]])
     assert status == 0 and report["holds"]
     assert report["rounds"] == rounds
@@ -280,3 +280,13 @@ def test_faults_of_the_whole_cluster(tmp_path, fault):
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_a_node_starts_from_an_old_copy_of_its_disk(tmp_path):
     run(tmp_path, ["rollback"], 1, "--nodes", "3", "--probed", "2")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+@needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
+@pytest.mark.parametrize("nodes, faults", [(1, "errors stalls"), (1, "missing damaged"), (3, "crash")])
+def test_faults_of_the_cold_tier(tmp_path, nodes, faults):
+    faults = [f"cold-{fault}" for fault in faults.split()]
+    report = run(tmp_path, faults, len(faults), "--cold-tier", "--nodes", str(nodes), "--probed", "1", sessions=1)
+    events = report["cluster"]["cold_events"]
+    assert events and all(events.values()), f"a fault was not exercised: {events}"

@@ -30,6 +30,8 @@ TRANSIENT |= {"directory/Resale", "directory/Allowance"}
 # An LDAP account has no password, and cannot leave its customer. test_ldap.py undeletes, restores,
 # imports and erases these tables.
 TRANSIENT |= {"directory/LdapSource", "directory/LdapLink", "directory/LdapAlias"}
+# Backups and images hold the bytes of old mail in place of these rows. test_cold_tier.py covers them.
+TRANSIENT |= {table for table in declared() if table.startswith("mailbox/Cold")}
 # Longer than the intervals at which sign-ins are recorded and notices are sent.
 QUIET_SECONDS = 1.5
 # The keys of the rows that belong to the account, and not to its domain or customer.

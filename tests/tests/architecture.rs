@@ -46,6 +46,7 @@ const EDGES: &[(&str, &str)] = &[
     ("egress", "types"),
     ("mesh", ""),
     ("reactor", "machine proxy types"),
+    ("s3", "egress"),
     // engine/state
     ("directory", "model raft record sieve storage types"),
     ("directory-index", "directory model types"),
@@ -65,7 +66,14 @@ const EDGES: &[(&str, &str)] = &[
     // engine/hosting
     ("acme", "api-types directory egress node reactor types"),
     ("auth", "directory egress mailbox mailstore model node raft reactor record sasl storage types"),
-    ("backup", "api-types directory egress mailbox mailstore message node queue raft record storage types"),
+    (
+        "backup",
+        "api-types directory egress mailbox mailstore message node queue raft record s3 storage types",
+    ),
+    (
+        "cold-tier",
+        "api-types directory egress mailbox mailstore message mime node raft s3 search-index storage types",
+    ),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
     ("webhooks", "directory egress node storage"),
@@ -121,7 +129,7 @@ const EDGES: &[(&str, &str)] = &[
     // engine/admin
     (
         "api",
-        "acme api-types auth backup controller dav-server delivery directory directory-index dmarc-tlsrpt \
+        "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index dmarc-tlsrpt \
         domain-setup egress http-proxy import-export jmap-server mailbox mailfile mailstore message-log mime \
         model node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
         storage tickets types web webhooks",
@@ -130,7 +138,7 @@ const EDGES: &[(&str, &str)] = &[
     // engine/main
     (
         "main",
-        "acme api api-types auth backup cli controller dav-server delivery directory dmarc-tlsrpt \
+        "acme api api-types auth backup cli cold-tier controller dav-server delivery directory dmarc-tlsrpt \
         domain-setup egress imap-pop3 import-export jmap-server mailstore message-log node outbound raft \
         reactor sending-limits smtp-server spam-checks spam-filter storage types webhooks",
     ),

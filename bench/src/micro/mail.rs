@@ -145,6 +145,7 @@ fn structure_encode(size: usize, _: usize) -> Turn {
 
 fn email_row() -> EmailContent {
     EmailContent {
+        cold: None,
         blob: BlobHash([7; 32]),
         size: 4_096,
         received_ms: 1_795_000_000_000,

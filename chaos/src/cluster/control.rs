@@ -257,6 +257,14 @@ pub(crate) async fn compact_store(program: &Path, data: &Path) {
     let _ = finish(command, ANSWER_WAIT).await;
 }
 
+/// Runs a command that may transfer all mail, through the control socket of a running node.
+pub(crate) async fn operate(program: &Path, data: &Path, words: &[&str]) -> Result<(), Stop> {
+    let mut command = Command::new(program);
+    command.args(words).arg("--data").arg(data);
+    let failed = |output| Finding::Command { command: format!("estafette {}", words.join(" ")), output };
+    Ok(finish(command, MOVE_WAIT).await.map(drop).map_err(failed)?)
+}
+
 /// Makes a stopped node standalone.
 pub(crate) async fn recover(member: &mut Member, random: &mut Random) -> Result<(), Stop> {
     let joining = member.command(random)?;

@@ -1,5 +1,6 @@
 //! One node of the test cluster: its disk, its process and its clock offset.
 
+use super::bucket::{self, SharedBucket};
 use super::disk::Disk;
 use super::net::{self, Number};
 use super::proxy::MESH_PORT;
@@ -40,6 +41,8 @@ pub(crate) struct Manner {
     pub(crate) planted: Option<Planted>,
     /// Present if the load includes outgoing mail.
     pub(crate) outbound: Option<Arc<Outbound>>,
+    /// Present if mail moves to the cold tier.
+    pub(crate) bucket: Option<SharedBucket>,
 }
 
 /// A node, running or not.
@@ -99,7 +102,8 @@ impl Member {
     fn plan(&mut self, random: &mut Random) -> Plan {
         self.starts += 1;
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
-        let collect = pick(&[5, 3600]);
+        // Local copies would hide the faults of the cold tier.
+        let collect = if self.manner.bucket.is_some() { 5 } else { pick(&[5, 3600]) };
         let storage = vec![
             format!("gc_grace = \"{collect}s\""),
             format!("history_retention = \"{collect}s\""),
@@ -117,6 +121,7 @@ impl Member {
         let queue = vec!["min_backoff = \"1s\"".to_owned(), "max_backoff = \"4s\"".to_owned()];
         let mut settings = BTreeMap::from([("storage", storage), ("raft", raft), ("queue", queue)]);
         settings.extend(self.manner.outbound.iter().flat_map(|outbound| outbound.settings()));
+        settings.extend(self.manner.bucket.iter().flat_map(|_| bucket::settings(&self.manner.folder)));
         if self.manner.mesh {
             let address = |address| format!("\"{address}:{MESH_PORT}\"");
             settings.insert(

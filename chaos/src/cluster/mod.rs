@@ -6,6 +6,7 @@
 //! ([`verify`]). A fault locks the node that it changes. Two faults never affect the process or disk
 //! of one node at the same time.
 
+mod bucket;
 mod control;
 mod disk;
 mod enter;
@@ -35,6 +36,7 @@ use control::Status;
 use member::{Accounts, Manner, Member};
 use net::{Net, Number};
 use proxy::Links;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -65,6 +67,8 @@ pub(crate) struct Cluster {
     replaced: AtomicU64,
     /// Leaders that were killed in this round while they sent a snapshot.
     snapshots_interrupted: AtomicU64,
+    /// See [`ClusterReport::cold_events`].
+    cold_events: parking_lot::Mutex<BTreeMap<String, u64>>,
 }
 
 impl Cluster {
@@ -91,6 +95,7 @@ impl Cluster {
             flipped: AtomicU64::new(0),
             replaced: AtomicU64::new(0),
             snapshots_interrupted: AtomicU64::new(0),
+            cold_events: parking_lot::Mutex::default(),
         };
         {
             let mut first = cluster.member(1).await?;

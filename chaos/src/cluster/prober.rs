@@ -272,14 +272,16 @@ async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) ->
 async fn find(session: &mut Reading, wanted: MessageId) -> io::Result<Option<u32>> {
     let mut found = None;
     let mut highest = 0;
-    let fetch = format!("UID FETCH {}:* (UID BODY.PEEK[HEADER.FIELDS (X-Chaos-Id)])", session.from);
+    // Unlike `X-Chaos-Id`, this field can be read while the store of the cold tier is down.
+    let fetch = format!("UID FETCH {}:* (UID BODY.PEEK[HEADER.FIELDS (Message-ID)])", session.from);
     session
         .imap
         .command(&fetch, |answer| {
             let uid = number_after::<u32>(&answer.text, "UID ").unwrap_or(0);
-            let id = answer.literals.first().and_then(|field| message::recognise(field));
+            let id =
+                answer.literals.first().and_then(|field| number_after(&String::from_utf8_lossy(field), "<"));
             highest = highest.max(uid);
-            if id.is_some_and(|(id, _)| id == wanted) {
+            if id.map(MessageId) == Some(wanted) {
                 found = Some(uid);
             }
         })

@@ -30,6 +30,8 @@ pub(crate) struct ClusterReport {
     pub(crate) replaced: u64,
     /// Leaders killed during a snapshot transfer. Not every `snapshot` round achieves this.
     pub(crate) snapshots_interrupted: u64,
+    /// How often each fault of the cold tier had each of its effects. 0 means that it was not exercised.
+    pub(crate) cold_events: BTreeMap<String, u64>,
     /// The faults of the round that failed.
     pub(crate) failed: Option<Vec<Fault>>,
 }
@@ -91,6 +93,15 @@ impl ClusterReport {
         self.faults.get(&Fault::Snapshot).map(|of| (of.rounds, self.snapshots_interrupted))
     }
 
+    /// Describes each of the [`ClusterReport::cold_events`].
+    pub(crate) fn cold_lines(&self) -> Vec<String> {
+        let line = |(event, times): (&String, &u64)| match times {
+            0 => format!("{event}: NOT EXERCISED"),
+            _ => format!("{event}: {times}"),
+        };
+        self.cold_events.iter().map(line).collect()
+    }
+
     /// Adds a round to the totals.
     pub(super) fn take(&mut self, round: OfRound, failed: bool) {
         for fault in &round.faults {
@@ -148,7 +159,7 @@ impl fmt::Display for ClusterReport {
         if let Some((rounds, interrupted)) = self.of_snapshots() {
             writeln!(f, "{rounds} rounds with `snapshot`, {interrupted} snapshots interrupted")?;
         }
-        Ok(())
+        self.cold_lines().iter().try_for_each(|line| writeln!(f, "{line}"))
     }
 }
 

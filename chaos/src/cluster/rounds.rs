@@ -1,14 +1,14 @@
 //! Runs the rounds of a cluster test. Each round starts the load and the probes, injects one to
 //! three overlapping faults, reverts them, and checks every node with the oracle.
 
-use super::faults::{Claim, Fault, Scene};
+use super::faults::{Claim, Fault, Scene, cold};
 use super::gaps;
 use super::member::Manner;
 use super::prober::{Probes, Seen};
 use super::repairs;
 use super::report::{ClusterReport, OfRound};
 use super::verify::{Sight, Verifier};
-use super::{Cluster, enter, net, operator};
+use super::{Cluster, bucket, enter, net, operator};
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
 use crate::finding::Finding;
@@ -52,6 +52,8 @@ pub(crate) struct Order {
     pub(crate) flips: u64,
     /// Whether the load includes outgoing mail.
     pub(crate) outbound: bool,
+    /// Whether mail moves to the cold tier.
+    pub(crate) cold_tier: bool,
     pub(crate) planted: Option<Planted>,
 }
 
@@ -61,8 +63,14 @@ impl Order {
         let can_recover = self.nodes == super::faults::quorum::RECOVERABLE_NODES;
         let all =
             Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
+        let all = all.filter(|fault| self.cold_tier || !fault.is_cold());
         let possible: Vec<Fault> = all.filter(|fault| self.nodes > 1 || !fault.needs_others()).collect();
-        crate::run::named(&possible, &self.faults)
+        let mut faults = crate::run::named(&possible, &self.faults)?;
+        if self.cold_tier {
+            // No mail moves until the upgrade has activated the newest format.
+            faults.sort_by_key(|fault| (*fault != Fault::Upgrade, !fault.is_cold()));
+        }
+        Ok(faults)
     }
 }
 
@@ -76,7 +84,9 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         true => Some(Outbound::start(Ipv4Addr::UNSPECIFIED, net::own(0), random.fork()).await?),
         false => None,
     };
+    let bucket = if order.cold_tier { Some(bucket::start(folder, random.fork()).await?) } else { None };
     let manner = Manner {
+        bucket,
         outbound,
         program: order.program.clone(),
         folder: folder.to_owned(),
@@ -101,6 +111,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         let failed = result.is_err();
         if let Some(of_cluster) = &mut report.cluster {
             of_cluster.take(of_round, failed);
+            of_cluster.cold_events = cluster.cold_events.lock().clone();
         }
         if failed {
             bar.abandon();
@@ -112,6 +123,12 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         report.outbound = Some(outbound.verify(&crate::node::endpoint(net::own(1), "imap")).await?);
     }
     finish(&cluster, &mut verifier, &mut random, &bar).await?;
+    if let Some(of_cluster) = &mut report.cluster {
+        of_cluster.cold_events = cluster.cold_events.lock().clone();
+        let undrawn =
+            faults.iter().filter(|fault| fault.is_cold() && !of_cluster.faults.contains_key(*fault));
+        of_cluster.cold_events.extend(undrawn.map(|fault| (super::fault_name(*fault), 0)));
+    }
     report.compared = verifier.counts;
     Ok(())
 }
@@ -125,6 +142,7 @@ async fn finish(
 ) -> Result<(), Stop> {
     bar.finish_and_clear();
     verifier.verify(cluster, Sight { all: true, repairs: false }, random).await?;
+    cold::verify_bucket(cluster, verifier, random).await?;
     for member in &cluster.members {
         member.lock().await.stop().await?;
     }
@@ -149,7 +167,8 @@ async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random
         let all = fault.claim() == Claim::All && (claimed(Claim::All) || claimed(Claim::Victim));
         let taken = fault.claim() == Claim::Victim && claimed(Claim::All);
         let excluded = drawn.first().is_some_and(|(first, _)| first.is_exclusive() || fault.is_exclusive());
-        if excluded || alone || all || taken || drawn.iter().any(|(other, _)| *other == fault) {
+        let repeated = drawn.iter().any(|(other, _)| *other == fault || (other.is_cold() && fault.is_cold()));
+        if excluded || alone || all || taken || repeated {
             continue;
         }
         let free = |number: &usize| {
@@ -230,7 +249,8 @@ impl Round {
         of_round: &mut OfRound,
     ) -> Result<(), Stop> {
         let all = random.one_in(ALL_ONE_IN) || self.drawn.iter().any(|(fault, _)| fault.rereads());
-        let repairs = self.flipped().next().is_some();
+        // A node refuses reads of cold mail until its next probe of the store succeeds.
+        let repairs = self.drawn.iter().any(|(fault, _)| fault.flips() || fault.of_store().is_some());
         let verified = verifier.verify(cluster, Sight { all, repairs }, random).await;
         of_round.verified = verified.is_ok();
         for victim in self.flipped() {
@@ -241,7 +261,11 @@ impl Round {
             of_round.bodies_left += of_node.left;
         }
         verified?;
-        operator::inspect(cluster, random).await
+        operator::inspect(cluster, random).await?;
+        for drawn in &self.drawn {
+            Box::pin(cold::fail_reads(cluster, *drawn, verifier, random)).await?;
+        }
+        Ok(())
     }
 
     /// Returns the nodes whose files were corrupted.

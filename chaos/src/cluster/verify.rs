@@ -25,6 +25,8 @@ const LOOKS_LATE: u32 = 30;
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of findings kept from one comparison.
 const FINDINGS_MAX: usize = 30;
+/// The number of messages that are read while the store of the cold tier fails.
+const SAMPLE_MESSAGES: usize = 100;
 
 /// Message copies, by account and UID.
 type Copies = BTreeSet<(Account, u32)>;
@@ -120,6 +122,21 @@ impl Verifier {
         }
         findings.truncate(FINDINGS_MAX);
         if findings.is_empty() { Ok(()) } else { Err(Stop::Found(findings)) }
+    }
+
+    /// Lists all mailboxes of a node, and reads a sample of the verified messages. Only those reads may
+    /// fail. Returns the number that did.
+    pub(crate) async fn sample(&self, cluster: &Cluster, node: Number) -> Result<u64, Stop> {
+        let known: Copies = self.read.values().flat_map(|copies| copies.iter().copied()).collect();
+        let sample: Copies = known.iter().copied().step_by(known.len() / SAMPLE_MESSAGES + 1).collect();
+        let wanted: Wanted = Arc::new(move |account, uid| sample.contains(&(account, uid)));
+        let endpoint = MailEndpoint::Imap(node::endpoints(super::net::own(node)).imap);
+        let outcomes = reader::read(&endpoint, &cluster.accounts.logins, &wanted).await;
+        let verdict = self.oracle.verify(&outcomes, Tolerance::None);
+        let of_node = |violation| Finding::OfNode { node, found: Box::new(Finding::Mail(violation)) };
+        let findings = verdict.violations.into_iter().map(of_node).filter(|found| !is_unreadable(found));
+        let findings: Vec<Finding> = findings.take(FINDINGS_MAX).collect();
+        if findings.is_empty() { Ok(verdict.counts.unreadable) } else { Err(Stop::Found(findings)) }
     }
 
     /// Reads every node once. Returns the violations on each node and the differences between

@@ -73,6 +73,8 @@ pub(super) async fn read(
         };
         if session.fetch(&[uid], &sizes, &mut contents).await.is_ok() {
             usable = Some(session);
+            // A success without the message makes it look empty or deleted.
+            contents.entry(uid).or_insert(Content::Foreign);
         }
         contents.entry(uid).or_insert(Content::Unreadable);
     }

@@ -51,6 +51,7 @@ pub(crate) fn start(
     estafette_api::watch_overcommitted(api, jobs);
     estafette_api::expire_disposables(peers, jobs);
     services.backups.start(jobs);
+    services.cold_tier.start(jobs);
     estafette_webhooks::start(peers, mail.store(), &services.net, jobs);
     let backups = Arc::clone(&services.backups);
     mail.start(Arc::new(move || backups.is_reading()), jobs);

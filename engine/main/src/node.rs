@@ -69,6 +69,8 @@ pub(crate) enum StartError {
     Shaping(#[from] estafette_outbound::ShapingError),
     #[error(transparent)]
     Cluster(#[from] estafette_controller::Error),
+    #[error("cannot set up the cold tier: {0}")]
+    ColdTier(#[from] estafette_cold_tier::Error),
     #[error("cannot install the signal handlers: {0}")]
     Signals(std::io::Error),
     #[error("cannot start the threads of the spam filter: {0}")]

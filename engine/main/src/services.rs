@@ -38,6 +38,7 @@ pub(crate) struct Services {
     pub(crate) auth: Arc<Authenticator>,
     pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
     pub(crate) backups: Arc<estafette_backup::Backups>,
+    pub(crate) cold_tier: Arc<estafette_cold_tier::ColdTier>,
     pub(crate) keyring: Arc<Keyring>,
     pub(crate) spam_filter: Arc<SpamFilter>,
     pub(crate) reports: Arc<Reports>,
@@ -86,6 +87,7 @@ impl Services {
                 membership: Arc::clone(&self.membership),
                 shared_state: self.shared_state.clone(),
                 backups: Arc::clone(&self.backups),
+                cold_tier: Arc::clone(&self.cold_tier),
                 spam_filter: Arc::clone(&self.spam_filter),
             },
         )
@@ -151,6 +153,7 @@ pub(crate) async fn open(
         importer,
         public,
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
+        cold_tier: estafette_cold_tier::ColdTier::new(&config.cold_tier, &mail, &net)?,
         keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         reports: Reports::new(&config.reports, &hostname, Arc::clone(&mail), net.clone(), group),
         limiter: Limiter::new(&config.limits, &hostname, &mail, &spam_filter, net.resolver(), usage),

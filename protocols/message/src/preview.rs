@@ -3,7 +3,7 @@
 //! Quoted lines, URLs and rows of punctuation are left out, unless the message has nothing else.
 
 use crate::message::slice;
-use crate::unwrap::{Purpose, View};
+use crate::unwrap::{Purpose, View, is_wrapped};
 use crate::visible_text;
 use estafette_mime::{Kind, Part, Structure, decode_text};
 use std::ops::Range;
@@ -42,6 +42,19 @@ pub fn sources(structure: &Structure) -> impl Iterator<Item = (&Part, Range<u64>
     })
 }
 
+/// Unwraps a message for a listing, which shows whether it has attachments. `read` returns the whole
+/// message, and is called only for one with wrappers of at most [`WRAPPED_MAX_BYTES`].
+///
+/// # Errors
+/// Any error of `read`.
+pub fn listed_view<B: AsRef<[u8]>, E>(
+    structure: &Structure,
+    read: impl FnOnce() -> Result<B, E>,
+) -> Result<Option<View>, E> {
+    let opens = structure.octets() <= WRAPPED_MAX_BYTES && is_wrapped(structure, Purpose::Reading);
+    Ok(if opens { View::of(read()?.as_ref(), structure, Purpose::Reading) } else { None })
+}
+
 /// A preview, which is given the [`sources`] until it has words.
 #[derive(Debug, Default)]
 pub struct Preview {
@@ -52,6 +65,28 @@ pub struct Preview {
 }
 
 impl Preview {
+    /// Makes the preview of a message, whose ranges `read` returns.
+    ///
+    /// # Errors
+    /// Any error of `read`.
+    pub fn of<B: AsRef<[u8]>, E>(
+        structure: &Structure,
+        read: impl Fn(Range<u64>) -> Result<B, E>,
+    ) -> Result<Preview, E> {
+        let mut preview = Preview::default();
+        for (part, range) in sources(structure) {
+            preview.add(part, [read(range)?]);
+            if preview.has_words {
+                return Ok(preview);
+            }
+        }
+        if is_wrapped(structure, Purpose::Reading) {
+            preview =
+                Preview::of_wrapped(read(0..structure.octets().min(WRAPPED_MAX_BYTES))?.as_ref(), structure);
+        }
+        Ok(preview)
+    }
+
     /// Makes the preview from the first [`WRAPPED_MAX_BYTES`] of a message with wrappers.
     pub fn of_wrapped(start: &[u8], structure: &Structure) -> Preview {
         let mut preview = Preview::default();

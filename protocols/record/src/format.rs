@@ -5,8 +5,10 @@
 pub const FORMAT_FIRST: u32 = 1;
 /// The format that adds the settings of automatic rebalancing.
 pub const FORMAT_REBALANCING: u32 = 2;
+/// The format that adds the cold tier.
+pub const FORMAT_COLD_TIER: u32 = 3;
 /// The highest format that this program supports.
-pub const FORMAT_NEWEST: u32 = FORMAT_REBALANCING;
+pub const FORMAT_NEWEST: u32 = FORMAT_COLD_TIER;
 
 /// A command of a replicated state machine. Implement it with [`crate::cluster_formats!`].
 pub trait ClusterFormat {

@@ -2,6 +2,7 @@
 //! behaviour, and each fault reverts its own changes.
 
 mod clock;
+pub(super) mod cold;
 mod compact;
 mod cut;
 mod disk;
@@ -19,6 +20,7 @@ mod stop;
 pub(super) mod wipe;
 
 use super::Cluster;
+use super::bucket::Failure;
 use super::member::Member;
 use super::net::Number;
 use crate::error::{ChaosError, Stop};
@@ -92,6 +94,16 @@ pub(crate) enum Fault {
     Recover,
     /// Start a node from an old copy of its disk.
     Rollback,
+    /// Make the object store answer with errors.
+    ColdErrors,
+    /// Make the object store hold its answers.
+    ColdStalls,
+    /// Make the object store lose packs.
+    ColdMissing,
+    /// Make the object store damage packs.
+    ColdDamaged,
+    /// Kill a node at each step of a move to the cold tier.
+    ColdCrash,
 }
 
 /// The nodes whose process or disk a fault affects.
@@ -109,7 +121,8 @@ impl Fault {
             Fault::Cut | Fault::CutOneWay | Fault::Flap | Fault::Loss | Fault::SlowLink => Claim::Nothing,
             Fault::Membership | Fault::Moves => Claim::Nothing,
             Fault::PowerLossAll | Fault::Rolling | Fault::Snapshot => Claim::All,
-            Fault::Upgrade | Fault::QuorumLoss | Fault::Recover => Claim::All,
+            Fault::Upgrade | Fault::QuorumLoss | Fault::Recover | Fault::ColdCrash => Claim::All,
+            _ if self.is_cold() => Claim::Nothing,
             _ => Claim::Victim,
         }
     }
@@ -135,9 +148,25 @@ impl Fault {
         matches!(self, Fault::FlipSst | Fault::FlipBlob | Fault::FlipWal)
     }
 
+    /// Returns the failure of the object store that the fault causes.
+    pub(crate) fn of_store(self) -> Option<Failure> {
+        match self {
+            Fault::ColdErrors => Some(Failure::Errors),
+            Fault::ColdStalls => Some(Failure::Stalls),
+            Fault::ColdMissing => Some(Failure::Missing),
+            Fault::ColdDamaged => Some(Failure::Damaged),
+            _ => None,
+        }
+    }
+
+    /// Whether the fault needs the cold tier. A round has at most one such fault.
+    pub(crate) fn is_cold(self) -> bool {
+        self == Fault::ColdCrash || self.of_store().is_some()
+    }
+
     /// Whether the fault needs more than one node.
     pub(crate) fn needs_others(self) -> bool {
-        let network = self.claim() == Claim::Nothing;
+        let network = self.claim() == Claim::Nothing && !self.is_cold();
         let copies = matches!(self, Fault::Wipe | Fault::Snapshot | Fault::Rollback);
         network || copies || self.flips() || self == Fault::QuorumLoss
     }
@@ -177,6 +206,10 @@ impl Fault {
             Fault::QuorumLoss => quorum::lost_for_a_while(scene).await,
             Fault::Recover => quorum::lost_for_good(scene).await,
             Fault::Rollback => rollback::old_copy(scene).await,
+            Fault::ColdErrors | Fault::ColdStalls | Fault::ColdMissing | Fault::ColdDamaged => {
+                cold::fail_moves(scene, self).await
+            }
+            Fault::ColdCrash => cold::crash(scene).await,
         }
     }
 }

@@ -226,6 +226,7 @@ fn mailbox_paths() -> OpenApiRouter<Api> {
 fn node_paths() -> OpenApiRouter<Api> {
     OpenApiRouter::new()
         .merge(cluster::backups::routes())
+        .merge(cluster::cold_tier::routes())
         .merge(cluster::routes())
         .merge(login::blocks::routes())
         .merge(cluster::shard_moves::routes())

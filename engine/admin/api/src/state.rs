@@ -103,6 +103,8 @@ pub struct ClusterServices {
     pub shared_state: Group,
     /// Takes, verifies and restores backups.
     pub backups: Arc<estafette_backup::Backups>,
+    /// Keeps old mail in object storage.
+    pub cold_tier: Arc<estafette_cold_tier::ColdTier>,
     /// The spam filter.
     pub spam_filter: Arc<SpamFilter>,
 }

@@ -127,6 +127,18 @@ pub enum CliError {
     /// The test of an identity provider has found this fault.
     #[error("{0}")]
     IdentityProvider(String),
+    /// A pass of the cold tier has ended with problems.
+    #[error("the cold tier reports problems ({count} in all); remove their cause, and repeat the command")]
+    ColdTierProblems {
+        /// The number of problems.
+        count: usize,
+    },
+    /// A recall has left mail in the cold tier.
+    #[error("messages are still in the bucket ({count} in all); keep the bucket, and repeat the command")]
+    NotRecalled {
+        /// The number of messages.
+        count: u64,
+    },
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]
     Damaged {
@@ -149,7 +161,8 @@ impl CliError {
             CliError::NotCompared(_) => "not-compared",
             CliError::Unhealthy(_) => "unhealthy",
             CliError::ChecksNotPassed { .. } => "checks-not-passed",
-            CliError::Incomplete { .. } => "incomplete",
+            CliError::Incomplete { .. } | CliError::NotRecalled { .. } => "incomplete",
+            CliError::ColdTierProblems { .. } => "cold-tier-problems",
             CliError::Damaged { .. } => "damaged",
             _ => "failed",
         }

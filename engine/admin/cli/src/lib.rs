@@ -28,6 +28,7 @@ mod branding;
 mod certificate;
 mod client;
 mod cluster;
+mod cold_tier;
 mod confirm;
 mod credentials;
 mod customer;
@@ -168,6 +169,9 @@ pub enum Command {
     /// Show and rebuild this node's index for searches in mailboxes
     #[command(subcommand)]
     SearchIndex(search_index::SearchIndexCommand),
+    /// Move old mail to object storage, verify it there, and bring it back
+    #[command(subcommand)]
+    ColdTier(cold_tier::ColdTierCommand),
     /// Show the background jobs of this node
     #[command(subcommand)]
     Job(job::JobCommand),
@@ -260,6 +264,7 @@ impl Command {
             Command::Mailbox(command) => command.run(context),
             Command::History(command) => command.run(context),
             Command::SearchIndex(command) => command.run(context),
+            Command::ColdTier(command) => command.run(context),
             Command::Job(command) => command.run(context),
             Command::Store(command) => command.run(context),
             Command::Queue(command) => command.run(context),

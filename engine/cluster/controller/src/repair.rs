@@ -8,7 +8,7 @@
 
 use crate::Settings;
 use crate::throttle::Throttle;
-use estafette_mailstore::{BLOBS_FROM_BACKUP, HEDGE_DELAY, MailStore};
+use estafette_mailstore::{HEDGE_DELAY, MailStore};
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::{NodeId, blocking};
 use estafette_storage::{BlobHash, NewBlob, Scrub, Store};
@@ -154,10 +154,7 @@ async fn replace_damaged(mail: Arc<MailStore>) -> JobResult {
 
 /// Fetches blobs through any node that has a repository. Returns whether any was stored.
 async fn fetch_from_backup(mail: &MailStore, wanted: Vec<BlobHash>) -> bool {
-    let peers = mail.peers();
-    let nodes = peers.members().into_iter().filter(|node| peers.reaches(*node)).collect();
-    let found = peers.call_any(BLOBS_FROM_BACKUP, nodes, &wanted).await;
-    mail.repair_from_peers(found.unwrap_or_default()).await > 0
+    mail.repair_from_peers(mail.find_in_backup(wanted).await).await > 0
 }
 
 /// Verifies the next `rate` bytes in the cycle through all blobs.

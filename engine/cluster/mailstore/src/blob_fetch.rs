@@ -4,9 +4,11 @@
 //! that reads messages must therefore fetch them, whereas background work waits for the repair.
 //! Blobs belong to no group, so any node may supply one; its hash verifies it. Requests are hedged:
 //! when a node stalls, the next one is asked as well. A failed fetch is a transient error, so that
-//! no reader takes a late message for a damaged one.
+//! no reader takes a late message for a damaged one. The blob of a cold email comes from `cold` instead.
 
 use crate::{Error, MailStore};
+use estafette_mailbox::AccountRef;
+use estafette_mailbox::cold::ColdEmail;
 use estafette_node::admission::while_idle;
 use estafette_node::{Channel, PeerCall};
 use estafette_raft::{GroupId, NodeId};
@@ -36,8 +38,9 @@ pub const BLOBS_FROM_BACKUP: PeerCall<Vec<BlobHash>, Option<Vec<BlobHash>>> =
 
 impl MailStore {
     /// Whether a blob that no connected node has supplied counts as damaged, and not merely as late.
-    pub fn is_lost(&self, hash: &BlobHash) -> bool {
-        self.store.is_unreadable(hash)
+    pub fn is_lost(&self, at: AccountRef, hash: &BlobHash) -> bool {
+        !self.store.can_read(hash)
+            && matches!(self.find_cold(at, hash), Ok(None))
             && (!self.peers.is_joined()
                 || self.peers.members().into_iter().all(|node| self.peers.reaches(node)))
     }
@@ -54,17 +57,30 @@ impl MailStore {
         readable
     }
 
+    /// Has any node with a backup repository copy blobs from it to its store, from which this node can
+    /// fetch them. Returns those that the repository has.
+    #[crate::boxed]
+    pub async fn find_in_backup(&self, wanted: Vec<BlobHash>) -> Vec<BlobHash> {
+        let nodes = self.peers.members().into_iter().filter(|node| self.peers.reaches(*node)).collect();
+        self.peers.call_any(BLOBS_FROM_BACKUP, nodes, &wanted).await.unwrap_or_default()
+    }
+
     /// Runs `read`, and repeats it after fetching each blob that it finds missing.
     ///
     /// # Errors
-    /// [`Error::FetchFailed`], or the error of `read` if it has another cause or no node has the blob.
-    pub async fn read_fetching<T>(&self, read: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+    /// [`Error::FetchFailed`], [`Error::Cold`], or the error of `read` if it has another cause or no node
+    /// has the blob.
+    pub async fn read_fetching<T>(
+        self: &Arc<Self>,
+        at: AccountRef,
+        read: impl Fn() -> Result<T, Error>,
+    ) -> Result<T, Error> {
         let deadline = Instant::now() + BATCH_TIMEOUT;
         loop {
             let result = read();
             match result.as_ref().err().and_then(Error::unreadable_blob) {
                 Some(_) if Instant::now() >= deadline => return Err(Error::FetchFailed),
-                Some(hash) if self.fetch_on_demand(hash).await? => {}
+                Some(hash) if self.fetch_on_demand(at, hash).await? => {}
                 _ => return result,
             }
         }
@@ -74,15 +90,46 @@ impl MailStore {
     /// node has stays missing. This call blocks, and must run on a blocking thread of the runtime.
     ///
     /// # Errors
-    /// [`Error::FetchFailed`] if a transfer fails, or after 15 seconds.
-    pub fn prefetch(self: &Arc<Self>, blobs: impl IntoIterator<Item = BlobHash>) -> Result<(), Error> {
-        if !self.peers.is_joined() {
-            return Ok(());
+    /// [`Error::FetchFailed`] if a transfer fails, or after 15 seconds; as [`MailStore::fetch_cold`].
+    pub fn prefetch(
+        self: &Arc<Self>,
+        at: AccountRef,
+        blobs: impl IntoIterator<Item = BlobHash>,
+    ) -> Result<(), Error> {
+        let (missing, cold) = self.lacking(at, blobs.into_iter().collect())?;
+        self.wait_for_peers(missing).and(self.wait_for_cold(at, cold))
+    }
+
+    /// Like [`MailStore::prefetch`], for a listing, which reads the summaries of cold messages.
+    ///
+    /// # Errors
+    /// [`Error::FetchFailed`].
+    pub fn prefetch_headers(
+        self: &Arc<Self>,
+        at: AccountRef,
+        blobs: impl IntoIterator<Item = BlobHash>,
+    ) -> Result<(), Error> {
+        self.wait_for_peers(self.lacking(at, blobs.into_iter().collect())?.0)
+    }
+
+    /// Sorts the blobs that this node cannot read into those that other nodes have, and cold ones.
+    pub(crate) fn lacking(
+        &self,
+        at: AccountRef,
+        blobs: Vec<BlobHash>,
+    ) -> Result<(Vec<BlobHash>, Vec<ColdEmail>), Error> {
+        let (mut seen, mut missing, mut cold) = (BTreeSet::new(), Vec::new(), Vec::new());
+        for hash in blobs.into_iter().filter(|hash| !self.store.can_read(hash) && seen.insert(*hash)) {
+            match self.find_cold(at, &hash)? {
+                Some(email) => cold.push(email),
+                None => missing.push(hash),
+            }
         }
-        let mut seen = BTreeSet::new();
-        let is_missing = |hash: &BlobHash| self.store.is_unreadable(hash) && seen.insert(*hash);
-        let missing: Vec<BlobHash> = blobs.into_iter().filter(is_missing).collect();
-        if missing.is_empty() {
+        Ok((missing, cold))
+    }
+
+    fn wait_for_peers(self: &Arc<Self>, missing: Vec<BlobHash>) -> Result<(), Error> {
+        if missing.is_empty() || !self.peers.is_joined() {
             return Ok(());
         }
         let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
@@ -98,9 +145,16 @@ impl MailStore {
         results.into_iter().try_for_each(|result| result.map(drop))
     }
 
-    /// Fetches and stores a blob that a session is waiting for. Returns whether a node supplied it.
-    pub(crate) async fn fetch_on_demand(&self, hash: BlobHash) -> Result<bool, Error> {
-        within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await?
+    /// Fetches a blob that a session is waiting for. Returns whether it has arrived.
+    pub(crate) async fn fetch_on_demand(
+        self: &Arc<Self>,
+        at: AccountRef,
+        hash: BlobHash,
+    ) -> Result<bool, Error> {
+        match self.find_cold(at, &hash)? {
+            Some(email) => Arc::clone(self).open_cold(at, email).await.map(|()| true),
+            None => within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await?,
+        }
     }
 
     async fn fetch_and_store(&self, hash: BlobHash) -> Result<bool, Error> {

@@ -140,6 +140,7 @@ impl MailStore {
         }
         // A step of the indexer that has read the deleted rows must not write after the removal.
         self.peers.jobs().wait_for_run("search-index").await;
+        self.peers.jobs().wait_for_run("search-index-cold").await;
         let (store, directory) = (self.store.clone(), self.directory().clone());
         blocking(move || {
             let mut after = None;

@@ -52,6 +52,12 @@ pub enum Error {
     /// The transfer of a blob that this replica lacks has failed or timed out.
     #[error("cannot fetch messages from another node; try again later")]
     FetchFailed,
+    /// A message of the cold tier cannot be read now.
+    #[error(transparent)]
+    Cold(#[from] crate::ColdError),
+    /// The command needs a cluster format that not all nodes support yet.
+    #[error("cluster format {0} is not active; upgrade all nodes first")]
+    FormatNotActive(u32),
     /// No shard is available for a queue entry.
     #[error("no shard is available for the mail queue")]
     NoQueue,
@@ -89,6 +95,7 @@ impl Error {
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
             Error::AwaitingData(_) | Error::NotCleared | Error::FetchFailed | Error::Random => false,
+            Error::Cold(_) | Error::FormatNotActive(_) => false,
         }
     }
 

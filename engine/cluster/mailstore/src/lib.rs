@@ -30,6 +30,7 @@
 mod account;
 mod blob_fetch;
 mod clearance;
+mod cold;
 mod erasure;
 mod error;
 mod history;
@@ -62,6 +63,7 @@ use async_recursion::async_recursion as boxed;
 pub use account::AccountWatch;
 pub use blob_fetch::{BLOBS_FROM_BACKUP, HEDGE_DELAY};
 pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop};
+pub use cold::{ColdError, ColdReader};
 pub use error::Error;
 pub use estafette_search_index::{
     EmailFilter, EmailSearch, Filter, Snippet, SortAddress, SortFields, SortKeys, TextField,

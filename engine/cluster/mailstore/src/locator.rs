@@ -18,6 +18,7 @@ use crate::{Error, Settings, Shards};
 use estafette_directory::{ShardMove, View};
 use estafette_mailbox::{AccountRef, AccountState, Action, Refusal, Response, Retention, ShardMoveId, read};
 use estafette_raft::{Deadline, GroupClient, NewBlob};
+use estafette_record::format::{ClusterFormat, FORMAT_FIRST};
 use estafette_storage::Store;
 use estafette_types::{AccountId, Size, TimeSpan};
 use std::time::Duration;
@@ -252,6 +253,9 @@ impl AccountLocator {
         deadline: Deadline,
     ) -> Result<(AccountRef, Response), Error> {
         self.require_data(at.account).await?;
+        if action.format() > FORMAT_FIRST && action.format() > self.directory.read().format() {
+            return Err(Error::FormatNotActive(action.format()));
+        }
         let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
         let mut command = self.shards.command(at, action)?;
         command.request = request.or(command.request);

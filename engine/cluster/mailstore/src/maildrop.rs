@@ -109,7 +109,7 @@ impl MaildropSession {
             (None, None) => None,
         };
         self.begun = found;
-        let Some((_, hash, size)) = found else { return Ok(None) };
+        let Some(((_, hash, size), inbox)) = found.zip(self.inbox) else { return Ok(None) };
         let store = &self.mail.store;
         let read = || {
             let blob = store.blob_with_len(hash, size);
@@ -117,7 +117,7 @@ impl MaildropSession {
             blob.require_undamaged()?;
             Ok(Some(blob.read(range.clone())?))
         };
-        self.mail.read_fetching(read).await
+        self.mail.read_fetching(inbox.owner(), read).await
     }
 
     /// Retries a failed lookup in the account's new shard, if it has moved.

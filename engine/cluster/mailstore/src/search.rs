@@ -1,7 +1,7 @@
 //! Reads the search index of an account, and tells the indexer what the reader found wanting.
 
 use crate::{Error, MailStore};
-use estafette_mailbox::AccountView;
+use estafette_mailbox::{AccountRef, AccountView};
 use estafette_search_index::{EmailFilter, EmailSearch, Need, Reader, Review, SortFields, SortKeys, Source};
 use estafette_storage::BlobHash;
 use estafette_types::EmailId;
@@ -17,7 +17,7 @@ impl MailStore {
         view: &AccountView,
         filter: &EmailFilter<C>,
     ) -> Result<EmailSearch<'a, C>, Error> {
-        Ok(self.read_index(view, |index| EmailSearch::new(self.source(), index, filter))?)
+        Ok(self.read_index(view, |index| EmailSearch::new(self.source(view.at()), index, filter))?)
     }
 
     /// Maps the sort keys of emails, and returns the results in their order. This call blocks.
@@ -35,14 +35,15 @@ impl MailStore {
         let map = |(id, _): &(EmailId, BlobHash), keys: &SortKeys<'_>| map(*id, keys);
         self.read_index(view, |index| {
             let mut fetched = Ok(());
-            let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch(blobs);
-            let keys = index.sort_keys(self.source(), emails, |email| *email, wanted, fetch, map);
+            let fetch = |blobs: Vec<BlobHash>| fetched = self.prefetch_headers(view.at(), blobs);
+            let keys = index.sort_keys(self.source(view.at()), emails, |email| *email, wanted, fetch, map);
             fetched.and(keys.map_err(Error::from))
         })
     }
 
-    pub(crate) fn source(&self) -> Source<'_> {
-        Source { store: &self.store, structures: &self.structures }
+    /// The place from which the texts of an account's messages are read.
+    pub fn source(&self, at: AccountRef) -> Source<'_> {
+        Source { store: &self.store, structures: &self.structures, at }
     }
 
     pub(crate) fn read_index<T>(&self, view: &AccountView, read: impl FnOnce(&mut Reader<'_>) -> T) -> T {

@@ -28,6 +28,7 @@ pub struct MailStore {
     pub(crate) indexer: Arc<crate::indexer::Indexer>,
     pub(crate) directory_signal: Arc<crate::sharing::DirectorySignal>,
     pub(crate) purging: std::sync::atomic::AtomicU64,
+    pub(crate) cold: crate::cold::Cold,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
     feedback: OnceLock<Weak<dyn FeedbackObserver>>,
@@ -97,6 +98,7 @@ impl MailStore {
             indexer: crate::indexer::Indexer::new(settings.search_index),
             directory_signal: Arc::default(),
             purging: 0.into(),
+            cold: crate::cold::Cold::new(),
             wakeup: Arc::default(),
             feedback: OnceLock::new(),
         });

@@ -2,14 +2,17 @@
 //!
 //! The node that reads the repository commits the blobs to its own store, which replaces a corrupt
 //! copy. Other nodes fetch them from there, and an unreferenced one is collected later. No row
-//! changes, so messages keep their UIDs, and nothing returns that was deleted.
+//! changes, so messages keep their UIDs, and nothing returns that was deleted. A cold message whose
+//! pack is damaged becomes local.
 
 use crate::run::Run;
 use crate::source::{CALL_TIMEOUT, Live};
 use crate::walk::Walk;
 use crate::{Backups, Error};
-use estafette_mailstore::BLOBS_FROM_BACKUP;
+use estafette_mailbox::cold::{self, ColdAction};
+use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::verify::users_of;
+use estafette_mailstore::{BLOBS_FROM_BACKUP, ColdError, Error as MailError};
 use estafette_node::{Channel, PeerCall};
 use estafette_storage::{BlobHash, NewBlob};
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,11 +66,60 @@ pub(crate) fn copy(run: &Run, live: &Live, wanted: &[BlobHash]) -> Result<Vec<Bl
     commit(blobs).map(|()| found)
 }
 
+/// A live account, and the copy of its rows in the scratch space.
+#[derive(Clone, Copy)]
+pub(crate) struct Current {
+    pub(crate) at: AccountRef,
+    pub(crate) staged: AccountRef,
+}
+
+/// Reads those of the blobs that are cold, and makes the ones local whose pack is damaged or missing.
+/// A bucket that does not respond says nothing about its packs.
+fn cold_blobs(run: &Run, live: &Live, current: Current, blobs: &[BlobHash]) -> Result<(), Error> {
+    let (mail, mut damaged) = (&live.mail, Vec::new());
+    let found =
+        blobs.iter().filter_map(|hash| cold::find(&run.cache.store, current.staged, hash).transpose());
+    let mut emails = found.collect::<Result<Vec<_>, _>>()?;
+    while let Some(&first) = emails.first() {
+        match live.wait(mail.fetch_cold(current.at.account, emails.clone())) {
+            Ok(()) => {}
+            Err(MailError::Cold(ColdError::Damaged)) => {
+                damaged.extend((!mail.store().can_read(&first.blob)).then_some(first))
+            }
+            Err(_) => break,
+        }
+        emails.retain(|email| email.blob != first.blob && !mail.store().can_read(&email.blob));
+    }
+    if damaged.is_empty() {
+        return Ok(());
+    }
+    let copied = copy(run, live, &Vec::from_iter(damaged.iter().map(|email| email.blob)))?;
+    for email in damaged {
+        if copied.contains(&email.blob) {
+            let blob = NewBlob::with_hash(email.blob, mail.blob(&email.blob)?.all()?);
+            live.wait(mail.execute(
+                current.at,
+                Action::Cold(ColdAction::Recall(vec![(email.id, email.blob)])),
+                vec![blob],
+            ))?;
+            run.progress.lock().repaired += 1;
+        } else {
+            report_unrepaired(run, email.blob);
+        }
+    }
+    Ok(())
+}
+
+fn report_unrepaired(run: &Run, hash: BlobHash) {
+    run.problem(format!("blob {hash}"), "the message is damaged, and this repository cannot repair it");
+}
+
 /// Verifies blobs on all reachable nodes, and repairs from the repository those that no node has
 /// intact. A blob that stays unreadable is a problem of the job.
 pub(crate) fn blobs(
     run: &Run,
     live: &Live,
+    current: Current,
     mut hashes: impl Iterator<Item = Result<BlobHash, Error>>,
 ) -> Result<(), Error> {
     loop {
@@ -76,6 +128,7 @@ pub(crate) fn blobs(
         if batch.is_empty() {
             return Ok(());
         }
+        cold_blobs(run, live, current, &batch)?;
         let broken = repair_from_peers(live, batch);
         if broken.is_empty() {
             continue;
@@ -83,12 +136,7 @@ pub(crate) fn blobs(
         copy(run, live, &broken)?;
         let (count, left) = (broken.len(), repair_from_peers(live, broken));
         run.progress.lock().repaired += count.saturating_sub(left.len()) as u64;
-        for hash in left {
-            run.problem(
-                format!("blob {hash}"),
-                "the message is damaged, and this repository cannot repair it",
-            );
-        }
+        left.into_iter().for_each(|hash| report_unrepaired(run, hash));
     }
 }
 
@@ -114,7 +162,7 @@ pub(crate) fn report_lost(run: &Run, live: &Live, lost: Vec<(String, BlobHash)>)
         let named = at.map(|at| users_of(&live.mail.store().view(), &part, at, &blobs)).unwrap_or_default();
         blobs.retain(|blob| named.iter().all(|(other, _)| other != blob));
         for (blob, place) in named.into_iter().chain(blobs.into_iter().map(|blob| (blob, part.clone()))) {
-            run.problem(place, format!("message {blob} is damaged or missing on every node"));
+            run.problem(place, live.describe_lost(blob));
         }
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! A backup is a tree of content-addressed *items*: blobs, chunks of rows, and lists of items. Items
 //! are stored in *packs*, which are compressed with zstd and encrypted with age. The crate does not
-//! interpret rows to save them, so it covers every kind of row that a shard holds.
+//! interpret rows to save them, so it covers every kind of row that a shard holds. Cold mail is saved
+//! as if it were local.
 //!
 //! Invariants:
 //! - Objects are written whole and under new names, and the manifest of a backup is written last.
@@ -33,7 +34,6 @@ mod refill;
 mod repository;
 mod restore;
 mod run;
-mod s3;
 mod schedule;
 mod service;
 mod settings;

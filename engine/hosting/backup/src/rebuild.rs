@@ -106,6 +106,12 @@ impl Rebuild {
         for id in directory.reset_webhooks(now_ms(), &mut TransactionRows(&mut tx))? {
             run.left_out(format!("webhook {id}"), "sends nothing until `estafette webhook rotate` is run");
         }
+        if let Some(old) = directory.forget_cold_tier(&mut TransactionRows(&mut tx))? {
+            run.left_out(
+                format!("cold tier prefix {:016x}", old.id),
+                "is no longer used; delete it from the bucket once the old cluster is gone for good",
+            );
+        }
         for (name, note) in directory.stop_moves(&mut TransactionRows(&mut tx))? {
             run.left_out(name, note);
         }

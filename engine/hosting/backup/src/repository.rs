@@ -8,7 +8,6 @@
 use crate::format::{self, Check, Entries, Items, Manifest, PackId, VERSION};
 use crate::key::Key;
 use crate::run::random;
-use crate::s3::Bucket;
 use crate::target::{Listed, Target, UNFINISHED};
 use crate::{Error, Settings};
 use estafette_api_types as wire;
@@ -119,9 +118,7 @@ impl Environment {
     pub(crate) fn open(&self, location: &wire::BackupLocation) -> Result<Repository, Error> {
         let name = location.repository.as_ref().unwrap_or(&self.settings.repository);
         let target = match name.strip_prefix("s3://") {
-            Some(place) => {
-                Target::Bucket(Box::new(Bucket::new(place, &self.settings, &self.net, self.runtime.clone())?))
-            }
+            Some(place) => Target::bucket(place, &self.settings, &self.net, self.runtime.clone())?,
             None if name.starts_with('/') => Target::Folder(PathBuf::from(name)),
             None if name.is_empty() => return Err(Error::NotConfigured),
             None => {

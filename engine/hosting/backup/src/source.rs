@@ -7,12 +7,13 @@ use crate::Error;
 use crate::format::{ITEM_MAX_BYTES, Id, LogPosition, Record};
 use crate::run::random;
 use bytes::Bytes;
-use estafette_mailstore::MailStore;
+use estafette_mailbox::cold::ColdEmail;
+use estafette_mailstore::{ColdError, MailStore};
 use estafette_node::{CallError, PeerCall};
 use estafette_raft::{Channel, GroupId, Machine, NodeId};
 use estafette_record::{AsBytes, Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Direction, Family, JournalPosition, NewBlob, Read, View};
-use estafette_types::ShardId;
+use estafette_types::{AccountId, ShardId};
 use minicbor::bytes::ByteVec;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -206,6 +207,14 @@ impl Live {
         self.runtime.block_on(work)
     }
 
+    /// Says why a backup lacks a blob.
+    pub(crate) fn describe_lost(&self, blob: BlobHash) -> String {
+        match self.mail.directory().read().cold_tier() {
+            Some(_) => format!("message {blob} cannot be read from any node or from the cold tier"),
+            None => format!("message {blob} is damaged or missing on every node"),
+        }
+    }
+
     pub(crate) fn hold(&self, view: View) -> Result<Snapshot, Error> {
         let name = u64::from_be_bytes(random()?);
         self.snapshots.0.lock().insert(name, (view.clone(), None));
@@ -338,6 +347,36 @@ impl Snapshot {
                 _ => return Ok(()),
             }
         }
+    }
+
+    /// Passes the blobs of those `emails` that are `wanted` to `visit`, and removes them from that list.
+    /// A failure of the cold tier leaves them there, so that it does not stop the backup of recent mail.
+    pub(crate) fn cold_blobs(
+        &self,
+        account: AccountId,
+        emails: &[ColdEmail],
+        wanted: &mut Vec<Id>,
+        mut visit: impl FnMut(Id, &[Bytes]) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let (mail, mut left) = (&self.live.mail, emails.to_vec());
+        left.retain(|email| wanted.contains(&email.blob.0));
+        while let Some(ColdEmail { blob, location, .. }) = left.first().copied() {
+            let read = || mail.blob(&blob).ok()?.all().ok();
+            let pieces = match read().ok_or_else(|| self.live.wait(mail.fetch_cold(account, left.clone()))) {
+                Ok(pieces) => Some(pieces),
+                Err(Err(estafette_mailstore::Error::Cold(ColdError::Unavailable))) => read().or_else(|| {
+                    left.retain(|email| email.location.pack != location.pack);
+                    None
+                }),
+                Err(_) => read(),
+            };
+            if let Some(pieces) = pieces {
+                visit(blob.0, &pieces)?;
+                wanted.retain(|id| *id != blob.0);
+            }
+            left.retain(|email| email.blob != blob);
+        }
+        Ok(())
     }
 
     /// Passes each blob to `visit`, from this node or any other. Returns those that no node has intact.

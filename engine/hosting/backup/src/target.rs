@@ -4,39 +4,63 @@
 //! [`Target::put`] returns. All calls block.
 
 use crate::image::file::ImageFile;
-use crate::s3::Bucket;
+use crate::key::OBJECT_MAX_BYTES;
+use crate::{Error, Settings};
 use bytes::Bytes;
+use estafette_egress::{HttpLimits, Net};
+pub(crate) use estafette_s3::Listed;
+use estafette_s3::{Bucket, Options};
+use futures_util::TryStreamExt;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
+use tokio::runtime::Handle;
 
+const S3_LIMITS: HttpLimits = HttpLimits { max_bytes: OBJECT_MAX_BYTES, timeout: Duration::from_secs(300) };
+const S3_RETRIES_MAX: usize = 6;
+/// The time for a deletion with its retries, which must end before the lock of a prune can be stale.
+const S3_DELETE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The end of the name of a file that is still being written.
 pub(crate) const UNFINISHED: &str = ".unfinished";
 
 pub(crate) enum Target {
     Folder(PathBuf),
-    Bucket(Box<Bucket>),
+    Bucket(Box<Bucket>, Handle),
     Image(Arc<ImageFile>),
 }
 
-/// An object in a listing.
-pub(crate) struct Listed {
-    /// Its name, without the kind.
-    pub(crate) name: String,
-    pub(crate) bytes: u64,
-    /// The time of its last write by the target's clock, in ms since 1970.
-    pub(crate) modified_ms: u64,
-}
-
 impl Target {
+    /// `place` is `BUCKET/PREFIX`.
+    pub(crate) fn bucket(
+        place: &str,
+        settings: &Settings,
+        net: &Net,
+        runtime: Handle,
+    ) -> Result<Target, Error> {
+        let options = Options {
+            endpoint: &settings.s3_endpoint,
+            region: &settings.s3_region,
+            access_key_id: &settings.s3_access_key_id,
+            secret_key_file: &settings.s3_secret_key_file,
+            limits: S3_LIMITS,
+            retries_max: S3_RETRIES_MAX,
+        };
+        let bucket = Bucket::new(place, options, net).map_err(|error| Error::Access {
+            repository: format!("s3://{place}"),
+            object: "the bucket".to_owned(),
+            reason: error.to_string(),
+        })?;
+        Ok(Target::Bucket(Box::new(bucket), runtime))
+    }
+
     /// Fails with [`ErrorKind::NotFound`] if the object does not exist.
     pub(crate) fn get(&self, object: &str) -> io::Result<Bytes> {
         match self {
             Target::Folder(root) => fs::read(root.join(object)).map(Bytes::from),
-            Target::Bucket(bucket) => bucket.get(object),
+            Target::Bucket(bucket, runtime) => runtime.block_on(bucket.get(object)),
             Target::Image(file) => file.get(object),
         }
     }
@@ -44,7 +68,7 @@ impl Target {
     pub(crate) fn put(&self, object: &str, bytes: Vec<u8>) -> io::Result<()> {
         match self {
             Target::Folder(root) => put_file(root, object, &bytes),
-            Target::Bucket(bucket) => bucket.put(object, bytes),
+            Target::Bucket(bucket, runtime) => runtime.block_on(bucket.put(object, bytes.into())),
             Target::Image(file) => file.put(object, &bytes),
         }
     }
@@ -56,7 +80,8 @@ impl Target {
                 let path = root.join(object);
                 fs::remove_file(&path).and_then(|()| sync_parent(&path))
             }
-            Target::Bucket(bucket) => bucket.delete(object),
+            Target::Bucket(bucket, runtime) => runtime
+                .block_on(async { tokio::time::timeout(S3_DELETE_TIMEOUT, bucket.delete(object)).await? }),
             Target::Image(_) => Err(ErrorKind::Unsupported.into()),
         };
         unless(ErrorKind::NotFound, deleted).map(drop)
@@ -66,7 +91,7 @@ impl Target {
     pub(crate) fn list(&self, kind: &str) -> io::Result<Vec<Listed>> {
         let root = match self {
             Target::Folder(root) => root,
-            Target::Bucket(bucket) => return bucket.list(kind),
+            Target::Bucket(bucket, runtime) => return runtime.block_on(bucket.list(kind).try_collect()),
             Target::Image(file) => return Ok(file.list(kind)),
         };
         let mut listed = Vec::new();

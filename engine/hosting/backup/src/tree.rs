@@ -13,8 +13,11 @@ use crate::repository::{BACKUPS, Repository, is_continuous};
 use crate::run::{Progress, Run};
 use crate::source::{Keys, Snapshot};
 use crate::writer::Writer;
+use estafette_mailbox::backup::{Saved, saved_form};
+use estafette_mailbox::cold::ColdEmail;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_storage::{BlobHash, Family, now_ms};
+use estafette_types::AccountId;
 use std::collections::BTreeSet;
 
 /// The average number of rows or parts in a chunk, and the size limit of its rows.
@@ -49,13 +52,15 @@ pub(crate) struct Tree {
     family: Family,
     chunk: Vec<u8>,
     blobs: Vec<Id>,
+    /// The emails of the chunk whose blobs are in the cold tier.
+    cold: Vec<ColdEmail>,
     levels: Levels,
 }
 
 impl Tree {
     pub(crate) fn new(name: String, family: Family, range: Keys, account: Option<(u64, u64)>) -> Tree {
         let part = Part { name, family: family.name().to_owned(), range, account, root: Id::default() };
-        Tree { part, family, chunk: vec![ROWS], blobs: Vec::new(), levels: Vec::new() }
+        Tree { part, family, chunk: vec![ROWS], blobs: Vec::new(), cold: Vec::new(), levels: Vec::new() }
     }
 
     /// Whether the next row would begin a branch of this level.
@@ -183,6 +188,15 @@ impl<'a> Saver<'a> {
         key: &[u8],
         value: &[u8],
     ) -> Result<(), Error> {
+        let saved = if tree.family == Family::Row { saved_form(key, value) } else { Saved::Unchanged };
+        let value = match &saved {
+            Saved::Unchanged => value,
+            Saved::Omitted => return Ok(()),
+            Saved::Local(value, email) => {
+                tree.cold.push(*email);
+                value
+            }
+        };
         let blob = blob_of(tree.family, key, value).map(|hash| hash.0);
         let key = key.get(tree.part.prefix().len()..).unwrap_or_default();
         Record { key, value, blob }.write(&mut tree.chunk);
@@ -200,7 +214,7 @@ impl<'a> Saver<'a> {
         let id = format::node_id(&tree.chunk);
         let has_blobs = !tree.blobs.is_empty();
         if !(has_blobs && self.writer.cache.is_complete(&id, &self.earlier)?) {
-            if has_blobs && self.blobs(from, &tree.part.name, &tree.blobs)? {
+            if has_blobs && self.blobs(from, tree)? {
                 self.set_complete(id)?;
             }
             if !self.writer.has(&id)? {
@@ -209,18 +223,23 @@ impl<'a> Saver<'a> {
         }
         tree.chunk.truncate(1);
         tree.blobs.clear();
+        tree.cold.clear();
         Ok(id)
     }
 
     /// Stores those blobs that the repository lacks. Returns whether it has all of them now.
-    pub(crate) fn blobs(&mut self, from: &Snapshot, part: &str, blobs: &[Id]) -> Result<bool, Error> {
-        let mut wanted = Vec::new();
-        for id in blobs {
+    fn blobs(&mut self, from: &Snapshot, tree: &Tree) -> Result<bool, Error> {
+        let (part, mut wanted) = (tree.part.name.as_str(), Vec::new());
+        for id in &tree.blobs {
             if !wanted.contains(id) && !self.writer.has(id)? {
                 wanted.push(*id);
             }
         }
-        let lost = from.blobs(wanted, |id, pieces| self.writer.add(id, false, pieces))?;
+        let mut add = |id, pieces: &[_]| self.writer.add(id, false, pieces);
+        if let Some((account, _)) = tree.part.account {
+            from.cold_blobs(AccountId(account), &tree.cold, &mut wanted, &mut add)?;
+        }
+        let lost = from.blobs(wanted, add)?;
         self.progress.lock().written_bytes = self.repository.written_bytes();
         for one in lost.iter().map(|hash| (part.to_owned(), *hash)) {
             let is_first = self.lost.last().is_none_or(|(last, _)| last != part);

@@ -48,9 +48,14 @@ pub(crate) fn aside() -> Option<MailboxName> {
 }
 
 /// Reads the first bytes of a stored message, which hold its header unless that is very long.
-pub(crate) async fn head(mail: &MailStore, (hash, size): (BlobHash, u64)) -> Result<Vec<u8>, Error> {
+pub(crate) async fn head(
+    mail: &Arc<MailStore>,
+    account: AccountId,
+    (hash, size): (BlobHash, u64),
+) -> Result<Vec<u8>, Error> {
+    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
     let read = || Ok(mail.store().blob_with_len(hash, size).read(0..size.min(HEAD_BYTES))?.concat());
-    mail.read_fetching(read).await
+    mail.read_fetching(at, read).await
 }
 
 /// Whether this server has written a message. All mail from elsewhere has a `Received` field.
@@ -61,7 +66,7 @@ fn is_notice(head: &[u8]) -> bool {
     has("Return-Path: <>") && has("Auto-Submitted: auto-generated") && !has("Received:")
 }
 
-async fn has_only_notices(mail: &MailStore, at: AccountRef, name: &MailboxName) -> Result<bool, Error> {
+async fn has_only_notices(mail: &Arc<MailStore>, at: AccountRef, name: &MailboxName) -> Result<bool, Error> {
     let view = mail.account_view(mail.read_barrier(at).await?)?;
     let found = read::mailbox_by_name(view.rows(), view.at(), name)?;
     let Some((at, _)) = found.filter(|(_, row)| (1..=NOTICES_MAX).contains(&row.exists)) else {
@@ -69,7 +74,7 @@ async fn has_only_notices(mail: &MailStore, at: AccountRef, name: &MailboxName) 
     };
     let messages = read::messages(view.rows(), at, Uid::MIN..=Uid::MAX)?.collect::<Result<Vec<_>, _>>()?;
     for message in messages {
-        if !is_notice(&head(mail, (message.row.blob, message.row.size)).await?) {
+        if !is_notice(&head(mail, at.account, (message.row.blob, message.row.size)).await?) {
             return Ok(false);
         }
     }
@@ -97,7 +102,7 @@ pub async fn source_folders(mail: &Arc<MailStore>, account: AccountId) -> Result
 /// # Errors
 /// [`Error::Refused`], for example if a later pass has begun; as [`MailStore::execute`].
 #[crate::boxed]
-pub async fn apply(mail: &MailStore, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
+pub async fn apply(mail: &Arc<MailStore>, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
     let (at, folder) = (mail.account_ref(account).ok_or(Refusal::NoAccount)?, mirror.folder);
     let execute = |mirror| mail.execute(at, Action::Mirror(Box::new(mirror)), Vec::new());
     let opened = match &mirror.step {

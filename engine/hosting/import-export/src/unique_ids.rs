@@ -79,7 +79,8 @@ impl Transfer<'_> {
                 break;
             }
             tokio::task::yield_now().await;
-            let digest = header_digest(&steps::head(&self.importer.mail, (row.blob, row.size)).await?);
+            let digest =
+                header_digest(&steps::head(&self.importer.mail, self.account, (row.blob, row.size)).await?);
             let Some(equal) = by_header.get_mut(&digest) else { continue };
             let position = equal.iter().take(SEARCHED_MAX).position(|(_, size)| *size == Some(row.size));
             let id = equal.remove(position.unwrap_or(0)).and_then(|(number, _)| ids.remove(&number));

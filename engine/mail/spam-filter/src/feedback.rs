@@ -146,7 +146,7 @@ impl SpamFilter {
         let uids: Vec<_> = uids.iter().take(REPORTED_MAX).collect();
         let messages = read::messages_of(self.mail.store(), at, &uids)?;
         // A report is not retried, so the messages that have arrived are used even after a failure.
-        let _ = self.mail.prefetch(messages.iter().map(|message| message.row.blob));
+        let _ = self.mail.prefetch(at.owner(), messages.iter().map(|message| message.row.blob));
         let mut result = Ok(messages.len());
         for read::Message { row, .. } in &messages {
             let reported = Reported { at: at.owner(), blob: row.blob, size: row.size, waits: 0 };

@@ -182,6 +182,7 @@ impl SpamFilter {
             qualifies(message)
                 && !message.row.flags.has(SystemFlags::DELETED)
                 && !keywords.names(message.row.keywords).any(means_spam)
+                && store.can_read(&message.row.blob)
         });
         for read::Message { row, .. } in wanted.take(most) {
             let pieces =

@@ -140,6 +140,10 @@ impl SpamFilter {
             return Ok(());
         }
         for MessageRow { blob, size, .. } in self.import_candidates(at, is_spam)? {
+            // The filter does not wait for cold mail.
+            if !self.mail.store().can_read(&blob) {
+                continue;
+            }
             let bytes = self
                 .mail
                 .store()

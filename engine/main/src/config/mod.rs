@@ -50,6 +50,7 @@ pub(crate) struct Config {
     pub(crate) storage: estafette_mailstore::Settings,
     pub(crate) secrets: estafette_node::Sealing,
     pub(crate) backup: estafette_backup::Settings,
+    pub(crate) cold_tier: estafette_cold_tier::Settings,
     pub(crate) raft: RaftConfig,
     pub(crate) cluster: estafette_node::Settings,
     pub(crate) log: LogConfig,
@@ -312,6 +313,10 @@ impl Config {
             .iter()
             .try_for_each(CertificateFiles::check)
             .map_err(unusable("tls.certificates"))?;
+        if !self.cold_tier.bucket.is_empty() && !self.cold_tier.s3_secret_key_file.as_os_str().is_empty() {
+            std::fs::read(&self.cold_tier.s3_secret_key_file)
+                .map_err(unusable("cold_tier.s3_secret_key_file"))?;
+        }
         self.shaping.check().map_err(unusable("shaping"))?;
         self.relay.check().map_err(unusable("relay"))?;
         if !self.filter.phishing.as_os_str().is_empty() {
@@ -340,6 +345,7 @@ impl Config {
         self.message_log.validate()?;
         self.storage.validate()?;
         self.backup.validate()?;
+        self.cold_tier.validate()?;
         let largest = self.smtp.max_message_size.max(self.imap.max_append_size);
         check_range(
             "storage.max_spool_size",

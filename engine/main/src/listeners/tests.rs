@@ -172,6 +172,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         SpamFilter::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
             .unwrap();
     let auth = Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap();
+    let keys = mail.store().dir().join("keys");
     Services {
         certificates: estafette_acme::CertificateService::new(
             &config.acme,
@@ -197,12 +198,8 @@ async fn services(node: &TestNode, config: &Config) -> Services {
             group.clone(),
         ),
         backups: estafette_backup::Backups::new(&config.backup, mail.store().dir(), &mail, &net),
-        importer: estafette_import_export::Importer::new(
-            &mail,
-            net.clone(),
-            mail.store().dir().join("keys"),
-            1,
-        ),
+        cold_tier: estafette_cold_tier::ColdTier::new(&config.cold_tier, &mail, &net).unwrap(),
+        importer: estafette_import_export::Importer::new(&mail, net.clone(), keys, 1),
         notifier: estafette_delivery::notices::Notifier::new(&mail, "mail.example.org", None),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
         auth,

@@ -120,11 +120,16 @@ impl Content {
 }
 
 impl Context {
-    /// Opens a stored blob. A node that lacks it first fetches it from another.
+    /// Opens a stored blob. A node that lacks it first fetches it from another, or from the cold tier.
     pub(crate) fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
         let at = self.at;
         self.mail().blob(hash).or_else(|error| {
-            self.wait(|mail| async move { AccountSession::new(mail, at).recover(error).await })?.or_fail()?;
+            if self.mail().find_cold(at, hash).or_fail()?.is_some() {
+                self.mail().prefetch(at, [*hash]).or_fail()?;
+            } else {
+                self.wait(|mail| async move { AccountSession::new(mail, at).recover(error).await })?
+                    .or_fail()?;
+            }
             self.mail().blob(hash).or_fail()
         })
     }
@@ -141,11 +146,11 @@ impl Context {
             Err(error) if error.kind == "serverFail" => {}
             result => return result.map(Some),
         }
-        self.mail().prefetch([hash]).or_fail()?;
-        if self.mail().is_lost(&hash) {
+        self.mail().prefetch(self.at, [hash]).or_fail()?;
+        if self.mail().is_lost(self.at, &hash) {
             return Ok(None);
         }
-        if self.mail().store().is_unreadable(&hash) { Err(message_unavailable()) } else { read().map(Some) }
+        if self.mail().store().can_read(&hash) { read().map(Some) } else { Err(message_unavailable()) }
     }
 
     /// Reads content as a message.

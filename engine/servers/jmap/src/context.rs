@@ -229,7 +229,17 @@ impl Context {
 
     /// Commits one edit. A refusal is an error.
     pub(crate) fn edit_one(&mut self, state: Option<u64>, edit: Edit) -> Result<Outcome, Error> {
-        match self.edit(state, vec![edit], Vec::new())?.pop() {
+        self.edit_with(state, edit, Vec::new())
+    }
+
+    /// Like [`Context::edit_one`], with the blobs that not every replica has.
+    pub(crate) fn edit_with(
+        &mut self,
+        state: Option<u64>,
+        edit: Edit,
+        blobs: Vec<NewBlob>,
+    ) -> Result<Outcome, Error> {
+        match self.edit(state, vec![edit], blobs)?.pop() {
             Some(Outcome::Refused(refusal)) => Err(refused(refusal, "parentId")),
             Some(outcome) => Ok(outcome),
             None => Err(estafette_mailstore::Error::Unexpected).or_fail(),

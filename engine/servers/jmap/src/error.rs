@@ -41,6 +41,7 @@ pub(crate) fn refused(refusal: Refusal, mailbox_property: &str) -> Error {
 pub(crate) fn failure(error: StoreError) -> Error {
     match error {
         StoreError::Refused(refusal) => refused(refusal, "mailboxIds"),
+        StoreError::Cold(_) => message_unavailable(),
         error if error.is_transient() => {
             tracing::warn!(%error, "JMAP request failed temporarily");
             unavailable(if error.is_disk_full() {
@@ -50,7 +51,8 @@ pub(crate) fn failure(error: StoreError) -> Error {
             })
         }
         error if error.unreadable_blob().is_some() => {
-            tracing::warn!(%error, "JMAP request cannot read a message");
+            // A search meets this for each cold message, and the repair reports real damage.
+            tracing::debug!(%error, "JMAP request cannot read a message");
             Error::new("serverFail", "the message is damaged, and waits for its repair")
         }
         error => {

@@ -511,6 +511,8 @@ pub enum Change {
     #[n(71)] Role(#[n(0)] crate::RoleChange),
     /// Updates the branding of a customer, or that of the provider for `None`.
     #[n(69)] Branding(#[n(0)] Option<CustomerId>, #[n(1)] Box<crate::BrandingChange>),
+    /// Starts the cold tier, or requests work from it.
+    #[n(76)] ColdTier(#[n(0)] crate::ColdTierChange),
 }
 
 /// The arguments of [`Change::InitCluster`].

@@ -2,9 +2,9 @@
 
 use crate::ldap::LdapChange;
 use crate::{
-    AclChange, Activity, CertificateChange, Change, CredentialChange, CredentialEdit, CustomerChange,
-    DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OpenIdChange, OwnerChange,
-    PermissionsChange, RoleChange, ScramChange, ScriptChange, SignInChange, SrsChange,
+    AclChange, Activity, CertificateChange, Change, ColdTierChange, CredentialChange, CredentialEdit,
+    CustomerChange, DkimChange, ErasureStep, HostingChange, ImapImportChange, NodeChange, OpenIdChange,
+    OwnerChange, PermissionsChange, RoleChange, ScramChange, ScriptChange, SignInChange, SrsChange,
 };
 use estafette_record::cluster_formats;
 
@@ -26,6 +26,7 @@ cluster_formats!(Change {
     SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Role: 0, Erasure: 1, Migration: 0,
     Webhook: 0,
     OpenId: 0,
+    ColdTier: 0,
 });
 
 cluster_formats!(PermissionsChange {
@@ -77,6 +78,8 @@ cluster_formats!(CredentialEdit {
         UseSignInLink,
     ],
 });
+
+cluster_formats!(ColdTierChange { FORMAT_COLD_TIER: [Init, Run, Recall, Resume] });
 
 cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete] });
 

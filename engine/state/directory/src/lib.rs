@@ -73,6 +73,7 @@ pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptC
 pub use account::send_as::SenderPattern;
 pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
+pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
 pub use cluster::decide::nodes::check_node_address;
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
 pub use cluster::{
@@ -91,7 +92,7 @@ pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
-pub use estafette_record::format::{FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
+pub use estafette_record::format::{FORMAT_COLD_TIER, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
 pub use hosting::branding::{
     Brand, Branding, BrandingChange, BrandingRefusal, ImageFile, LOGO_MAX_BYTES, Logo, ServiceAddress,
 };

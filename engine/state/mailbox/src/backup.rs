@@ -4,6 +4,7 @@
 //! remember them. [`reopen`] therefore moves every counter past the values that may have been used,
 //! and begins a new [epoch](AccountRow::epoch_ms) (decision 097).
 
+use crate::cold::ColdEmail;
 use crate::command::{Action, Command, Context};
 use crate::email::{Deleted, EmailContent};
 use crate::error::Error;
@@ -57,6 +58,30 @@ pub fn complete_account(key: &[u8], value: &[u8]) -> Option<AccountRow> {
 /// The blob that a row keeps alive.
 pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
     referenced_blob(Parsed::of(key)?.kind, value).flatten().map(|(hash, _)| hash)
+}
+
+/// The form of a row in a backup, which holds all mail itself and names no pack.
+pub enum Saved {
+    /// The row is saved as it is.
+    Unchanged,
+    /// The row exists only for the cold tier.
+    Omitted,
+    /// The row of a cold email is saved with this value, which refers to the blob.
+    Local(Vec<u8>, ColdEmail),
+}
+
+/// Decides how a backup saves a row.
+pub fn saved_form(key: &[u8], value: &[u8]) -> Saved {
+    let local = |key: Parsed<'_>| {
+        let content = EmailContent::decode(value)?;
+        let email = ColdEmail::of(EmailId(key.long()?), &content)?;
+        Some(Saved::Local(EmailContent { cold: None, ..content }.encode(), email))
+    };
+    match Parsed::of(key) {
+        Some(Parsed { kind: Kind::ColdState | Kind::ColdHash | Kind::ColdSummary, .. }) => Saved::Omitted,
+        Some(key @ Parsed { kind: Kind::Email, .. }) => local(key).unwrap_or(Saved::Unchanged),
+        _ => Saved::Unchanged,
+    }
 }
 
 /// Iterates over the deleted emails that the history of an account keeps.

@@ -370,16 +370,18 @@ pub enum Action {
     /// Lets [`Action::Install`] bring back a purged account. → [`Response::Done`], or
     /// [`Refusal::Exists`] if the account is live.
     #[n(31)] Revive,
+    /// Moves content to or from the cold tier. → [`Response::Done`].
+    #[n(32)] Cold(#[n(0)] crate::cold::ColdAction),
 }
 
-estafette_record::cluster_formats!(unchecked Action {
+estafette_record::cluster_formats!(Action {
     FORMAT_FIRST: [
         Ensure, Deliver, Append, Import, Copy, Move, Store, Expunge, Create, Delete, Rename, Subscribe,
         SetSpecialUse, DeleteAccount, Purge, Install, Seal, Unseal, Adopt, Clear, Withdraw, AutoReply,
         ClaimRecent, RecordSignIns, Replace, SetAnnotations, Edit, RecordDuplicates, Documents, History,
         Mirror, Revive,
     ],
-});
+} nested { Cold: 0 });
 
 /// Identifies one auto-reply. All fields are hashes.
 #[rustfmt::skip]
@@ -437,6 +439,7 @@ impl Action {
                 | Action::AutoReply { .. }
                 | Action::RecordSignIns { .. }
                 | Action::RecordDuplicates { .. }
+                | Action::Cold(_)
         )
     }
 
@@ -453,6 +456,8 @@ impl Action {
             Action::Seal { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => true,
             // A retry is rejected, whatever the first response was.
             Action::Install { .. } => true,
+            // The fence rejects a second `Place`, and the proposer then reads the rows again.
+            Action::Cold(_) => true,
             // A retry claims nothing. That costs at most an advisory flag, whereas a request ID would
             // store a row for every new message.
             Action::ClaimRecent { .. } => true,

@@ -106,7 +106,7 @@ impl EmailRow {
     }
 
     pub(crate) fn join(id: EmailId, copies: Copies, content: EmailContent) -> EmailRow {
-        let EmailContent { blob, size, received_ms, links } = content;
+        let EmailContent { blob, size, received_ms, links, .. } = content;
         EmailRow { thread: copies.thread(id), blob, size, received_ms, links, copies: copies.all.into_vec() }
     }
 }
@@ -132,8 +132,55 @@ impl Presence {
     }
 }
 
-/// The row of an email that is written once. It holds the reference to the blob and keeps the links
-/// alive, for all copies and afterwards for the history.
+/// The name of a pack within its account.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct PackId {
+    /// The time at which it was written, in ms since 1970.
+    #[n(0)] pub time_ms: u64,
+    /// A random number, so that no two writers choose one name.
+    #[n(1)] pub random: u64,
+}
+
+/// The place of a message in the cold tier. Locations are ordered as the packs hold them.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Location {
+    /// The pack.
+    #[n(0)] pub pack: PackId,
+    /// The total size of the messages that were written to the pack, in bytes.
+    #[n(1)] pub pack_bytes: u64,
+    /// The offset of the frame in the pack, in bytes.
+    #[n(2)] pub frame_start: u64,
+    /// The offset of the end of the frame.
+    #[n(3)] pub frame_end: u64,
+    /// The offset of the message in the content of the frame, in bytes.
+    #[n(4)] pub offset: u64,
+}
+
+impl Location {
+    pub(crate) fn write(self, row: Writer) -> Writer {
+        let Location { pack, pack_bytes, frame_start, frame_end, offset } = self;
+        [pack.time_ms, pack.random, pack_bytes, frame_start, frame_end, offset]
+            .into_iter()
+            .fold(row, Writer::number)
+    }
+
+    pub(crate) fn read(reader: &mut Reader<'_>) -> Option<Location> {
+        let mut next = || reader.number();
+        let pack = PackId { time_ms: next()?, random: next()? };
+        Some(Location {
+            pack,
+            pack_bytes: next()?,
+            frame_start: next()?,
+            frame_end: next()?,
+            offset: next()?,
+        })
+    }
+}
+
+/// The row of an email that only the cold tier changes. It holds the reference to the blob and keeps
+/// the links alive, for all copies and afterwards for the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmailContent {
     /// The hash of the blob.
@@ -144,14 +191,22 @@ pub struct EmailContent {
     pub received_ms: i64,
     /// The links by which later emails find its thread.
     pub links: ThreadLinks,
+    /// The place of the message in the cold tier. With one, the row holds no reference to the blob.
+    pub cold: Option<Location>,
 }
 
 impl EmailContent {
+    /// The hash and size of the blob that the row keeps alive.
+    pub(crate) fn reference(&self) -> Option<(BlobHash, u64)> {
+        self.cold.is_none().then_some((self.blob, self.size))
+    }
+
     /// Encodes the row in its on-disk format.
     pub fn encode(&self) -> Vec<u8> {
         let row = Writer::new(2).raw(&self.blob.0).number(self.size);
         let row = row.signed(self.received_ms).number(self.links.0.len() as u64);
-        self.links.iter().fold(row, |row, link| row.raw(&link.to_be_bytes())).done()
+        let row = self.links.iter().fold(row, |row, link| row.raw(&link.to_be_bytes()));
+        self.cold.into_iter().fold(row, |row, location| location.write(row)).done()
     }
 
     /// Reads what [`EmailContent::encode`] wrote; `None` for anything else.
@@ -162,7 +217,8 @@ impl EmailContent {
         for _ in 0..reader.number()? {
             links.push(u64::from_be_bytes(reader.raw(8)?.try_into().ok()?));
         }
-        reader.end(EmailContent { blob, size, received_ms, links: links.into() })
+        let cold = if reader.is_at_end() { None } else { Some(Location::read(&mut reader)?) };
+        reader.end(EmailContent { blob, size, received_ms, links: links.into(), cold })
     }
 
     /// Decodes only the hash.

@@ -46,6 +46,7 @@ impl Content {
             // Counters and indexes.
             Kind::Account | Kind::Block | Kind::Deleted | Kind::Received | Kind::Copies => None,
             Kind::Thread | Kind::Link | Kind::History | Kind::Purging => None,
+            Kind::ColdState | Kind::ColdHash | Kind::ColdSummary => None,
             // The logs by which clients synchronize and changes are undone.
             Kind::Change | Kind::Expunged | Kind::Log | Kind::HistoryQueue | Kind::Version => None,
             // The records that keep an action from being repeated.

@@ -42,6 +42,7 @@ mod block;
 mod cache;
 mod check;
 mod codec;
+pub mod cold;
 mod command;
 mod documents;
 mod duplicates;

@@ -173,6 +173,8 @@ pub enum Change {
         /// Its links.
         #[n(1)] links: ThreadLinks,
     },
+    /// Rows of [cold emails](crate::cold) changed. Clients see no difference.
+    #[n(13)] Cold,
 }
 
 impl Change {
@@ -311,7 +313,7 @@ pub(crate) struct LogRow {
     /// The number of its last change.
     pub(crate) last: u64,
     pub(crate) time_ms: u64,
-    changes: Vec<Change>,
+    pub(crate) changes: Vec<Change>,
 }
 
 impl LogRow {

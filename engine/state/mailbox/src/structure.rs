@@ -141,9 +141,9 @@ fn load(store: &Store, hash: &BlobHash, outline: Option<&[u8]>) -> Result<Option
     if let Some(outline) = outline.and_then(|outline| known(outline).ok()) {
         return Ok(Some(add_header(store, hash, outline)?));
     }
-    let Some(blob) = store.blob(hash)? else { return Ok(None) };
+    let Some(blob) = store.open_blob(hash)? else { return Ok(None) };
     let row = scan(&blob)?.encode();
-    write_row(store, hash, &row);
+    write_row(store, &blob, &row);
     let damaged = |_| Error::Damaged { what: "structure", key: HexKey(hash.as_ref().to_vec()) };
     known(&row).map(Some).map_err(|error| Miss::Error(damaged(error)))
 }
@@ -153,17 +153,22 @@ fn add_header(store: &Store, hash: &BlobHash, outline: Known) -> Result<Known, e
     if end > HEADER_KEPT_MAX_BYTES as u64 {
         return Ok(outline);
     }
-    let header = store.blob_with_len(*hash, size).read(0..end)?.concat();
+    let blob = store.blob_with_len(*hash, size);
+    let header = blob.read(0..end)?.concat();
     let structure = Arc::new(Arc::unwrap_or_clone(outline.structure).with_header(header.into()));
     if size > HEADER_IN_BLOB_MAX_BYTES {
-        write_row(store, hash, &structure.encode());
+        write_row(store, &blob, &structure.encode());
     }
     Ok(Known { structure, bytes: outline.bytes.saturating_add(end), is_outline: false })
 }
 
-fn write_row(store: &Store, hash: &BlobHash, row: &[u8]) {
+fn write_row(store: &Store, blob: &Blob, row: &[u8]) {
+    // Nothing would ever delete the row of a blob that is not stored.
+    if blob.is_transient() {
+        return;
+    }
     let mut batch = Batch::new();
-    batch.put(Family::Structure, hash, row);
+    batch.put(Family::Structure, blob.hash(), row);
     // Reads must work even if the store rejects writes.
     let _unwritten = store.apply_batch(batch);
 }

@@ -38,7 +38,7 @@ pub(crate) struct BlobReference {
 
 const EMAIL: BlobReference = BlobReference {
     is_valid_key: |key| key.long().is_some(),
-    read: |value| EmailContent::decode(value).map(|row| Some((row.blob, row.size))),
+    read: |value| EmailContent::decode(value).map(|row| row.reference()),
 };
 const OBJECT: BlobReference = BlobReference {
     is_valid_key: |key| ObjectKind::parse(key.tail).is_some(),
@@ -134,6 +134,12 @@ tables! {
         24 UniqueId: "POP3 unique ID", blob: None;
     }
     Index {
+        /// The state of the account's packs in the cold tier.
+        28 ColdState: "pack state", blob: None;
+        /// The beginning of a cold email's hash, and its ID.
+        29 ColdHash: "cold email hash", blob: None;
+        /// The parts of a cold email that listings need.
+        30 ColdSummary: "summary", blob: None;
         /// A page of emails with their copies.
         31 Copies: "email copies", blob: None;
         /// The content of an email that has a copy or is kept by the history.
@@ -192,7 +198,16 @@ mod tests {
         let first = [MailboxId(0), MailboxId(1), HISTORY].map(|mailbox| kinds(mailbox).min().unwrap());
         assert_eq!(first, [Kind::Account, Kind::Mailbox, Kind::History]);
         assert!(
-            kinds(INDEX).eq([Kind::Copies, Kind::Email, Kind::Thread, Kind::Link, Kind::Log]),
+            kinds(INDEX).eq([
+                Kind::ColdState,
+                Kind::ColdHash,
+                Kind::ColdSummary,
+                Kind::Copies,
+                Kind::Email,
+                Kind::Thread,
+                Kind::Link,
+                Kind::Log
+            ]),
             "see transfer/index.rs"
         );
         assert!(Kind::with_blobs(MailboxId(1)).next().is_none(), "see `purge_mailbox`");

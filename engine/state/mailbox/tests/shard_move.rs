@@ -1,6 +1,7 @@
 //! A shard move loses and duplicates nothing, whatever commands run concurrently.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
+use estafette_mailbox::cold::ColdAction;
 use estafette_mailbox::{
     AccountRef, AccountState, Action, CHANGE_RETENTION_MS, Command, Context, DeliveryId, Edit, FlagChange,
     Flags, HeldBlob, HistoryAction, Keyword, Listener, MailboxName, NewMessage, Notification, Object,
@@ -185,7 +186,7 @@ impl Rng {
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
         };
         let id = DeliveryId { message: [self.below(40); 16], recipient: 0 };
-        match self.below(16) {
+        match self.below(19) {
             0 | 1 => Action::Deliver { id, target: Target::Inbox, message, quota },
             2 => Action::Append { mailbox, messages: vec![message; 3], quota },
             3 => Action::Import { name: name(self), messages: vec![(id, message)], quota },
@@ -228,6 +229,8 @@ impl Rng {
                     HistoryAction::Restore { mailboxes, reset_flags: true, quota }
                 }
             }),
+            15 | 16 => crate::fixtures::cold::place(1..60, message.blob, node.time_ms, 0),
+            17 => Action::Cold(ColdAction::Recall((1..30).map(|id| (EmailId(id), message.blob)).collect())),
             _ => Action::Rename { from: name(self), to: name(self) },
         }
     }

@@ -32,6 +32,15 @@ pub(crate) struct Builder {
     email_limits: (usize, usize),
     /// The text that it has split into words, in bytes.
     pub(crate) text_bytes: usize,
+    /// Whether a limit has cut off a text.
+    is_cut: bool,
+}
+
+/// Whether the index can hold all words of a message of `size` bytes. Every search must read a message
+/// of which it cannot. An unreadable message yields `None`.
+pub fn is_fully_indexable(content: Content<'_>, size: u64) -> Option<bool> {
+    let mut builder = Builder::default();
+    builder.add(EmailId(1), size, content).map(|_| !builder.is_cut)
 }
 
 impl Builder {
@@ -128,6 +137,7 @@ impl Builder {
         let is_whole = self.text_bytes <= text_max && self.words.add(text, field, unless, memory_max);
         if !is_whole {
             self.words.add_empty(field);
+            self.is_cut = true;
         }
         !is_whole
     }

@@ -3,13 +3,14 @@
 //!
 //! Headers come from the cached structure. The blob is read only for body text, for the headers of
 //! parts, and for a header that is too large to cache. The texts and file names of a message with
-//! wrappers come from its unwrapped view.
+//! wrappers come from its unwrapped view. The summary of a cold email stands in for its blob where it can.
 
 use crate::Error;
 use crate::html::visible_text;
 use crate::opaque::is_opaque;
 use bytes::Bytes;
-use estafette_mailbox::Structures;
+use estafette_mailbox::cold::{self, Summary};
+use estafette_mailbox::{AccountRef, Structures};
 use estafette_message::unwrap::{MESSAGE_MAX_BYTES, Purpose, View, is_wrapped};
 use estafette_mime::{Field, HeaderBlock, Kind, Part, PartRef, Structure, decode_text, decode_words, fields};
 use estafette_storage::{Blob, BlobHash, CHUNK_BYTES, Store};
@@ -38,6 +39,8 @@ pub struct Source<'a> {
     pub store: &'a Store,
     /// The cache of their MIME structures.
     pub structures: &'a Structures,
+    /// The account whose messages are read.
+    pub at: AccountRef,
 }
 
 /// The content of one message. Each part is read when it is first needed.
@@ -109,9 +112,24 @@ impl<'a> Content<'a> {
         Ok(Arc::clone(self.structure.insert(structure)))
     }
 
+    /// Like [`Content::structure`], for a caller that does not need the header block.
+    pub fn outline(&mut self) -> Result<Arc<Structure>, Error> {
+        self.structure().or_else(|error| Ok(Arc::new(self.summary()?.ok_or(error)?.outline)))
+    }
+
+    /// A header block that has all fields of the message with these names.
+    pub(crate) fn fields_named(&mut self, names: &[&str]) -> Result<Bytes, Error> {
+        self.header_block()
+            .or_else(|error| self.summary()?.and_then(|one| one.header.block_with(names)).ok_or(error))
+    }
+
+    fn summary(&self) -> Result<Option<Summary>, Error> {
+        Ok(cold::summary_of_blob(self.source.store, self.source.at, &self.hash)?)
+    }
+
     /// Offers each decoded value of the header `name`.
     pub fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
-        let block = self.header_block()?;
+        let block = self.fields_named(&[name])?;
         let mut values = fields(&block).filter(|field| field.is(name));
         Ok(values.any(|field| found(&value_of(&field))))
     }
@@ -201,7 +219,7 @@ impl<'a> Content<'a> {
         if let Some(blob) = &self.blob {
             return Ok(blob.clone());
         }
-        let blob = self.source.store.blob(&self.hash)?;
+        let blob = self.source.store.open_blob(&self.hash)?;
         Ok(self.blob.insert(blob.ok_or(estafette_storage::Error::Missing { hash: self.hash })?).clone())
     }
 

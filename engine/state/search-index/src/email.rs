@@ -9,7 +9,7 @@ use crate::filter::Filter;
 use crate::reader::{Candidates, Reader, Verdict};
 use crate::snippet::{self, Snippet};
 use crate::words::Field;
-use estafette_mailbox::Email;
+use estafette_mailbox::{Email, cold};
 use estafette_mime::fold;
 use estafette_types::EmailId;
 
@@ -132,13 +132,17 @@ impl<C> EmailSearch<'_, C> {
         })
     }
 
-    /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5).
+    /// Marks the words and phrases of the filter in the subject and the body (RFC 8621 §5). The body
+    /// of a cold email is not read.
     ///
     /// # Errors
     /// [`Error`] if the message cannot be read.
     pub fn snippet(&self, email: &Email) -> Result<Snippet, Error> {
         let (mut subject, mut body) = (Vec::new(), Vec::new());
         self.texts.collect_terms(false, &mut subject, &mut body);
+        if cold::email(self.source.store, self.source.at, email.id)?.is_some() {
+            body.clear();
+        }
         snippet::snippet(&mut Content::new(self.source, email.blob), &subject, &body)
     }
 }

@@ -53,6 +53,12 @@ impl Filter {
         Filter::any_of([Filter::body(text), headers, Filter::words(&[FileNames], text.as_str())])
     }
 
+    /// No message matches, but the index cannot rule out one of which it lacks words.
+    pub(crate) fn unmatched() -> Filter {
+        // The words of the index are folded.
+        Filter(Node::Word(Fields::of(&Field::ALL), Box::new(Pattern::new(b"NONE", true, true))))
+    }
+
     /// All of the filters hold.
     pub fn all_of(filters: impl IntoIterator<Item = Filter>) -> Filter {
         Filter::joined(filters, Node::And)

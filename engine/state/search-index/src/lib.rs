@@ -36,13 +36,14 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
+pub use builder::is_fully_indexable;
 pub use content::{Content, Source};
 pub use email::{EmailFilter, EmailSearch, TERMS_MAX, TextField};
 pub use error::Error;
 pub use filter::Filter;
 pub use outline::Outlines;
 pub use reader::{Candidates, Need, Reader, Status, Verdict};
-pub use rows::{next_indexed, remove, seal};
+pub use rows::{key_range, next_indexed, remove, seal};
 pub use snippet::Snippet;
 pub use sort::{SortAddress, SortFields, SortKeys};
 pub use writer::{Limits, Review, Writer};

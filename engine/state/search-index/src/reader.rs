@@ -148,6 +148,14 @@ impl<'a> Reader<'a> {
         found
     }
 
+    /// Lists the indexed emails that are not [fully indexable](crate::is_fully_indexable), ascending.
+    pub fn cut_off(&mut self) -> Vec<EmailId> {
+        let listed = self.candidates(&Filter::unmatched()).listed.into_iter().map(|(id, _)| id);
+        // An email that was unreadable looks the same.
+        let segment = |id| self.manifest.segments.get(self.manifest.position_of(id)?);
+        listed.filter(|id| segment(*id).is_some_and(|segment| segment.unreadable.is_none())).collect()
+    }
+
     /// Maps the sort keys of the `email` of each item, and returns the results in the order of
     /// `items`. `map` is called in no particular order. `prepare` gets the blobs that must be read
     /// because the index lacks their keys.

@@ -58,6 +58,11 @@ fn end_key(at: AccountRef) -> Vec<u8> {
     key(at, u64::MAX, u8::MAX)
 }
 
+/// The keys of the index of an account. The first is that of its manifest.
+pub fn key_range(at: AccountRef) -> std::ops::Range<Vec<u8>> {
+    manifest_key(at)..end_key(at)
+}
+
 /// Returns the value of the row `key`: the payload with its version and checksum.
 pub fn seal(key: &[u8], payload: &[u8]) -> Vec<u8> {
     let mut value = Vec::with_capacity(1 + payload.len() + CHECKSUM_BYTES);
@@ -106,7 +111,7 @@ pub fn next_indexed(rows: &impl Read, after: Option<AccountRef>) -> Result<Optio
 /// # Errors
 /// [`Error::Storage`].
 pub fn remove(store: &Store, at: AccountRef) -> Result<(), Error> {
-    let range = manifest_key(at)..end_key(at);
+    let range = key_range(at);
     // Each range deletion slows reads until it is compacted, so none is written in vain.
     if store.scan(Family::Search, range.clone(), Direction::Forward)?.next_with(|_, _| ()).is_some() {
         let mut batch = Batch::new();

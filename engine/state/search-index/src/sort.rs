@@ -89,10 +89,11 @@ impl Column {
 pub(crate) struct KeyHeaders<'a>([Option<&'a [u8]>; 5]);
 
 impl<'a> KeyHeaders<'a> {
+    const NAMES: [&'static str; 5] = ["Date", "Subject", "Message-ID", "References", "In-Reply-To"];
+
     /// Takes the next field of the header.
     pub(crate) fn note(&mut self, field: &Field<'a>) {
-        let names = ["Date", "Subject", "Message-ID", "References", "In-Reply-To"];
-        if let Some((_, value)) = names.into_iter().zip(&mut self.0).find(|(name, _)| field.is(name)) {
+        if let Some((_, value)) = Self::NAMES.into_iter().zip(&mut self.0).find(|(name, _)| field.is(name)) {
             value.get_or_insert(field.value());
         }
     }
@@ -135,7 +136,7 @@ impl<'a> KeyHeaders<'a> {
 pub(crate) fn compute(columns: &[Column], content: &mut Content<'_>) -> Result<Vec<Vec<u8>>, Error> {
     let mut records = vec![Vec::new(); columns.len()];
     if !columns.is_empty() {
-        let (structure, header) = (content.structure()?, content.header_block()?);
+        let (structure, header) = (content.outline()?, content.fields_named(&KeyHeaders::NAMES)?);
         let mut keys = KeyHeaders::default();
         fields(&header).for_each(|field| keys.note(&field));
         for (column, record) in columns.iter().zip(&mut records) {

@@ -11,6 +11,7 @@ use crate::error::{Damaged, Error};
 use crate::manifest::{Manifest, Segment, SegmentRows};
 use crate::outline::{self, NewOutlines};
 use crate::rows::{self, Part};
+use estafette_mailbox::cold::{self, ColdEmail};
 use estafette_mailbox::{AccountView, Change, EmailRow, read};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
@@ -22,6 +23,8 @@ const MEMORY_MAX_BYTES: usize = 48 << 20;
 const STEP_TEXT_BYTES: usize = 16 << 20;
 /// The size of the messages that one step reads, in bytes. Attachments yield no text.
 const STEP_MAIL_BYTES: u64 = 256 << 20;
+/// That size among cold emails, all of which must be in the cache at once.
+const STEP_COLD_BYTES: u64 = 24 << 20;
 /// The changes that one step reads.
 const STEP_CHANGES: usize = 32_768;
 /// The changes that may stay unread while there is nothing else to do.
@@ -61,13 +64,15 @@ pub enum Review {
     Rebuild,
 }
 
-/// One change to the index of an account. A node may have only one writer at a time, and each needs
-/// a new snapshot, with all rows of the account.
+/// One change to the index of an account. An account may have only one writer at a time, and each
+/// needs a new snapshot, with all rows of the account.
 pub struct Writer<'a> {
     source: Source<'a>,
     view: &'a AccountView,
     manifest: Manifest,
     batch: Batch,
+    /// The highest ID of a cold email.
+    last_cold: Option<EmailId>,
 }
 
 enum Work {
@@ -93,7 +98,46 @@ impl<'a> Writer<'a> {
                 Manifest::empty(view)
             }
         };
-        Ok(Writer { source, view, manifest, batch: Batch::new() })
+        Ok(Writer {
+            source,
+            view,
+            manifest,
+            batch: Batch::new(),
+            last_cold: cold::last_email(view.rows(), view.at())?,
+        })
+    }
+
+    /// Whether the account has cold emails, and nothing has been indexed yet.
+    pub fn starts_cold(&self) -> bool {
+        self.last_cold.is_some() && self.manifest.last_number == 0
+    }
+
+    /// Lists the cold emails that the next step reads, as far as the store cannot read them now.
+    ///
+    /// # Errors
+    /// As [`Writer::step`].
+    pub fn lacking(&self, limits: Limits, now_ms: u64) -> Result<Vec<ColdEmail>, Error> {
+        let (mut lacking, mut mail_bytes) = (Vec::new(), 0_u64);
+        if let Some(Work::Build(gap)) = self.last_cold.and_then(|_| self.plan(limits, now_ms))
+            && self.has_cold(&gap)
+        {
+            for email in self.emails(&gap)?.take(limits.step_emails.into()) {
+                let (id, row) = email?;
+                if !self.source.store.can_read(&row.blob) {
+                    lacking.extend(cold::email(self.view.rows(), self.view.at(), id)?);
+                }
+                mail_bytes = mail_bytes.saturating_add(row.size);
+                if mail_bytes >= STEP_COLD_BYTES {
+                    break;
+                }
+            }
+        }
+        Ok(lacking)
+    }
+
+    /// Whether a range of IDs may have cold emails.
+    fn has_cold(&self, range: &Range<u64>) -> bool {
+        self.last_cold.is_some_and(|last| last.0 >= range.start)
     }
 
     /// Does the next piece of work. Returns false if there was none.
@@ -142,10 +186,16 @@ impl<'a> Writer<'a> {
         if self.manifest == before { Ok(()) } else { self.commit() }
     }
 
-    /// Whether the unreadable email of a segment is readable now, or gone.
+    /// Whether the unreadable email of a segment is readable now, or gone. A cold one is taken to be
+    /// readable unless its account has a damaged pack.
     fn has_recovered(&self, segment: &Segment) -> Result<bool, Error> {
         let Some(email) = segment.unreadable else { return Ok(false) };
         let Some(row) = read::email(self.view.rows(), self.view.at(), email)? else { return Ok(true) };
+        if cold::email(self.view.rows(), self.view.at(), email)?.is_some() {
+            return Ok(
+                cold::state(self.view.rows(), self.view.at())?.is_some_and(|state| state.scrubbed_ms > 0)
+            );
+        }
         Ok(self.source.store.blob(&row.blob).ok().flatten().is_some_and(|blob| blob.verify().is_ok()))
     }
 
@@ -187,7 +237,10 @@ impl<'a> Writer<'a> {
 
     fn plan(&self, limits: Limits, now_ms: u64) -> Option<Work> {
         let (segments, end) = (&self.manifest.segments, self.view.row().next_email.0);
-        let is_due = |gap: &Range<u64>| gap.end < end || gap.end - gap.start >= limits.batch_emails;
+        // A search must not have to scan cold emails, however few they are.
+        let is_due = |gap: &Range<u64>| {
+            gap.end < end || gap.end - gap.start >= limits.batch_emails || self.has_cold(gap)
+        };
         let merge = |at: usize| Some(at..at + merge_length(segments.get(at..)?, limits, now_ms)?);
         (0..segments.len())
             .find_map(merge)
@@ -208,6 +261,7 @@ impl<'a> Writer<'a> {
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
         let (mut builder, mut mail_bytes) = (Builder::default(), 0_u64);
         let mut outlines = NewOutlines::default();
+        let mail_bytes_max = if self.has_cold(&range) { STEP_COLD_BYTES } else { STEP_MAIL_BYTES };
         for email in self.emails(&range)? {
             let (id, row) = email?;
             mail_bytes = mail_bytes.saturating_add(row.size);
@@ -217,7 +271,7 @@ impl<'a> Writer<'a> {
             if builder.len() >= limits.step_emails.into()
                 || builder.memory() >= MEMORY_MAX_BYTES
                 || builder.text_bytes >= STEP_TEXT_BYTES
-                || mail_bytes >= STEP_MAIL_BYTES
+                || mail_bytes >= mail_bytes_max
             {
                 range.end = id.0 + 1;
                 break;

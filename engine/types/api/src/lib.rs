@@ -32,6 +32,7 @@ pub mod batch;
 mod branding;
 mod certificate;
 mod cluster;
+mod cold_tier;
 mod credential;
 mod csv_file;
 mod deleted;
@@ -100,6 +101,7 @@ pub use cluster::{
     NewMigration, NodeRef, NodeUpdate, PlannedMigration, RebalancePlan, RebalanceRequest, Replica,
     ReplicaChecksum, StartedMigration,
 };
+pub use cold_tier::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, LoginName, NewAppPassword,
     NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink,

@@ -696,6 +696,8 @@ pub struct FetchItems {
     #[n(3)] pub changed_since: Option<ModSeq>,
     /// Whether the structure may lack the header block.
     #[n(4)] pub outline: bool,
+    /// Whether a message whose content is out of reach must fail, because it is about to get `\Seen`.
+    #[cbor(n(5), default)] pub readable: bool,
 }
 
 /// An opaque key with which the backend finds the blob of a fetched message.
@@ -731,6 +733,8 @@ pub struct Message {
     #[n(10)] pub blob_key: BlobKey,
     /// The whole message, if it was requested and fits the budget.
     #[cbor(n(11), with = "wire::optional_pieces")] pub body: Option<Vec<Bytes>>,
+    /// An [`estafette_mime::HeaderExcerpt`], if the structure lacks a header block that is slow to read.
+    #[cbor(n(12), with = "as_bytes", default)] pub excerpt: Option<Bytes>,
 }
 
 /// The matches of a search whose highest mod-sequence is reported (RFC 7162 §3.1.5).

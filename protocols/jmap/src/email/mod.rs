@@ -15,4 +15,6 @@ pub use compose::{Draft, Piece};
 pub use condition::{Condition, SORT_PROPERTIES, TextField, base_subject};
 pub use encode::PieceEncoder;
 pub use keywords::{Placement, SetPatch, Update, keyword};
-pub use read::{METADATA, Reader, Shape, Source, chunks, has_attachment, header_block, view_of};
+pub use read::{
+    METADATA, Reader, Shape, Source, chunks, has_attachment, header_block, shows_attachment, view_of,
+};

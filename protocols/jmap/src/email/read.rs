@@ -11,7 +11,7 @@ use crate::{BlobId, Budget, Error, Fields, Object};
 use bytes::Bytes;
 use estafette_message::preview::{self, Preview, WRAPPED_MAX_BYTES};
 use estafette_message::unwrap::{MESSAGE_MAX_BYTES, Purpose, View, is_wrapped, outlook_item, own_parts};
-use estafette_mime::{BodyDecoder, HeaderBlock, PartRef, Structure, decode_text, is_guessed};
+use estafette_mime::{BodyDecoder, HeaderBlock, HeaderExcerpt, PartRef, Structure, decode_text, is_guessed};
 use serde_json::{Value, json};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -88,10 +88,13 @@ pub fn view_of(structure: &Structure, source: &dyn Source) -> Result<Option<View
 /// # Errors
 /// Any error of `read`.
 pub fn has_attachment<E>(structure: &Structure, read: impl FnOnce() -> Result<Bytes, E>) -> Result<bool, E> {
-    let opens = structure.octets() <= WRAPPED_MAX_BYTES && is_wrapped(structure, Purpose::Reading);
-    let view = if opens { View::of(&read()?, structure, Purpose::Reading) } else { None };
-    let structure = view.as_ref().map_or(structure, |view| &view.structure);
-    Ok(Lists::of(structure).has_attachment(structure))
+    let view = preview::listed_view(structure, read)?;
+    Ok(shows_attachment(view.as_ref().map_or(structure, |view| &view.structure)))
+}
+
+/// Like [`has_attachment`], for a structure that needs no unwrapping.
+pub fn shows_attachment(structure: &Structure) -> bool {
+    Lists::of(structure).has_attachment(structure)
 }
 
 /// The properties and body values that `Email/get` or `Email/parse` asks for.
@@ -162,6 +165,29 @@ impl Shape {
         self.properties.iter().any(|known| known == name)
     }
 
+    /// Like [`Reader::properties`], from the parts of a message that a listing needs: its unwrapped
+    /// structure, some header fields and its preview. Returns `None` if a property needs more.
+    pub fn listed(
+        &self,
+        structure: &Structure,
+        header: &HeaderExcerpt,
+        preview: &str,
+    ) -> Option<impl Iterator<Item = (String, Value)>> {
+        let names = self.properties.iter().filter(|name| !METADATA.contains(&name.as_str()));
+        let fields = names.clone().filter(|name| !is_among("hasAttachment preview", name));
+        let fields: Vec<&str> =
+            fields.map(|name| Some(Property::of_email(name)?.name)).collect::<Option<_>>()?;
+        let block = header.block_with(&fields)?;
+        Some(names.map(move |name| {
+            let value = match name.as_str() {
+                "hasAttachment" => shows_attachment(structure).into(),
+                "preview" => preview.into(),
+                other => Property::of_email(other).map(|field| field.read(&block)).into(),
+            };
+            (name.clone(), value)
+        }))
+    }
+
     /// Whether any property is derived from the message.
     pub fn needs_message(&self) -> bool {
         self.properties.iter().any(|name| !METADATA.contains(&name.as_str()))
@@ -216,7 +242,9 @@ impl<'a> Reader<'a> {
                 "attachments" => body.parts(lists.attachments.iter().copied())?,
                 "bodyValues" => body.values(&lists)?,
                 "hasAttachment" => has_attachment(self.structure, || self.beginning())?.into(),
-                "preview" => self.budget.charge(self.preview()?.into())?,
+                "preview" => self
+                    .budget
+                    .charge(Preview::of(self.structure, |range| self.source.read(range))?.text.into())?,
                 "protection" => {
                     unwrapped::protection(body.structure, view.as_ref().is_some_and(|view| view.is_signed))
                         .into()
@@ -375,19 +403,5 @@ impl<'a> Reader<'a> {
     /// The bytes that a listing reads of a message with wrappers.
     fn beginning(&self) -> Result<Bytes, Error> {
         self.source.read(0..self.structure.octets().min(WRAPPED_MAX_BYTES))
-    }
-
-    fn preview(&self) -> Result<String, Error> {
-        let mut preview = Preview::default();
-        for (part, range) in preview::sources(self.structure) {
-            preview.add(part, [self.source.read(range)?]);
-            if preview.has_words {
-                return Ok(preview.text);
-            }
-        }
-        if is_wrapped(self.structure, Purpose::Reading) {
-            preview = Preview::of_wrapped(&self.beginning()?, self.structure);
-        }
-        Ok(preview.text)
     }
 }

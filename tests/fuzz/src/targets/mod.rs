@@ -6,6 +6,7 @@ mod account_csv;
 mod autodiscover_request;
 mod backup_object;
 mod blob_chunk;
+mod cold_pack;
 mod dane_chain;
 mod dav_import;
 mod dav_object;
@@ -123,6 +124,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("mesh_frame", mesh_frame::run),
     ("backup_object", backup_object::run),
     ("blob_chunk", blob_chunk::run),
+    ("cold_pack", cold_pack::run),
     ("dane_chain", dane_chain::run),
     ("mta_sts_policy", mta_sts_policy::run),
     ("old_server_login", old_server_login::run),

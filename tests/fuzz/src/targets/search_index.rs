@@ -90,7 +90,7 @@ pub(super) fn run(data: &[u8]) {
     let structures = Structures::new(1 << 20);
     let at = AccountRef { shard: ShardId(1), account: AccountId(ACCOUNTS.fetch_add(1, Ordering::Relaxed)) };
     let blob = NewBlob::of(vec![Bytes::copy_from_slice(rest)]);
-    let account = Account { source: Source { store: store(), structures: &structures }, at, blob };
+    let account = Account { source: Source { store: store(), structures: &structures, at }, at, blob };
     let (mut batch, (done, wait)) = (Batch::new(), std::sync::mpsc::channel());
     batch.add_blob(account.blob.clone());
     store().commit(batch, Vec::new(), move |result| drop(done.send(result)));

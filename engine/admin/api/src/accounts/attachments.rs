@@ -27,7 +27,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
 }
 
 async fn stored(api: &Api, at: AccountRef) -> Result<Vec<AttachmentFile>, ApiError> {
-    Ok(api.mail.read_fetching(|| files::list(api.mail.store(), at)).await?)
+    Ok(api.mail.read_fetching(at, || files::list(api.mail.store(), at)).await?)
 }
 
 async fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {

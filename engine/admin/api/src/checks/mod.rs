@@ -10,6 +10,7 @@
 //! - No request waits for the DNS, the virus scanner or the backup repository, and a scrape of the
 //!   metrics computes nothing.
 
+mod cold_tier;
 pub(crate) mod dns;
 mod domain;
 mod integrations;

@@ -1,7 +1,7 @@
 //! The checks of the whole server. A check that depends on another is left out while that one fails.
 
 use super::nodes::{self, Report, ScannerState};
-use super::{List, Outcome, domain, integrations, queue};
+use super::{List, Outcome, cold_tier, domain, integrations, queue};
 use crate::{Api, Server};
 use estafette_api_types::HealthSeverity::{Critical, Notice, Warning};
 use estafette_api_types::{self as wire, CertificateSource, CertificateState};
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-const CLUSTER: &str = "/operator/cluster";
+pub(super) const CLUSTER: &str = "/operator/cluster";
 const CERTIFICATES: &str = "/operator/certificates";
 const BACKUPS: &str = "/operator/backups";
 const FILTER: &str = "/operator/filter";
@@ -37,8 +37,13 @@ pub(super) struct Cluster {
 }
 
 pub(super) async fn checks(api: &Api) -> Vec<wire::HealthCheck> {
-    let ((reports, silent), stuck, certificates, tickets) =
-        tokio::join!(nodes::collect(api), queue::stuck(api), survey_certificates(api), tickets(api));
+    let ((reports, silent), stuck, certificates, tickets, cold) = tokio::join!(
+        nodes::collect(api),
+        queue::stuck(api),
+        survey_certificates(api),
+        tickets(api),
+        cold_tier::survey(api)
+    );
     let (groups, held, has_domains) = {
         let directory = api.directory();
         let shards = directory.shards().iter().map(|shard| format!("shard-{shard}"));
@@ -57,6 +62,7 @@ pub(super) async fn checks(api: &Api) -> Vec<wire::HealthCheck> {
         cluster.domains(&mut list);
     }
     cluster.backups(&mut list, now_ms());
+    cold_tier::add(&mut list, cold);
     cluster.scanners(&mut list);
     cluster.jobs(&mut list);
     integrations::add(&mut list, &api.directory(), &cluster);

@@ -60,6 +60,23 @@ fn a_backup_must_be_recent_and_intact() {
 }
 
 #[test]
+fn the_cold_tier_is_judged_by_the_reports_of_its_shards() {
+    let judged = |status: &wire::ColdTierStatus, wanted| {
+        let mut list = List::default();
+        cold_tier::add(&mut list, cold_tier::Results::judge(status));
+        with_status(list, wanted)
+    };
+    let mut status = wire::ColdTierStatus { shards: vec![wire::ColdShard::default()], ..Default::default() };
+    assert!(judged(&status, HealthStatus::Unknown).is_empty());
+    status.state = wire::ColdTierState::Active;
+    assert_eq!(judged(&status, HealthStatus::Unknown), ["cold-tier", "cold-mail"]);
+    status.shards = vec![wire::ColdShard { node: Some(1), finished_ms: Some(NOW_MS), ..Default::default() }];
+    assert_eq!(judged(&status, HealthStatus::Passed), ["cold-tier", "cold-mail"]);
+    (status.unreadable_messages, status.problems) = (2, vec!["a pack is missing".to_owned()]);
+    assert_eq!(judged(&status, HealthStatus::Failed), ["cold-mail", "cold-tier"]);
+}
+
+#[test]
 fn certificates_are_judged_by_their_source_and_their_end() {
     let certificate = |name: &str, source, hours: u64| wire::Certificate {
         id: name.to_owned(),

@@ -2,6 +2,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod backups;
+pub(crate) mod cold_tier;
 mod failed_commands;
 pub(crate) mod health;
 pub(crate) mod jobs;

@@ -171,6 +171,7 @@ async fn clear_directory(server: &Server, subject: Owner, names: Arc<ErasedNames
 /// from causing another wipe.
 async fn wipe(server: Arc<Server>, wiped: &mut BTreeSet<Owner>) -> JobResult {
     let (own, members, mut due) = (server.peers.id(), server.peers.members(), BTreeSet::new());
+    let mut accounts = Vec::new();
     for erasure in server.directory().unfinished_erasures().filter(|one| one.cleared_ms.is_some()) {
         if members.iter().all(|node| erasure.wiped_nodes.contains(node)) {
             // The last pending node was removed from the cluster. Another report ends the erasure.
@@ -179,6 +180,7 @@ async fn wipe(server: Arc<Server>, wiped: &mut BTreeSet<Owner>) -> JobResult {
             continue;
         }
         due.insert(erasure.subject);
+        accounts.extend(erasure.accounts());
     }
     if due.is_empty() {
         wiped.clear();
@@ -194,6 +196,8 @@ async fn wipe(server: Arc<Server>, wiped: &mut BTreeSet<Owner>) -> JobResult {
         server.mail.wipe().await?;
         wiped.clone_from(&due);
     }
+    // The bucket comes last, so that its failure does not delay the wipe.
+    server.for_cluster.cold_tier.erase(accounts).await?;
     recorded?;
     for subject in due {
         commit(&server, subject, ErasureStep::NodeWiped(own)).await?;

@@ -45,10 +45,10 @@ fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<Mailb
     Ok(found.map(|mailbox| at.mailbox(mailbox)))
 }
 
-async fn header(api: &Api, message: &MessageRow) -> Result<Vec<u8>, ApiError> {
+async fn header(api: &Api, at: AccountRef, message: &MessageRow) -> Result<Vec<u8>, ApiError> {
     let (store, end) = (api.mail.store(), HEADER_MAX_BYTES.min(message.size));
     let read = || Ok(store.blob_with_len(message.blob, message.size).read(0..end)?.concat());
-    Ok(api.mail.read_fetching(read).await?)
+    Ok(api.mail.read_fetching(at, read).await?)
 }
 
 /// Finds the quarantined message with the queue ID `trace`.
@@ -64,7 +64,7 @@ pub(crate) async fn find_by_queue_id(
     for part in uids.chunks(LISTED_MAX).rev() {
         for message in read::messages_of(store, quarantine, part)? {
             if message.row.save_date_ms.abs_diff(arrival_ms) < NEAR_MS
-                && Message::read(&header(api, &message.row).await?, false).field("x-queue-id").as_deref()
+                && Message::read(&header(api, at, &message.row).await?, false).field("x-queue-id").as_deref()
                     == Some(trace)
             {
                 return Ok(message.uid);
@@ -105,7 +105,7 @@ async fn preview(
 ) -> Result<Json<wire::QuarantinePreview>, ApiError> {
     let Found { at, row, .. } = find(&api, caller, &name, id).await?;
     let work = move || -> Result<_, ApiError> {
-        api.mail.prefetch([row.blob])?;
+        api.mail.prefetch(at, [row.blob])?;
         let read_bytes = row.size.min(READ_MAX_BYTES as u64);
         let bytes = api.mail.store().blob_with_len(row.blob, row.size).read(0..read_bytes)?.concat();
         let message = Message::read(&bytes, read_bytes == row.size);
@@ -181,8 +181,8 @@ async fn block(
 async fn list_sender(api: &Api, caller: Caller, found: &Found, allows: bool) -> Result<String, ApiError> {
     let account = found.at.account;
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
-    let sender =
-        describe::sender(&Message::read(&header(api, &found.row).await?, false)).ok_or_else(|| {
+    let sender = describe::sender(&Message::read(&header(api, found.at, &found.row).await?, false))
+        .ok_or_else(|| {
             let message = "the message has no sender address that can be put on a list";
             Coded::new(StatusCode::UNPROCESSABLE_ENTITY, "no-listable-sender", message)
         })?;
@@ -208,7 +208,7 @@ pub(crate) async fn release_one(
     let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
     let inbox = mailbox(api, at, &MailboxName::inbox())?.ok_or(ApiError::UnknownMessage)?;
     let found = read::messages_of(api.mail.store(), quarantine, &[uid])?;
-    let header_bytes = header(api, &found.first().ok_or(ApiError::UnknownMessage)?.row).await?;
+    let header_bytes = header(api, at, &found.first().ok_or(ApiError::UnknownMessage)?.row).await?;
     let action = Action::Move {
         from: quarantine.mailbox,
         to: inbox.mailbox,

@@ -351,7 +351,9 @@ pub fn finish(
 ) -> Result<Vec<String>, Error> {
     let load = || Directory::load(&StoreRows(store)).map_err(failed);
     let mut tx = store.transaction();
-    load()?.dissolve_cluster(&mut TransactionRows(&mut tx)).map_err(failed)?;
+    let mut former = load()?;
+    former.claim_cold_tier(now_ms(), &mut TransactionRows(&mut tx)).map_err(failed)?;
+    former.dissolve_cluster(&mut TransactionRows(&mut tx)).map_err(failed)?;
     // They may say that a recipient has a message which is lost now.
     tx.delete_range(Family::SharedState, prefix_range(&[DEFERRED_PREFIX]));
     store.apply(tx).map_err(failed)?;

@@ -1,11 +1,10 @@
 //! A message as a search sees it: its row, and its content, which is read when a query needs it.
 
-use super::Snapshot;
 use crate::Error;
 use estafette_mailbox::KeywordTable;
 use estafette_mailbox::read::Message;
 use estafette_mime::Structure;
-use estafette_search_index::Content;
+use estafette_search_index::{Content, Source};
 use std::sync::Arc;
 
 /// One message that a [`super::Query`] is evaluated on.
@@ -16,12 +15,8 @@ pub struct Candidate<'a> {
 }
 
 impl<'a> Candidate<'a> {
-    pub(super) fn new(
-        snapshot: &Snapshot<'a>,
-        keywords: &'a KeywordTable,
-        message: Message,
-    ) -> Candidate<'a> {
-        Candidate { message, keywords, content: Content::new(snapshot.mail.source(), message.row.blob) }
+    pub(super) fn new(source: Source<'a>, keywords: &'a KeywordTable, message: Message) -> Candidate<'a> {
+        Candidate { message, keywords, content: Content::new(source, message.row.blob) }
     }
 
     /// Its UID and row.
@@ -34,12 +29,12 @@ impl<'a> Candidate<'a> {
         self.keywords
     }
 
-    /// Its MIME structure and envelope.
+    /// Its MIME structure and envelope, which may lack the header block.
     ///
     /// # Errors
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn structure(&mut self) -> Result<Arc<Structure>, Error> {
-        Ok(self.content.structure()?)
+        Ok(self.content.outline()?)
     }
 
     /// See [`Content::header`].

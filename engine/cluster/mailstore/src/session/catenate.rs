@@ -87,7 +87,7 @@ impl AccountSession {
         uid_validity: Option<UidValidity>,
         uid: Uid,
     ) -> Result<Option<(BlobHash, Arc<Structure>)>, Error> {
-        let account = self.at;
+        let (account, mail) = (self.at, Arc::clone(&self.mail));
         self.read(true, move |snapshot| {
             let at = match snapshot.named(account, &name) {
                 Ok((at, row)) if uid_validity.is_none_or(|wanted| wanted == row.uid_validity) => at,
@@ -95,7 +95,8 @@ impl AccountSession {
                 Err(error) => return Err(error),
             };
             let Some(row) = read::message(&snapshot.view, at, uid)? else { return Ok(None) };
-            Ok(Some((row.blob, snapshot.mail.structure(&row.blob)?)))
+            mail.prefetch(account, [row.blob])?;
+            Ok(Some((row.blob, mail.structure(&row.blob)?)))
         })
         .await
     }

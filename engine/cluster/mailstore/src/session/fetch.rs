@@ -1,14 +1,15 @@
 //! Reads messages of the selected mailbox, in batches that fit a byte budget.
 //!
-//! No snapshot is needed: the rows come from one read, and blobs and structures never change.
+//! No snapshot is needed: the rows come from one read, and blobs and structures never change. A listing
+//! of cold messages is served from their summaries.
 
 use super::snapshot::{keywords_after, missing_blob, require_present};
 use super::{AccountSession, INLINE_BYTES_MAX, blocking};
 use crate::{Error, MailStore};
 use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{KeywordTable, MailboxRef};
-use estafette_mime::{HeaderBlock, Structure};
+use estafette_mailbox::{KeywordTable, MailboxRef, cold};
+use estafette_mime::{HeaderBlock, HeaderExcerpt, Structure};
 use estafette_search_index::Outlines;
 use estafette_storage::{Blob, BlobHash};
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
@@ -33,6 +34,10 @@ pub struct FetchOptions {
     pub outline: bool,
     /// The whole message, if it fits the budget.
     pub body: bool,
+    /// The preview, if the message is cold.
+    pub preview: bool,
+    /// Whether the message must be readable, because the caller marks it as seen before reading it.
+    pub readable: bool,
     /// Skips messages that have not changed since this (RFC 7162 §3.1.4).
     pub changed_since: Option<ModSeq>,
     /// The most bytes in the batch. The first message is always included.
@@ -61,6 +66,10 @@ pub struct FetchedMessage {
     pub structure: Option<Arc<Structure>>,
     /// Present if requested and no larger than the budget; otherwise see [`AccountSession::read_ranges`].
     pub body: Option<Vec<Bytes>>,
+    /// Some header fields of a cold message, whose structure lacks the header block.
+    pub excerpt: Option<HeaderExcerpt>,
+    /// Present if requested and the message is cold.
+    pub preview: Option<String>,
 }
 
 struct Request {
@@ -110,9 +119,22 @@ impl AccountSession {
     /// Reads byte ranges of blobs that [`AccountSession::fetch`] returned; one list of pieces per range.
     ///
     /// # Errors
-    /// [`Error::Storage`] if a blob is missing or damaged.
+    /// [`Error::Storage`] if a blob is missing or damaged; [`Error::Cold`].
     #[crate::boxed]
     pub async fn read_ranges(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
+        match self.read_present(ranges.clone()).await {
+            Err(error) if error.unreadable_blob().is_some() => {
+                let (mail, at, blobs) =
+                    (Arc::clone(&self.mail), self.at, ranges.iter().map(|one| one.0).collect());
+                let (_, cold) = blocking(move || mail.lacking(at, blobs)).await?;
+                self.mail.fetch_for_client(at, cold).await?;
+                self.read_present(ranges).await
+            }
+            result => result,
+        }
+    }
+
+    async fn read_present(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
         let bytes: u64 = ranges.iter().map(|(_, range)| range.end.saturating_sub(range.start)).sum();
         self.read(bytes > INLINE_BYTES_MAX, move |snapshot| {
             let mut parts = Vec::with_capacity(ranges.len());
@@ -209,12 +231,22 @@ impl Request {
         limit: u64,
     ) -> Result<Option<(FetchedMessage, u64)>, Error> {
         let row = &message.row;
-        let structure = match cached {
+        let summary = || cold::summary(&mail.store, self.at.owner(), row.email);
+        if self.options.readable && !self.options.body {
+            mail.blob(&row.blob)?;
+        }
+        let (structure, excerpt) = match cached {
             None if self.options.structure => {
-                Some(self.structure(mail, &row.blob, outlines.get(row.email, &row.blob))?)
+                match self.structure(mail, &row.blob, outlines.get(row.email, &row.blob)) {
+                    Ok(structure) => (Some(structure), None),
+                    Err(error) => {
+                        summary()?.map(|one| (Some(Arc::new(one.outline)), Some(one.header))).ok_or(error)?
+                    }
+                }
             }
-            cached => cached,
+            cached => (cached, None),
         };
+        let preview = if self.options.preview { summary()?.map(|one| one.preview) } else { None };
         let with_body = self.options.body && row.size <= self.options.budget_bytes;
         let bytes =
             structure.as_deref().map_or(0, weight).saturating_add(if with_body { row.size } else { 0 });
@@ -226,7 +258,7 @@ impl Request {
             mail.blob(&row.blob)?.probe()?;
         }
         let body = with_body.then(|| mail.store.blob_with_len(row.blob, row.size).all()).transpose()?;
-        Ok(Some((FetchedMessage { message, structure, body }, bytes)))
+        Ok(Some((FetchedMessage { message, structure, body, excerpt, preview }, bytes)))
     }
 }
 

@@ -126,7 +126,7 @@ impl AccountSession {
     pub async fn recover(&mut self, error: Error) -> Result<(), Error> {
         match (&error, error.unreadable_blob()) {
             (Error::Relocated, _) => self.read_barrier().await.map(drop),
-            (_, Some(hash)) if self.mail.fetch_on_demand(hash).await? => Ok(()),
+            (_, Some(hash)) if self.mail.fetch_on_demand(self.at, hash).await? => Ok(()),
             _ => Err(error),
         }
     }

@@ -8,7 +8,7 @@
 use super::{AccountSession, Candidate, Snapshot};
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, Message, MessageFlags};
-use estafette_mailbox::{AccountView, KeywordTable, MailboxRef};
+use estafette_mailbox::{AccountView, KeywordTable, MailboxRef, cold};
 use estafette_node::admission::{Shares, Workers, yield_turn};
 use estafette_search_index::{Filter, Verdict};
 use estafette_storage::View;
@@ -32,7 +32,8 @@ const INLINE_BYTES_MAX: u64 = 512 << 10;
 const INLINE_LOOKUPS_MAX: usize = 4;
 /// Rows are scanned, not fetched one by one, if that skips at most this many others for each.
 const SCAN_WASTE: u32 = 4;
-/// The index is used unless the account has more than this many messages for each one searched.
+/// The index is used unless the account has no cold mail, and more than this many messages for each one
+/// searched.
 const INDEX_WASTE: u64 = 128;
 /// Reading the row of one email costs as much as scanning the flags of this many messages.
 const EMAIL_LOOKUP_COST: u32 = 128;
@@ -184,7 +185,8 @@ impl<Q: Query> Search<Q> {
     fn consult_index(mut self) -> Result<Search<Q>, Error> {
         let ((filter, on_rows), owner) = (self.query.split(), self.at.owner());
         let account = if filter.is_selective() { AccountView::new(self.view.clone(), owner)? } else { None };
-        let messages_max = u64::from(self.rest.len()) * INDEX_WASTE;
+        let has_cold = account.is_some() && cold::last_email(&self.view, owner)?.is_some();
+        let messages_max = if has_cold { u64::MAX } else { u64::from(self.rest.len()) * INDEX_WASTE };
         let Some(account) = account.filter(|account| account.row().messages <= messages_max) else {
             return Ok(self);
         };
@@ -214,7 +216,7 @@ impl<Q: Query> Search<Q> {
     fn fetch_ahead(&self, message: Message, mut next: UidSet) -> Result<(), Error> {
         let uids: Vec<Uid> = next.split_off_first(FETCH_AHEAD_MESSAGES).iter().collect();
         let all = std::iter::once(message).chain(read::messages_of(&self.view, self.at, &uids)?);
-        self.mail.prefetch(all.map(|one| one.row.blob))
+        self.mail.prefetch(self.at.owner(), all.map(|one| one.row.blob))
     }
 
     /// Evaluates the next candidates.
@@ -228,7 +230,7 @@ impl<Q: Query> Search<Q> {
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
             yield_turn();
-            let mut candidate = Candidate::new(&snapshot, &self.keywords, message);
+            let mut candidate = Candidate::new(mail.source(self.at.owner()), &self.keywords, message);
             if needs_cache && !candidate.content.is_header_cached() {
                 // The caller starts again on a blocking thread.
                 self.rest = slice.clone();
@@ -248,7 +250,9 @@ impl<Q: Query> Search<Q> {
             match result {
                 Ok(true) => self.found.insert(message.uid),
                 Ok(false) => {}
-                Err(error) if error.unreadable_blob().is_some_and(|hash| mail.is_lost(&hash)) => {
+                Err(error)
+                    if error.unreadable_blob().is_some_and(|hash| mail.is_lost(self.at.owner(), &hash)) =>
+                {
                     self.damaged.insert(message.uid);
                 }
                 Err(error) => return Err(error),

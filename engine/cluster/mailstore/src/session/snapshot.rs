@@ -73,7 +73,7 @@ impl<'a> Snapshot<'a> {
     }
 
     pub(super) fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
-        self.view.blob(hash)?.ok_or_else(|| missing_blob(hash))
+        self.mail.blob(hash)
     }
 
     /// The total size of messages in bytes. Counting stops once it exceeds `enough`.
@@ -110,12 +110,12 @@ impl MailStore {
         self.structures.read_with(&self.store, &email.blob, outline)?.ok_or_else(|| missing_blob(&email.blob))
     }
 
-    /// Opens the stored content of a message.
+    /// Opens the stored or cached content of a message.
     ///
     /// # Errors
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn blob(&self, hash: &BlobHash) -> Result<Blob, Error> {
-        self.store.blob(hash)?.ok_or_else(|| missing_blob(hash))
+        self.store.open_blob(hash)?.ok_or_else(|| missing_blob(hash))
     }
 }
 

@@ -128,8 +128,9 @@ impl AccountSession {
                     };
                     let email = |message: &Listed| (message.email, message.blob);
                     let mut fetched = Ok(());
-                    let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch(blobs);
-                    let keys = index.sort_keys(mail.source(), &messages, email, wanted, fetch, &mut map);
+                    let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch_headers(at.owner(), blobs);
+                    let keys =
+                        index.sort_keys(mail.source(at.owner()), &messages, email, wanted, fetch, &mut map);
                     results.extend(fetched.and(keys.map_err(Error::from))?);
                 }
                 Ok(arrange(results))

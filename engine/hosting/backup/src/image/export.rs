@@ -71,7 +71,7 @@ pub(crate) fn export(job: &ImageJob<'_>, live: &Live, request: &wire::ImageExpor
             saver.manifest.accounts += 1;
         }
         for (part, blob) in saver.commit(parts)? {
-            run.problem(part, format!("message {blob} is damaged or missing on every node"));
+            run.problem(part, live.describe_lost(blob));
         }
         file.finish(path).map_err(Error::file(path))?;
         run.conclude("the image was written, but is incomplete")

@@ -10,6 +10,7 @@ use super::{Restorer, no_folder};
 use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
 use crate::format::Part;
+use crate::heal::Current;
 use crate::walk::Walk;
 use estafette_mailbox::{
     AccountRef, AccountView, Action, Flags, HistoryAction, MailboxName, MailboxRef, NewMessage, Refusal,
@@ -131,9 +132,12 @@ impl Restorer<'_> {
         if self.dry_run {
             self.run.progress.lock().messages += plans.iter().map(|plan| plan.missing).sum::<u64>();
         } else {
+            let current = Current { at, staged: now.at };
             match selection.folder {
-                Some(_) => folders.iter().try_for_each(|folder| self.heal_folder(folder.from, &uids))?,
-                None => self.heal_account(&old)?,
+                Some(_) => {
+                    folders.iter().try_for_each(|folder| self.heal_folder(folder.from, &uids, current))?
+                }
+                None => self.heal_account(&old, current)?,
             }
             let spool = self.spool(&old, &mut walk)?;
             walk.report(std::slice::from_ref(part));
@@ -154,19 +158,19 @@ impl Restorer<'_> {
     }
 
     /// Replaces the blobs of the account that a node holds corrupt or missing.
-    fn heal_account(&self, old: &Staged) -> Result<(), Error> {
+    fn heal_account(&self, old: &Staged, current: Current) -> Result<(), Error> {
         let range = backup::account_range(old.at);
         let rows = self.run.cache.store.scan(Family::Row, range, Direction::Forward)?;
         let hashes = rows.filter_map(|row| row.map(|row| backup::blob_of(&row.key, &row.value)).transpose());
-        crate::heal::blobs(self.run, self.live, hashes.map(|hash| hash.map_err(Error::from)))
+        crate::heal::blobs(self.run, self.live, current, hashes.map(|hash| hash.map_err(Error::from)))
     }
 
     /// Replaces the corrupt or missing blobs of some messages, or of a whole folder if `uids` is empty.
-    fn heal_folder(&self, folder: MailboxRef, uids: &UidSet) -> Result<(), Error> {
+    fn heal_folder(&self, folder: MailboxRef, uids: &UidSet, current: Current) -> Result<(), Error> {
         let all = read::messages(&self.run.cache.store, folder, Uid::MIN..=Uid::MAX)?;
         let selected =
             all.filter(|one| uids.is_empty() || !matches!(one, Ok(one) if !uids.contains(one.uid)));
-        crate::heal::blobs(self.run, self.live, selected.map(|one| Ok::<_, Error>(one?.row.blob)))
+        crate::heal::blobs(self.run, self.live, current, selected.map(|one| Ok::<_, Error>(one?.row.blob)))
     }
 
     /// Marks the messages that the destination lacks, and asks for their blobs.

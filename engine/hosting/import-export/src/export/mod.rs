@@ -15,10 +15,10 @@ use bytes::Bytes;
 pub use dump::dump;
 use estafette_mailbox::read::{self, Listed, Message};
 use estafette_mailbox::{
-    AccountView, Content, KeywordTable, MailboxRef, MailboxRow, SystemFlags, unique_ids,
+    AccountView, Content, KeywordTable, MailboxRef, MailboxRow, SystemFlags, cold, unique_ids,
 };
 use estafette_mailfile::write;
-use estafette_mailstore::{Error as StoreError, MailStore};
+use estafette_mailstore::{ColdError, Error as StoreError, MailStore};
 pub use estafette_model::ExportFormat;
 use estafette_node::admission::{Worker, while_idle, yield_turn};
 use estafette_storage::BlobHash;
@@ -102,7 +102,7 @@ fn maildir_name(Message { uid, row }: &Message) -> String {
 }
 
 struct Source<'a> {
-    mail: &'a MailStore,
+    mail: &'a Arc<MailStore>,
     view: &'a AccountView,
     runtime: Handle,
     now_ms: i64,
@@ -194,6 +194,15 @@ impl Source<'_> {
         match self.view.rows().blob_with_len(hash, size).read(0..size) {
             Err(error) if error.unreadable_blob().is_some() && damaged.len() < DAMAGED_MAX => {}
             read => return Ok(Some(read.map_err(StoreError::from)?)),
+        }
+        // The message may have moved, or have been deleted, since the export began.
+        let current = self.mail.find_cold(self.view.at(), &hash).ok().flatten();
+        if let Some(email) = current.or(cold::find(self.view.rows(), self.view.at(), &hash)?) {
+            match while_idle(|| self.runtime.block_on(Arc::clone(self.mail).open_cold(self.view.at(), email)))
+            {
+                Err(StoreError::Cold(ColdError::Damaged)) => {}
+                result => return Ok(Some(result.and_then(|()| Ok(self.mail.blob(&hash)?.all()?))?)),
+            }
         }
         let fetch = async {
             tokio::time::timeout(FETCH_TIMEOUT, self.mail.fetch_blob(hash, &|_| Instant::now())).await

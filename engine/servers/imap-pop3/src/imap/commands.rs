@@ -177,11 +177,18 @@ async fn fetch(
     session: &mut AccountSession,
     mailbox: MailboxId,
     uids: UidSet,
-    FetchItems { structure, body, preview, changed_since, outline }: FetchItems,
+    FetchItems { structure, body, preview, changed_since, outline, readable }: FetchItems,
     budget_bytes: u64,
 ) -> Result<Response, Error> {
-    let options =
-        FetchOptions { structure: structure || preview, outline, body, changed_since, budget_bytes };
+    let options = FetchOptions {
+        structure: structure || preview,
+        outline,
+        body,
+        preview,
+        readable,
+        changed_since,
+        budget_bytes,
+    };
     let Fetched { messages, keywords, through, modseq } = session.fetch(mailbox, uids, options).await?;
     let mut messages: Vec<_> = messages.into_iter().map(|one| convert::message(&keywords, one)).collect();
     if preview {

@@ -67,7 +67,7 @@ pub(super) fn changed(table: &KeywordTable, rows: &[MessageFlags]) -> Vec<Change
 }
 
 pub(super) fn message(table: &KeywordTable, fetched: FetchedMessage) -> Message {
-    let FetchedMessage { message, structure, body } = fetched;
+    let FetchedMessage { message, structure, body, excerpt, preview } = fetched;
     Message {
         uid: message.uid,
         flags: message_flags(table, &message),
@@ -78,7 +78,8 @@ pub(super) fn message(table: &KeywordTable, fetched: FetchedMessage) -> Message 
         thread_id: message.row.thread,
         save_date: Some(seconds(message.row.save_date_ms)),
         structure,
-        preview: None,
+        preview,
+        excerpt: excerpt.map(|excerpt| excerpt.0),
         blob_key: BlobKey(message.row.blob.0),
         body,
     }

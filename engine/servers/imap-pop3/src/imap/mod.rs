@@ -331,7 +331,13 @@ fn failure(mail: &MailStore, session: Option<&AccountSession>, error: Error) -> 
         Error::Refused(refusal) => convert::refusal(refusal),
         Error::MailboxGone => Failure::MailboxGone,
         Error::Relocated | Error::DiskFull => Failure::Unavailable,
-        error if error.unreadable_blob().is_some_and(|hash| mail.is_lost(&hash)) => {
+        Error::Cold(_) => Failure::MessageUnavailable,
+        error
+            if error
+                .unreadable_blob()
+                .zip(session)
+                .is_some_and(|(hash, of)| mail.is_lost(of.account(), &hash)) =>
+        {
             tracing::error!(%error, "IMAP command cannot read a message");
             Failure::Damaged
         }

@@ -20,7 +20,7 @@ fn source(structure: &Structure, round: usize) -> Option<(Option<Part>, Range<u6
     Some((part.cloned(), range))
 }
 
-/// Adds the previews to messages that were fetched with their structure.
+/// Adds the previews to messages that were fetched with their structure, unless they have one.
 pub(super) async fn fill(session: &AccountSession, messages: &mut [Message]) -> Result<(), Error> {
     for group in messages.chunks_mut(GROUP_MESSAGES) {
         let mut previews: Vec<Preview> = group.iter().map(|_| Preview::default()).collect();
@@ -28,7 +28,9 @@ pub(super) async fn fill(session: &AccountSession, messages: &mut [Message]) -> 
         for round in 0.. {
             let (mut tried, mut ranges) = (Vec::new(), Vec::new());
             for (index, (message, preview)) in group.iter().zip(&previews).enumerate() {
-                let Some(structure) = message.structure.clone().filter(|_| !preview.has_words) else {
+                let Some(structure) =
+                    message.structure.clone().filter(|_| !preview.has_words && message.preview.is_none())
+                else {
                     continue;
                 };
                 let Some((part, range)) = source(&structure, round) else { continue };
@@ -52,7 +54,7 @@ pub(super) async fn fill(session: &AccountSession, messages: &mut [Message]) -> 
             previews = tokio::task::spawn_blocking(decode).await.map_err(|_| Error::Unexpected)?;
         }
         for (message, preview) in group.iter_mut().zip(previews) {
-            message.preview = Some(preview.text);
+            message.preview.get_or_insert(preview.text);
         }
     }
     Ok(())

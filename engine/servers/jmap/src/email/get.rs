@@ -8,7 +8,7 @@ use estafette_jmap::email::header::is_message;
 use estafette_jmap::email::{METADATA, Reader, Shape, header_block};
 use estafette_jmap::limits::GET_OBJECTS_MAX;
 use estafette_jmap::{BlobId, BlobRoot, Error, Fields, Get, Id, Object, object};
-use estafette_mailbox::{AccountView, DataType, Email, Received};
+use estafette_mailbox::{AccountView, DataType, Email, Received, cold};
 use estafette_storage::Direction;
 use estafette_types::{EmailId, MailboxId, ThreadId};
 use serde_json::{Value, json};
@@ -37,7 +37,19 @@ pub(super) fn render(context: &Context, email: &Email, shape: &Shape) -> Result<
     let wanted = metadata.into_iter().filter(|(name, _)| *name == "id" || shape.has(name));
     let properties: Object = wanted.map(|(name, value)| (name.to_owned(), value())).collect();
     let mut properties = object(context.budget.charge(properties.into())?);
-    if shape.needs_message() {
+    let summary = if shape.needs_message() {
+        cold::summary(context.mail().store(), context.at, email.id).or_fail()?
+    } else {
+        None
+    };
+    if let Some(listed) =
+        summary.as_ref().and_then(|one| shape.listed(one.listed(), &one.header, &one.preview))
+    {
+        for (name, value) in listed {
+            context.budget.spend(name.len())?;
+            properties.insert(name, context.budget.charge(value)?);
+        }
+    } else if shape.needs_message() {
         let content = Content::stored(context.blob(&email.blob)?);
         let structure = context.mail().email_structure(context.at, email).or_fail()?;
         properties.extend(Reader::new((&structure, &content, &blob), shape, &context.budget).properties()?);

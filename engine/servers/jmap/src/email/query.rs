@@ -9,7 +9,7 @@ use super::sort::{self, SORTED_MAX};
 use crate::context::Context;
 use crate::error::{OrFail, failure};
 use crate::methods::{all_changes_since, touched};
-use estafette_jmap::email::{Condition, SORT_PROPERTIES, TextField, has_attachment};
+use estafette_jmap::email::{Condition, SORT_PROPERTIES, TextField, has_attachment, shows_attachment};
 use estafette_jmap::{Comparator, Error, Fields, Filter, Get, Id, Object, QueryChanges, Window, object};
 use estafette_mailbox::{AccountView, DataType, Email, Received, Refusal, read};
 use estafette_mailstore::{self as store, EmailFilter, EmailSearch};
@@ -127,6 +127,7 @@ impl<'a> Matcher<'a> {
         let may_read = || self.context.check_time().map_err(|_| store::Error::Refused(Refusal::TooMuch));
         let mut test = |condition: &&Condition, email: &Email| -> Result<bool, store::Error> {
             let mut mailboxes = email.copies.iter().map(|(mailbox, _)| *mailbox);
+            let summary = || estafette_mailbox::cold::summary(mail.store(), self.context.at, email.id);
             Ok(match condition {
                 Condition::InMailbox(id) => mailboxes.any(|mailbox| Some(mailbox) == *id),
                 Condition::InMailboxOtherThan(ids) => mailboxes.any(|mailbox| !ids.contains(&mailbox)),
@@ -144,11 +145,19 @@ impl<'a> Matcher<'a> {
                     let read = || {
                         Ok::<_, store::Error>(mail.blob(&email.blob)?.read(0..email.size)?.concat().into())
                     };
-                    has_attachment(&*mail.email_structure(self.context.at, email)?, read)? == *wanted
+                    match summary()? {
+                        Some(summary) => shows_attachment(summary.listed()) == *wanted,
+                        None => {
+                            has_attachment(&*mail.email_structure(self.context.at, email)?, read)? == *wanted
+                        }
+                    }
                 }
                 Condition::Addresses(field, wanted) => {
                     may_read()?;
-                    field.has_address(&*mail.email_structure(self.context.at, email)?, wanted)
+                    match summary()? {
+                        Some(summary) => field.has_address(&summary.outline, wanted),
+                        None => field.has_address(&*mail.email_structure(self.context.at, email)?, wanted),
+                    }
                 }
                 // The search evaluates these itself.
                 Condition::Text(..) | Condition::Header(..) => true,
@@ -392,7 +401,7 @@ pub(crate) fn get_snippets(context: &mut Context, mut arguments: Fields) -> Resu
             not_found.push(id);
             continue;
         };
-        let read = || context.blob(&email.blob).and_then(|_| matcher.search.snippet(&email).or_fail());
+        let read = || matcher.search.snippet(&email).or_fail();
         let (subject, preview) = match context.unless_lost(email.blob, read) {
             Ok(Some(snippet)) => (snippet.subject, snippet.preview),
             Ok(None) => {

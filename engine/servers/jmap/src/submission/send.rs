@@ -56,7 +56,7 @@ fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>
         Stage::Sending { queue_id, .. } if record.redirect.is_some() => {
             redirect::compose(context, record, &blob, queue_id)?
         }
-        _ => NewBlob::stored(&blob),
+        _ => NewBlob::opened(&blob).or_fail()?,
     };
     let (account, is_author_verified) = (record.sender(context), record.redirect == Some(Author::Verified));
     // The client files the message only in the account that has its draft.
@@ -212,6 +212,14 @@ fn earlier(view: &AccountView, id: u64) -> Result<Option<Record>, Error> {
     Err(Error::new("alreadyExists", reason).with("existingId", Id::Submission.of(id)))
 }
 
+/// Reads the message of a new submission if it is cold. The submission keeps it on every replica.
+fn cold_blob(context: &Context, record: &Record) -> Result<Vec<NewBlob>, Error> {
+    let Some(HeldBlob { hash, .. }) = record.blob else { return Ok(Vec::new()) };
+    let blob = context.blob(&hash)?;
+    let is_cold = blob.is_transient() || context.mail().find_cold(context.at, &hash).or_fail()?.is_some();
+    Ok(if is_cold { vec![NewBlob::with_hash(hash, blob.all().or_fail()?)] } else { Vec::new() })
+}
+
 /// Stores a new submission, or returns the one that a concurrent request with the same key has stored.
 fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Record>, Error> {
     for _ in 0..ATTEMPTS_MAX {
@@ -220,7 +228,11 @@ fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Reco
             return Ok(Some(first));
         }
         let is_guarded = context.writes.is_guarded();
-        match context.edit_one(Some(view.states().of(SUBMISSIONS)), record.put(id)) {
+        match context.edit_with(
+            Some(view.states().of(SUBMISSIONS)),
+            record.put(id),
+            cold_blob(context, record)?,
+        ) {
             Err(error) if error.kind == "stateMismatch" && !is_guarded => {}
             result => return result.map(|_| None),
         }
@@ -248,7 +260,7 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
         return Err(set_error(&rejected, context));
     }
     if keyed.is_none() {
-        context.edit_one(None, record.put(id))?;
+        context.edit_with(None, record.put(id), cold_blob(context, &record)?)?;
     } else if let Some(first) = insert(context, id, &record)? {
         return Ok((id, first));
     }

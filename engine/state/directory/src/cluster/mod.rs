@@ -4,6 +4,7 @@
 //! shard IDs are never reused, so removed nodes stay on record. A standalone node has none of these
 //! records, and holds every shard.
 
+pub(crate) mod cold_tier;
 pub(crate) mod decide;
 mod margins;
 pub(crate) mod placement;
@@ -151,6 +152,7 @@ pub(crate) struct ClusterOptions {
     #[n(2)] pub(crate) rebalancing: Rebalancing,
     #[n(3)] pub(crate) keep_deleted_ms: u64,
     #[cbor(n(4), default)] pub(crate) service_mail: crate::ServiceMail,
+    #[n(5)] pub(crate) cold_tier: Option<crate::ColdTierRecord>,
 }
 
 impl Default for ClusterOptions {
@@ -161,6 +163,7 @@ impl Default for ClusterOptions {
             rebalancing: Rebalancing::default(),
             keep_deleted_ms: KEEP_DEFAULT_MS,
             service_mail: crate::ServiceMail::default(),
+            cold_tier: None,
         }
     }
 }

@@ -275,6 +275,9 @@ impl Directory {
     pub(crate) fn decide(&self, time_ms: u64, command: &Command) -> Result<(Draft<'_>, Reply), Refusal> {
         let actor = match command.actor {
             Actor::System => "system".to_owned(),
+            _ if matches!(command.change, Change::ColdTier(crate::ColdTierChange::Init { .. })) => {
+                return Err(Refusal::NotAllowed);
+            }
             Actor::Console => "console".to_owned(),
             Actor::Account(id) => {
                 self.allowed(id, &command.change)?;
@@ -467,6 +470,7 @@ impl Draft<'_> {
             Change::SetShardMoveRate { kib_per_second } => self.set_shard_move_rate(*kib_per_second),
             Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
             Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
+            Change::ColdTier(change) => self.change_cold_tier(*change),
             Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),
             Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),
             Change::SetResponder { account, name, responder } => {

@@ -37,6 +37,7 @@ impl Directory {
             | Change::SetClusterSettings { .. }
             | Change::SetShardMoveRate { .. }
             | Change::ActivateFormat { .. }
+            | Change::ColdTier(_)
             | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
                 PlanSource::Plan(_) | PlanSource::Customer(_) => None,

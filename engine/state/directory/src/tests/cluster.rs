@@ -317,3 +317,41 @@ fn a_change_waits_for_its_format_and_a_format_never_falls() {
     bench.done(Change::ActivateFormat { format: 1 });
     bench.done(change());
 }
+
+#[test]
+fn the_cold_tier_starts_once_and_counts_requests() {
+    use crate::ColdTierChange::{Init, Recall, Resume, Run};
+    let mut bench = Bench::new();
+    let (_, administrator) = bench.domain("example.org");
+    let init = |id| Change::ColdTier(Init { id, owner_ms: 50 });
+    assert_eq!(bench.run(Actor::System, init(7)), Err(Refusal::FormatNotActive { format: 3 }));
+    bench.done(Change::ActivateFormat { format: 3 });
+    assert_eq!(bench.ask(init(7)), Err(Refusal::NotAllowed));
+    assert_eq!(bench.ask(Change::ColdTier(Recall)), Err(Refusal::NotAllowed));
+    bench.run(Actor::System, init(7)).unwrap();
+    bench.run(Actor::System, init(8)).unwrap();
+    assert_eq!(bench.run(Actor::Account(administrator), Change::ColdTier(Recall)), Err(Refusal::NotAllowed));
+
+    bench.done(Change::ColdTier(Run { verify: true }));
+    let verify_ms = bench.now_ms;
+    for (change, request, is_recalled) in
+        [(Recall, 3, true), (Run { verify: false }, 4, true), (Resume, 5, false)]
+    {
+        bench.done(Change::ColdTier(change));
+        let expected = crate::ColdTierRecord { id: 7, owner_ms: 50, is_recalled, request, verify_ms };
+        assert_eq!(bench.reloaded().cold_tier(), Some(expected));
+    }
+}
+
+#[test]
+fn a_recovery_claims_the_cold_tier_and_a_restore_forgets_it() {
+    let mut bench = Bench::new();
+    bench.done(Change::ActivateFormat { format: 3 });
+    bench.run(Actor::System, Change::ColdTier(crate::ColdTierChange::Init { id: 7, owner_ms: 50 })).unwrap();
+    for (now_ms, owner_ms) in [(10, 51), (90, 90)] {
+        bench.directory.claim_cold_tier(now_ms, &mut bench.rows).unwrap();
+        assert_eq!(bench.reloaded().cold_tier().map(|one| (one.id, one.owner_ms)), Some((7, owner_ms)));
+    }
+    assert!(bench.directory.forget_cold_tier(&mut bench.rows).unwrap().is_some());
+    assert_eq!(bench.reloaded().cold_tier(), None);
+}

@@ -5,6 +5,7 @@
 
 mod administration;
 mod branding;
+mod cold_tier;
 mod customers;
 mod erasure;
 mod ldap;
@@ -248,6 +249,7 @@ fn records_of_cluster() -> Vec<Record> {
             rebalancing: crate::Rebalancing { automatic: true, draining: vec![ShardId(300)] },
             keep_deleted_ms: 70_000,
             service_mail: crate::ServiceMail::default(),
+            cold_tier: None,
         }),
         Record::Filter(FilterScope::Account(AccountId(258)), filter_policy()),
         Record::UserRules(AccountId(258), user_rules()),
@@ -673,6 +675,7 @@ fn commands() {
         webhooks::changes(),
         lists::changes(),
         openid::changes(),
+        cold_tier::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -241,6 +241,7 @@ impl Applier<'_> {
     pub(super) fn register(&mut self, message: &NewMessage) -> Result<MessageState, Abort> {
         let now = i64::try_from(self.context.time_ms).unwrap_or(i64::MAX);
         self.new_email(EmailContent {
+            cold: None,
             blob: message.blob,
             size: message.size,
             received_ms: message.internal_date_ms.unwrap_or(now),
@@ -253,8 +254,7 @@ impl Applier<'_> {
         if arrival == Arrival::Moved || self.copy_count(copy.email)? < EMAIL_COPIES_MAX {
             return Ok(copy);
         }
-        let content = crate::read::content(&*self.tx, self.at, copy.email)?;
-        let MessageState { email, thread, .. } = self.new_email(content)?;
+        let MessageState { email, thread, .. } = self.duplicate_email(copy.email)?;
         Ok(MessageState { email, thread, ..copy })
     }
 

@@ -91,6 +91,7 @@ fn no_command_fails_at_the_boundaries() {
     let store = Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
     let mut script: Vec<Command> = records("tests/fixtures/commands.hex");
     script.extend(records::<Command>("tests/fixtures/history_commands.hex"));
+    script.extend(records::<Command>("tests/fixtures/cold_commands.hex"));
     // These commands double a mailbox until it has thousands of messages.
     script.retain(|command| !matches!(&command.action, Action::Copy { from, to, .. } if from == to));
     for (start, mut case) in cases(150).enumerate() {

@@ -378,7 +378,7 @@ impl Applier<'_> {
     /// Makes a deleted email a new one, because JMAP clients and the search index have forgotten its
     /// ID. The command must give it a copy.
     fn revive(&mut self, head: &mut Head, old: EmailId, kept: &Kept) -> Result<MessageState, Abort> {
-        let state = self.new_email(read::content(&*self.tx, self.at, old)?)?;
+        let state = self.duplicate_email(old)?;
         self.release(head, old, kept)?;
         let mut deleted = Pages::new(self.at.history());
         deleted.set(self.tx, old.0, Some(Deleted::Restored(state.email)))?;

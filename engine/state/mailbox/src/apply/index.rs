@@ -100,7 +100,9 @@ impl Applier<'_> {
         }
         self.pending.emails.insert(email, (Touched { row, is_updated: false }, None));
         self.put(self.at.indexed(Kind::Email, email.0), content.encode());
-        self.tx.add_blob_ref(content.blob, self.at.shard.0, 1);
+        if content.cold.is_none() {
+            self.tx.add_blob_ref(content.blob, self.at.shard.0, 1);
+        }
         self.changes.push(Change::Stored { email, thread, links: content.links });
         Ok(MessageState::new(email, thread, content.size, content.received_ms))
     }
@@ -135,11 +137,11 @@ impl Applier<'_> {
 
     /// Removes the row of an email that has no copies, and releases its blob and its links.
     pub(super) fn erase_email(&mut self, email: EmailId) -> Result<(), Abort> {
-        let EmailContent { blob, links, .. } = read::content(&*self.tx, self.at, email)?;
+        let content = read::content(&*self.tx, self.at, email)?;
         self.remove_row(self.at.indexed(Kind::Email, email.0));
-        self.tx.add_blob_ref(blob, self.at.shard.0, -1);
-        links.iter().try_for_each(|link| self.release_link(link))?;
-        self.changes.push(Change::Erased { email, links });
+        self.release_content(email, &content);
+        content.links.iter().try_for_each(|link| self.release_link(link))?;
+        self.changes.push(Change::Erased { email, links: content.links });
         Ok(())
     }
 

@@ -23,11 +23,12 @@ const ROW_NAMES_MAX: usize = 256;
 impl Applier<'_> {
     /// Numbers and writes the changes so far.
     pub(super) fn write_log(&mut self) -> Result<(), Abort> {
-        if self.changes.is_empty() {
+        if self.changes.is_empty() && !self.has_cold_changes {
             return Ok(());
         }
         self.record_history()?;
-        let changes = std::mem::take(&mut self.changes);
+        let mut changes = std::mem::take(&mut self.changes);
+        changes.extend(std::mem::take(&mut self.has_cold_changes).then_some(Change::Cold));
         let (mut head, now_ms) = (self.account.log, self.context.time_ms);
         if head.last == 0 {
             head.oldest_ms = now_ms;

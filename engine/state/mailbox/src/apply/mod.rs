@@ -8,13 +8,14 @@
 //! auto-replies, and `shard_move` transfers accounts between shards. `edit` addresses emails and
 //! mailboxes by ID, and `objects` stores objects and annotations. Every command ends in `index`
 //! and `threads`, which update emails, and in `log`, which records its changes. `history` keeps what
-//! they overwrite, and `messages` writes the pages of a mailbox.
+//! they overwrite, `messages` writes the pages of a mailbox, and `cold` moves content to and from packs.
 
 mod add;
 pub(crate) mod auto_reply;
 #[cfg(test)]
 mod boundary_tests;
 mod change;
+mod cold;
 mod delivery;
 mod documents;
 mod edit;
@@ -161,6 +162,8 @@ pub(crate) struct Applier<'a> {
     thread_pages: Pages<ThreadRow>,
     /// The changes that are not in the log yet.
     changes: Vec<Change>,
+    /// Whether the log still lacks a [`Change::Cold`].
+    has_cold_changes: bool,
     /// The former states of messages that are not in the history yet.
     versions: Vec<history::Overwritten>,
     /// The emails that have lost their last copy, and are not in the history yet.
@@ -217,6 +220,7 @@ impl<'a> Applier<'a> {
             versions: Vec::new(),
             dropped: Vec::new(),
             changes: Vec::new(),
+            has_cold_changes: false,
             purge_budget: COMMAND_MESSAGES_MAX,
             retention: None,
             deleted_mailboxes: BTreeMap::new(),
@@ -284,6 +288,7 @@ impl<'a> Applier<'a> {
             Action::Documents { edits, quota } => self.documents(edits, *quota),
             Action::Mirror(mirror) => self.mirror(mirror),
             Action::History(action) => self.history(action),
+            Action::Cold(action) => self.cold(action),
         }
     }
 

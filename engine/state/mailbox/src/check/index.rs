@@ -4,6 +4,7 @@
 //! needs neither lookups nor memory for each email. A mismatch names the account, not the row.
 
 use super::Report;
+use crate::cold::{self, HASH_BYTES, Summary};
 use crate::email::{
     Copies, EMAIL_COPIES_MAX, EmailContent, EmailCopy, LinkRow, Presence, THREAD_EMAILS_MAX, ThreadRow,
 };
@@ -43,6 +44,8 @@ pub(super) struct IndexCheck {
     copies: Balance,
     /// The emails that have copies or are kept by the history, against the content rows.
     pub(super) contents: Balance,
+    /// The cold emails, against their summaries and hash rows.
+    cold: Balance,
     members: Balance,
     shares: Balance,
     links: Balance,
@@ -68,14 +71,26 @@ impl IndexCheck {
         value: &[u8],
         reference: &mut dyn FnMut(BlobHash, u64),
     ) -> Option<()> {
+        if parsed.kind == Kind::ColdHash {
+            let (hash, id) = parsed.tail.split_last_chunk()?;
+            self.cold.found((hash, u64::from_be_bytes(*id)), 1);
+            return Some(());
+        }
         let number = parsed.long()?;
         match parsed.kind {
+            Kind::ColdState => crate::codec::decode::<cold::State>(value).map(drop),
+            Kind::ColdSummary => Summary::decode(value).map(|_| self.cold.found(number, 1)),
             Kind::Copies => Page::decode(value)?
                 .into_entries(number)
                 .try_for_each(|(id, row)| self.email(EmailId(id), &row)),
             Kind::Email => {
                 let content = EmailContent::decode(value)?;
-                reference(content.blob, content.size);
+                if let Some((blob, size)) = content.reference() {
+                    reference(blob, size);
+                } else {
+                    self.cold.expect(number, 1);
+                    self.cold.expect((&content.blob.0[..HASH_BYTES], number), 1);
+                }
                 self.contents.found(number, 1);
                 content.links.iter().for_each(|link| self.links.expect(link, 1));
                 Some(())
@@ -136,6 +151,7 @@ impl IndexCheck {
         let balances = [
             (&self.copies, "the emails disagree with the messages"),
             (&self.contents, "the content of an email is missing, or belongs to none"),
+            (&self.cold, "the summaries disagree with the cold emails"),
             (&self.members, "the threads disagree with the emails"),
             (&self.shares, "the counts of the threads disagree with the emails"),
             (&self.links, "the thread links disagree with the emails"),

@@ -6,7 +6,7 @@
 //! Invariant: if the target's log ends at change *n*, then a row of the target can differ from the
 //! source only if a change after *n* names it. A row of the log is therefore sent after the rows that
 //! it names. If the target has no log, or the source has trimmed what follows it, all rows are
-//! compared first.
+//! compared first. So they are after a [`Change::Cold`], which names no rows.
 
 use super::{Batch, Limits, Sides, Tail};
 use crate::email::{Copies, ThreadLinks, ThreadRow};
@@ -45,7 +45,7 @@ impl IndexTransfer {
         let last = |at| edge(rows, at, Direction::Backward).map(Option::unwrap_or_default);
         let (sent, end) = (last(sides.to)?, last(sides.from)?);
         let stage = match sent {
-            0 => Stage::Compare(tail(sides.from, Kind::Copies, 0)),
+            0 => Stage::Compare(tail(sides.from, Kind::ColdState, 0)),
             _ => Stage::Log { is_compared: false },
         };
         Ok(IndexTransfer { sides, stage, sent, end: end.max(sent), queue: VecDeque::new() })
@@ -101,8 +101,8 @@ impl IndexTransfer {
             let Some(row) = log.next().transpose()?.filter(|row| row.last <= self.end) else {
                 return Ok(Some(Stage::Trim(tail(from, Kind::Log, 0))));
             };
-            if !is_compared && row.after != self.sent {
-                return Ok(Some(Stage::Compare(tail(from, Kind::Copies, 0))));
+            if !is_compared && (row.after != self.sent || row.changes.contains(&Change::Cold)) {
+                return Ok(Some(Stage::Compare(tail(from, Kind::ColdState, 0))));
             }
             self.sent = row.last;
             if !is_compared {

@@ -152,6 +152,7 @@ impl Account {
             | Action::Unseal { .. }
             | Action::Adopt { .. }
             | Action::Revive
+            | Action::Cold(_)
             | Action::Clear { .. } => Err(Refusal::NoShardMove),
         }
     }

@@ -136,7 +136,7 @@ impl Fixture {
     }
 
     fn source(&self) -> Source<'_> {
-        Source { store: &self.store, structures: &self.structures }
+        Source { store: &self.store, structures: &self.structures, at: AT }
     }
 
     fn view(&self) -> AccountView {

@@ -396,6 +396,7 @@ impl Backend {
                     structure: items.structure.then(|| mail.structure.clone()),
                     preview: items.preview.then(|| format!("Préface {}", of.value())),
                     blob_key,
+                    excerpt: None,
                     body: fits.then(|| vec![mail.body.clone()]),
                 });
             }

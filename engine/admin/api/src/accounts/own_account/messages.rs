@@ -54,6 +54,13 @@ pub(super) fn prefix(store: &Store, row: &MessageRow, with_body: bool) -> Result
     blob_prefix(store, row.blob, row.size, with_body)
 }
 
+/// Reads the header fields that a listing shows, or nothing if the message is unreadable. The caller
+/// first calls [`MailStore::prefetch_headers`].
+pub(super) fn listed_header(mail: &MailStore, at: AccountRef, hash: BlobHash, size: u64) -> Vec<u8> {
+    blob_prefix(mail.store(), hash, size, false)
+        .unwrap_or_else(|_| mail.cold_header(at, &hash).unwrap_or_default().into())
+}
+
 /// Like [`prefix`], for a message that may have no row.
 pub(super) fn blob_prefix(
     store: &Store,

@@ -79,7 +79,10 @@ impl Run {
         let (started, mut lowest) = (Instant::now(), part.first().copied());
         for stored in read::messages_of(store, mailbox, &part)?.iter().rev() {
             yield_turn();
-            mail.prefetch([stored.row.blob])?;
+            match mail.prefetch(mailbox.owner(), [stored.row.blob]) {
+                Err(estafette_mailstore::Error::Cold(estafette_mailstore::ColdError::Damaged)) => {}
+                result => result?,
+            }
             self.examine(store, stored, &mut found);
             if found.result.items.len() >= PREVIEW_MAX || started.elapsed() > SCAN_TIME_MAX {
                 lowest = Some(stored.uid);

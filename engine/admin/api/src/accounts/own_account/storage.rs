@@ -46,10 +46,10 @@ fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMe
         }
     }
     // These messages may be too large to arrive in time, and their sizes are known without them.
-    let _ = mail.prefetch(kept.iter().map(|(_, stored)| stored.row.blob));
+    let _ = mail.prefetch_headers(at, kept.iter().map(|(_, stored)| stored.row.blob));
     let items = kept.into_iter().map(|(name, stored)| {
         // A message that cannot be read still takes space, so it is listed without its headers.
-        let header = messages::prefix(store, &stored.row, false).unwrap_or_default();
+        let header = messages::listed_header(mail, at, stored.row.blob, stored.row.size);
         messages::summary(name, &stored, &Message::read(&header, false))
     });
     Ok(wire::LargestMessages { items: items.collect(), complete })

@@ -55,6 +55,7 @@ pub(super) const SECTIONS: &[(&str, &[Metric])] = &[
     ("Cluster and Raft", CLUSTER),
     ("Storage", STORAGE),
     ("Backups", BACKUPS),
+    ("Cold tier", COLD_TIER),
     ("Background jobs", JOBS),
     ("Fair shares", ADMISSION),
     ("Webhooks", WEBHOOKS),
@@ -658,6 +659,40 @@ const BACKUPS: &[Metric] = &[
         "estafette_backup_scanned_bytes_total",
         &[],
         "Bytes of the rows that backups have read and hashed.",
+    ),
+];
+
+const COLD_TIER: &[Metric] = &[
+    counter(
+        "estafette_cold_requests_total",
+        &[("operation", &["get", "put", "list", "delete", "probe"]), ("result", &["ok", "error"])],
+        "Requests to the bucket of the cold tier.",
+    ),
+    counter(
+        "estafette_cold_transferred_bytes_total",
+        &[("direction", &["up", "down"])],
+        "Bytes written to the bucket, and read from it.",
+    ),
+    gauge(
+        "estafette_cold_store_up",
+        &[],
+        "1 if the node reaches the bucket. Only nodes with `cold_tier.bucket` report it.",
+    ),
+    gauge(
+        "estafette_cold_messages",
+        &[],
+        "Messages in the bucket, for the shards that this node leads, as of their last pass.",
+    ),
+    gauge("estafette_cold_bucket_bytes", &[], "Size of the packs of the shards that this node leads."),
+    gauge(
+        "estafette_cold_unreadable_messages",
+        &[],
+        "Messages in missing or damaged packs, for the shards that this node leads.",
+    ),
+    counter(
+        "estafette_cold_repaired_messages_total",
+        &[],
+        "Messages of missing or damaged packs that were recovered from another copy.",
     ),
 ];
 

@@ -97,7 +97,16 @@ const AREAS: [(TokenArea, &[&str]); 10] = [
     (TokenArea::Queue, &["queue", "senders", "sending"]),
     (
         TokenArea::Cluster,
-        &["cluster", "status", "limits", "certificates", "certificate-requests", "search-index", "store"],
+        &[
+            "cluster",
+            "status",
+            "limits",
+            "certificates",
+            "certificate-requests",
+            "search-index",
+            "store",
+            "cold-tier",
+        ],
     ),
     (TokenArea::Tickets, &["tickets", "support"]),
     (TokenArea::Metrics, &["metrics"]),

@@ -6,8 +6,14 @@ use estafette_imap::codec::flag::{Flag, Keyword};
 use estafette_mailstore::BATCH_MESSAGES as WORK;
 use estafette_storage::{Batch, Direction, Family, Read};
 
-const BODY: FetchItems =
-    FetchItems { structure: false, body: true, preview: false, changed_since: None, outline: false };
+const BODY: FetchItems = FetchItems {
+    structure: false,
+    body: true,
+    preview: false,
+    changed_since: None,
+    outline: false,
+    readable: false,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_appended_message_is_fetched_unchanged() {

@@ -132,6 +132,13 @@ health-backup-recent-step = Take the first backup
 health-backup-recent-failed = No backup has been taken in the last 36 hours.
 health-backup-intact = No damage was found in the newest backup.
 health-backup-intact-failed = The newest backup is damaged. Take another one.
+health-cold-tier = The cold tier reaches its bucket, and reports no problem.
+health-cold-tier-failed = The cold tier has a problem, and old mail may be unavailable. Run estafette cold-tier status.
+health-cold-mail = No unreadable message was found in the cold tier.
+health-cold-mail-failed = { $count ->
+    [one] An old message is missing or damaged in the bucket. Run estafette cold-tier status.
+   *[other] { $count } old messages are missing or damaged in the bucket. Run estafette cold-tier status.
+}
 health-scanner-configured = A virus scanner is set up.
 health-scanner-configured-step = Set up a virus scanner
 health-scanner-configured-failed = { $count ->

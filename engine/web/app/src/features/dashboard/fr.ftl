@@ -131,6 +131,13 @@ health-backup-recent-step = Faire la première sauvegarde
 health-backup-recent-failed = Aucune sauvegarde n’a été faite depuis 36 heures.
 health-backup-intact = Aucun dommage n’a été trouvé dans la dernière sauvegarde.
 health-backup-intact-failed = La dernière sauvegarde est endommagée. Faites-en une autre.
+health-cold-tier = Le stockage froid joint son compartiment S3 et ne signale aucun problème.
+health-cold-tier-failed = Le stockage froid a un problème, et les anciens messages peuvent être indisponibles. Lancez estafette cold-tier status.
+health-cold-mail = Aucun message illisible n’a été trouvé dans le stockage froid.
+health-cold-mail-failed = { $count ->
+    [one] Un ancien message est absent ou endommagé dans le compartiment S3. Lancez estafette cold-tier status.
+   *[other] { $count } anciens messages sont absents ou endommagés dans le compartiment S3. Lancez estafette cold-tier status.
+}
 health-scanner-configured = Un antivirus est configuré.
 health-scanner-configured-step = Configurer un antivirus
 health-scanner-configured-failed = { $count ->

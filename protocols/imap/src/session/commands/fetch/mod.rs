@@ -192,6 +192,7 @@ fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outco
             preview: attributes.iter().any(|one| matches!(one, FetchAttribute::Preview { .. })),
             changed_since: what.changed_since,
             outline: !attributes.iter().any(source::needs_header),
+            readable: attributes.iter().any(FetchAttribute::marks_seen),
         },
         is_flags_only: attributes
             .iter()

@@ -7,7 +7,8 @@ use crate::codec::fetch::{FetchAttribute, Part, Partial, Section, SectionText};
 use crate::codec::rope::Rope;
 use bytes::Bytes;
 use estafette_mime::{
-    Global, HeaderBlock, Part as MimePart, PartRef, Select, Structure, decode_body, select_fields,
+    Global, HeaderBlock, HeaderExcerpt, Part as MimePart, PartRef, Select, Structure, decode_body,
+    select_fields,
 };
 use std::ops::Range;
 
@@ -190,6 +191,11 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
                     true => range.start..range.start + 1,
                 }
             }
+            Some((Located::Fields(range, names, select), _))
+                if in_excerpt(message, &range, names, select).is_some() =>
+            {
+                continue;
+            }
             Some((Located::Fields(range, ..) | Located::Decoded(range, _), _)) => range,
             _ => continue,
         };
@@ -205,6 +211,13 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
 fn in_header<'a>(message: &'a Message, range: &Range<u64>) -> Option<&'a [u8]> {
     let HeaderBlock::Kept(header) = message.structure.as_deref()?.header() else { return None };
     header.get(usize::try_from(range.start).ok()?..usize::try_from(range.end).ok()?)
+}
+
+/// A block from which the fields can be selected in place of the header in `range`.
+fn in_excerpt(message: &Message, range: &Range<u64>, names: &[String], select: Select) -> Option<Bytes> {
+    let excerpt = HeaderExcerpt(message.excerpt.clone()?);
+    let is_own = *range == message.structure.as_deref()?.root()?.header_range();
+    excerpt.block_with(names).filter(|_| is_own && select == Select::Named)
 }
 
 /// The number of content bytes that are already in memory.
@@ -244,7 +257,10 @@ impl Source<'_> {
             Located::Raw(range) => return self.bytes(&clip(range, partial)),
             Located::Fields(range, names, select) => match in_header(self.message, range) {
                 Some(header) => select_fields(header, names, *select),
-                None => select_fields(&self.bytes(range)?.to_bytes(), names, *select),
+                None => {
+                    let excerpt = in_excerpt(self.message, range, names, *select);
+                    select_fields(&excerpt.or_else(|| Some(self.bytes(range)?.to_bytes()))?, names, *select)
+                }
             },
             Located::Decoded(range, encoding) => {
                 let body = self.bytes(range)?;

@@ -89,14 +89,14 @@ fn page(
     let (mut items, mut next) = (Vec::new(), found.next);
     let included = || found.messages.iter().filter(|past| selection.includes(past));
     let wanted = included().take(if search.is_empty() { limit } else { count });
-    mail.prefetch(wanted.map(|past| past.blob))?;
+    mail.prefetch_headers(scope.at, wanted.map(|past| past.blob))?;
     for past in included() {
         if items.len() == limit {
             next = Some(past.position);
             break;
         }
         // One unreadable message must not hide the others.
-        let header = messages::blob_prefix(mail.store(), past.blob, past.size, false).unwrap_or_default();
+        let header = messages::listed_header(mail, scope.at, past.blob, past.size);
         let item = describe(&selection, past, &Message::read(&header, false));
         if search.is_empty()
             || item.from.iter().chain(&item.subject).any(|field| fold(field).contains(&search))
@@ -140,7 +140,7 @@ async fn preview(
     let work = move |mail: &Arc<MailStore>| {
         let selection = scope.open(mail.store(), query.at_ms, None)?;
         let past = selection.named(&[id])?.pop().ok_or(ApiError::UnknownMessage)?;
-        mail.prefetch([past.blob])?;
+        mail.prefetch(scope.at, [past.blob])?;
         let bytes = messages::blob_prefix(mail.store(), past.blob, past.size, true)?;
         let message = Message::read(&bytes, bytes.len() as u64 == past.size);
         Ok(Json(wire::PastMessagePreview {

@@ -2,13 +2,17 @@
 //!
 //! Accounts wait in one queue and get one step at a time, so a large one does not hold up the others.
 //! An account is queued when it changes, when a search finds its index behind or damaged, and by an
-//! hourly sweep. This job is the only writer of the index. An account into which this node is
-//! importing large batches stays in the queue until the import pauses.
+//! hourly sweep. An account into which this node is importing large batches stays in the queue until the
+//! import pauses. A step that would wait for the network is handed to the job in `cold`.
+//!
+//! Invariant: the index of an account has one writer at a time.
+
+mod cold;
 
 use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountView, Listener, Notification, Topic, read};
-use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Pause};
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::GroupId;
 use estafette_search_index::{Limits, Reader, Review, Writer, next_indexed};
 use estafette_storage::now_ms;
@@ -25,6 +29,8 @@ use tokio::task::spawn_blocking;
 /// The interval between sweeps. They find the changes that came in Raft snapshots, the deleted mail
 /// whose words are due for removal, and the indexes of accounts that have left.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+/// The interval between checks for a new replica, which is swept at once.
+const REPLICA_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after the queue was emptied, in which further changes gather.
 const GATHER_DELAY: Duration = Duration::from_millis(250);
 /// That pause while mail keeps arriving. Larger segments have fewer words for each email, and are
@@ -59,6 +65,7 @@ pub(crate) struct Indexer {
     is_enabled: bool,
     queue: Mutex<Queue>,
     wake: Arc<Notify>,
+    wake_cold: Arc<Notify>,
     /// Whether an account has changed since the current turn began.
     has_changes: AtomicBool,
 }
@@ -71,6 +78,10 @@ struct Queue {
     current: Option<AccountRef>,
     /// The accounts that are passed over, with the time of their latest import.
     postponed: HashMap<AccountRef, Instant>,
+    /// The accounts that the job in `cold` has, each with the review that was requested since.
+    handed_over: HashMap<AccountRef, Option<Review>>,
+    /// Those of them that wait for their turn.
+    cold_order: VecDeque<AccountRef>,
 }
 
 impl Listener for Indexer {
@@ -84,16 +95,18 @@ impl Listener for Indexer {
 
 impl Indexer {
     pub(crate) fn new(is_enabled: bool) -> Arc<Indexer> {
-        let (queue, wake, has_changes) = Default::default();
-        Arc::new(Indexer { is_enabled, queue, wake, has_changes })
+        let (queue, wake, wake_cold, has_changes) = Default::default();
+        Arc::new(Indexer { is_enabled, queue, wake, wake_cold, has_changes })
     }
 
     /// Queues an account for a review, if one is given, and then for steps until none is left.
     pub(crate) fn request(&self, at: AccountRef, review: Option<Review>) {
-        if !self.is_enabled {
-            return;
+        if self.is_enabled {
+            self.enqueue(&mut self.queue.lock(), at, review);
         }
-        let Queue { order, reviews, .. } = &mut *self.queue.lock();
+    }
+
+    fn enqueue(&self, Queue { order, reviews, .. }: &mut Queue, at: AccountRef, review: Option<Review>) {
         match reviews.entry(at) {
             Entry::Occupied(mut queued) => *queued.get_mut() = review.max(*queued.get()),
             Entry::Vacant(absent) => {
@@ -123,12 +136,14 @@ impl Indexer {
     /// The number of accounts that are queued or in a step.
     pub(crate) fn pending(&self) -> usize {
         let queue = self.queue.lock();
-        queue.order.len() + usize::from(queue.current.is_some_and(|at| !queue.reviews.contains_key(&at)))
+        queue.order.len()
+            + usize::from(queue.current.is_some_and(|at| !queue.reviews.contains_key(&at)))
+            + queue.handed_over.len()
     }
 
     fn is_pending(&self, at: AccountRef) -> bool {
         let queue = self.queue.lock();
-        queue.current == Some(at) || queue.reviews.contains_key(&at)
+        queue.current == Some(at) || queue.reviews.contains_key(&at) || queue.handed_over.contains_key(&at)
     }
 }
 
@@ -141,17 +156,24 @@ impl MailStore {
             let pause_ratio = (CORES_PER_INDEXER / cores as f64 - 1.0).max(0.0);
             let job = Job::on_wakeup("search-index", &self.indexer.wake).backoff(GATHER_DELAY, GATHER_DELAY);
             jobs.add(job, self, move |mail| mail.index_turn(pause_ratio));
+            self.start_cold_indexer(jobs);
         }
-        jobs.add(Job::every("search-index-sweep", SWEEP_INTERVAL).at_once(), self, |mail| async move {
-            spawn_blocking(move || mail.sweep_index()).await??;
-            Ok(Done)
+        let job = Job::every("search-index-sweep", REPLICA_INTERVAL).at_once();
+        jobs.add_with_state(job, self, |mail, due: &mut Due<_>| {
+            Box::pin(async move {
+                if !due.begin(mail.shards.all(), SWEEP_INTERVAL) {
+                    return Ok(NotDue);
+                }
+                spawn_blocking(move || mail.sweep_index()).await??;
+                Ok(Done)
+            })
         });
     }
 
     /// Works on the queue for one turn. While accounts change, a pause of `pause_ratio` turns follows.
     async fn index_turn(self: Arc<Self>, pause_ratio: f64) -> JobResult {
         let (indexer, began) = (Arc::clone(&self.indexer), Instant::now());
-        if indexer.pending() == 0 {
+        if indexer.queue.lock().order.is_empty() {
             return Ok(NotDue);
         }
         indexer.has_changes.store(false, Ordering::Relaxed);
@@ -250,23 +272,40 @@ impl MailStore {
 
     /// Returns whether more work may be left.
     fn index_step(&self, at: AccountRef, review: Option<Review>) -> Result<bool, Error> {
+        if let Some(later) = self.indexer.queue.lock().handed_over.get_mut(&at) {
+            *later = review.max(*later);
+            return Ok(false);
+        }
+        let has_more = self.with_writer(at, |writer| match review {
+            Some(review) => writer.review(review).map(|()| true),
+            None if writer.starts_cold() || !writer.lacking(Limits::default(), now_ms())?.is_empty() => {
+                self.indexer.hand_over(at);
+                Ok(false)
+            }
+            None => writer.step(Limits::default(), now_ms()),
+        });
+        Ok(has_more?.unwrap_or(false))
+    }
+
+    /// Runs `work` on a new snapshot, unless the account cannot be indexed now.
+    fn with_writer<T>(
+        &self,
+        at: AccountRef,
+        work: impl FnOnce(Writer<'_>) -> Result<T, estafette_search_index::Error>,
+    ) -> Result<Option<T>, Error> {
         let rows = self.store.view();
         // Emails whose rows are not installed yet would be taken for deleted.
         if estafette_raft::is_installing(&rows, GroupId::shard(at.shard.0))? {
-            return Ok(false);
+            return Ok(None);
         }
         let Some(view) = AccountView::new(rows, at)? else {
             estafette_search_index::remove(&self.store, at)?;
-            return Ok(false);
+            return Ok(None);
         };
         // A replica that is catching up lacks blobs, and a full disk has better uses for its space.
         if !self.shards.is_local(at.shard) || !self.accepts_mail() {
-            return Ok(false);
+            return Ok(None);
         }
-        let writer = Writer::open(self.source(), &view)?;
-        Ok(match review {
-            Some(review) => writer.review(review).map(|()| true)?,
-            None => writer.step(Limits::default(), now_ms())?,
-        })
+        Ok(Some(work(Writer::open(self.source(at), &view)?)?))
     }
 }

@@ -1,0 +1,162 @@
+//! The cold tier, which keeps the content of old mail in an S3 bucket (decision 138).
+//!
+//! The leader of a shard makes *passes* over its accounts. A pass writes old messages to *packs*,
+//! rewrites sparse packs, verifies and repairs packs, and deletes unused ones. Every node reads packs.
+//!
+//! Invariants:
+//! - An email names a pack only after the whole pack was read back and verified.
+//! - A pack belongs to one account, is written once under a new name, and never changes.
+//! - A pack is deleted only if no email names it and none ever can; see [`estafette_mailbox::cold`].
+//! - Packs are written and deleted only while the newest marker in the bucket is this cluster's.
+//! - No delivery, and no read of a local message, waits for the bucket.
+#![forbid(unsafe_code)]
+
+mod error;
+mod objects;
+mod ownership;
+mod pack;
+mod pass;
+mod purge;
+mod reader;
+mod repair;
+mod settings;
+mod status;
+mod summary;
+
+use async_recursion::async_recursion as boxed;
+
+pub use error::Error;
+pub use pack::parse_any;
+pub use settings::Settings;
+
+use estafette_api_types::ColdShard;
+use estafette_directory::ColdTierRecord;
+use estafette_egress::Net;
+use estafette_mailbox::cold::{ColdAction, PackId};
+use estafette_mailbox::{AccountRef, Action, Response};
+use estafette_mailstore::MailStore;
+use estafette_node::job::{Job, Jobs};
+use estafette_storage::NewBlob;
+use estafette_types::{AccountId, ShardId};
+use objects::{Objects, PackName};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval at which the jobs look for work.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause before a failed pass is first repeated, and the longest one of the sweep.
+const RETRY_INTERVAL: Duration = Duration::from_secs(600);
+
+/// The cold tier of a node. Without a bucket, it only reports mail that is out of reach.
+pub struct ColdTier {
+    settings: Settings,
+    mail: Arc<MailStore>,
+    objects: Option<Objects>,
+    reads: reader::Reads,
+    /// The failure of the latest probe.
+    problem: Mutex<Option<String>>,
+    /// The packs that readers have found damaged.
+    suspects: Mutex<BTreeSet<(AccountId, PackId)>>,
+    /// The latest pass of each shard that this node has led.
+    reports: Mutex<BTreeMap<ShardId, ColdShard>>,
+    /// Held during an upload, so that none ends after the erasure of its account.
+    uploading: tokio::sync::Mutex<()>,
+}
+
+impl ColdTier {
+    /// Lets the mail store read cold mail. Nothing is sent yet.
+    ///
+    /// # Errors
+    /// [`Error::Bucket`] if the secret key cannot be read, or a setting is invalid.
+    pub fn new(settings: &Settings, mail: &Arc<MailStore>, net: &Net) -> Result<Arc<ColdTier>, Error> {
+        let tier = Arc::new(ColdTier {
+            settings: settings.clone(),
+            mail: Arc::clone(mail),
+            objects: Objects::new(settings, net)?,
+            reads: reader::Reads::new(),
+            problem: Mutex::default(),
+            suspects: Mutex::default(),
+            reports: Mutex::default(),
+            uploading: tokio::sync::Mutex::default(),
+        });
+        mail.read_cold_with(&tier);
+        ownership::serve(&tier);
+        status::serve(&tier);
+        Ok(tier)
+    }
+
+    /// Starts the jobs.
+    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        let job = |name| Job::every(name, POLL_INTERVAL);
+        jobs.add_per_shard(job("cold-tier"), self, |tier, shard, last| {
+            Box::pin(pass::run(tier, shard, last))
+        });
+        if self.is_configured() {
+            jobs.add_with_state(job("cold-tier-probe").at_once(), self, |tier, due| {
+                Box::pin(ownership::watch(tier, due))
+            });
+            let sweep = job("cold-tier-sweep").on_control_leader().backoff(POLL_INTERVAL, RETRY_INTERVAL);
+            jobs.add_with_state(sweep, self, |tier, due| Box::pin(purge::sweep(tier, due)));
+            jobs.add(job("cold-tier-repair").backoff(POLL_INTERVAL, repair::BACKOFF_MAX), self, repair::run);
+        }
+    }
+
+    /// Whether this node's settings name a bucket.
+    pub fn is_configured(&self) -> bool {
+        self.objects.is_some()
+    }
+
+    fn objects(&self) -> Result<&Objects, Error> {
+        self.objects.as_ref().ok_or(Error::NotConfigured)
+    }
+
+    fn record(&self) -> Option<ColdTierRecord> {
+        self.mail.directory().read().cold_tier()
+    }
+
+    fn name(&self, account: AccountId, pack: PackId) -> Result<PackName, Error> {
+        Ok(PackName { cluster: self.record().ok_or(Error::NotStarted)?.id, account, pack })
+    }
+
+    fn key(&self, name: PackName) -> pack::Key {
+        pack::Key(self.mail.directory().data_key().derive(&format!("cold pack {name}")))
+    }
+
+    async fn commit(&self, at: AccountRef, action: ColdAction, blobs: Vec<NewBlob>) -> Result<(), Error> {
+        match self.mail.execute(at, Action::Cold(action), blobs).await? {
+            (_, Response::Refused(refusal)) => Err(Error::Mail(refusal.into())),
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs `work` on a blocking thread.
+    async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&ColdTier) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let tier = Arc::clone(self);
+        tokio::task::spawn_blocking(move || work(&tier)).await.map_err(|_| Error::Interrupted)?
+    }
+}
+
+/// Marks a point at which a test can stop the node.
+fn step(step: &'static str) -> Result<(), Error> {
+    tracing::debug!(step, "cold tier step");
+    // A failpoint may pause this thread.
+    tokio::task::block_in_place(|| {
+        fail::fail_point!(&format!("cold::{step}"), |_| Err(Error::Mail(
+            estafette_mailstore::Error::Unexpected
+        )));
+        Ok(())
+    })
+}
+
+fn random() -> Result<u64, Error> {
+    getrandom::u64().map_err(|_| Error::Mail(estafette_mailstore::Error::Random))
+}
+
+fn millis(span: Duration) -> u64 {
+    u64::try_from(span.as_millis()).unwrap_or(u64::MAX)
+}

@@ -1,0 +1,99 @@
+//! Gives the cluster its prefix in the bucket, and watches whether the bucket is reachable and its own.
+//!
+//! A marker under the prefix shows that a node's settings lead to the right bucket. A recovered cluster
+//! adds a later one, which keeps its former members from deleting the packs that it needs.
+
+use crate::objects::PROBE_TIMEOUT;
+use crate::{ColdTier, Error, random};
+use estafette_directory::{Change, ColdTierChange, ColdTierRecord, FORMAT_COLD_TIER};
+use estafette_node::job::{Done, Due, JobResult, NotDue};
+use estafette_node::{Channel, PeerCall};
+use estafette_storage::now_ms;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The interval between probes while no request fails.
+const PROBE_INTERVAL: Duration = Duration::from_secs(30);
+/// The time for which a fetched message stays in the cache.
+const CACHE_TIME: Duration = Duration::from_secs(600);
+
+/// Makes a node probe the bucket. The response is its problem.
+const PROBE: PeerCall<ColdTierRecord, Option<String>> =
+    PeerCall::new("cold-tier-probe", Channel::Entries, PROBE_TIMEOUT.saturating_mul(2));
+
+pub(crate) fn serve(tier: &Arc<ColdTier>) {
+    tier.mail.peers().serve(PROBE, tier, |tier, _, record| async move {
+        tier.probe(record).await.err().map(|error| format!("node {}: {error}", tier.mail.peers().id()))
+    });
+}
+
+/// Probes the bucket, and does so at every run while it fails.
+pub(crate) async fn watch(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierRecord>>) -> JobResult {
+    tier.record_metrics();
+    let record = tier.record();
+    let starts = record.is_none()
+        && tier.mail.directory().read().format() >= FORMAT_COLD_TIER
+        && tier.mail.peers().control().group().is_leader();
+    let is_failing = tier.objects()?.has_failed() || tier.problem.lock().is_some();
+    if !due.begin(record, PROBE_INTERVAL) && !is_failing && !starts {
+        return Ok(NotDue);
+    }
+    let store = tier.mail.store().clone();
+    tokio::task::spawn_blocking(move || store.expire_cached_blobs(CACHE_TIME)).await?;
+    match record {
+        Some(record) => tier.probe(record).await?,
+        None if starts => tier.note(tier.choose_prefix().await)?,
+        None => tier.note(tier.objects()?.probe(0).await.map(drop))?,
+    }
+    Ok(Done)
+}
+
+impl ColdTier {
+    async fn choose_prefix(&self) -> Result<(), Error> {
+        self.mail.peers().directory_barrier().await?;
+        if self.record().is_none() {
+            let (id, owner_ms) = (random()?, now_ms());
+            self.objects()?.put_marker(id, owner_ms).await?;
+            self.mail.peers().system_change(Change::ColdTier(ColdTierChange::Init { id, owner_ms })).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes this cluster's marker, by which an operator confirms that an emptied bucket is the right one.
+    ///
+    /// # Errors
+    /// [`Error::NotConfigured`], [`Error::NotStarted`], [`Error::Bucket`].
+    #[crate::boxed]
+    pub async fn write_marker(&self) -> Result<(), Error> {
+        let record = self.record().ok_or(Error::NotStarted)?;
+        self.objects()?.put_marker(record.id, record.owner_ms).await
+    }
+
+    fn note(&self, result: Result<(), Error>) -> Result<(), Error> {
+        *self.problem.lock() = result.as_ref().err().map(Error::to_string);
+        metrics::gauge!("estafette_cold_store_up").set(u8::from(result.is_ok()));
+        result
+    }
+
+    /// Succeeds if this node reaches the bucket, and the packs there are this cluster's.
+    pub(crate) async fn probe(
+        &self,
+        ColdTierRecord { id, owner_ms, .. }: ColdTierRecord,
+    ) -> Result<(), Error> {
+        let objects = self.objects()?;
+        self.note(match objects.probe(id).await {
+            Ok(None) => Err(Error::NoMarker),
+            Ok(Some(newest)) if newest > owner_ms => Err(Error::Superseded),
+            Ok(Some(newest)) if newest < owner_ms => objects.put_marker(id, owner_ms).await,
+            other => other.map(drop),
+        })
+    }
+
+    /// Fails if a node that responds could not read the mail that moves now.
+    pub(crate) async fn probe_others(&self, record: ColdTierRecord) -> Result<(), Error> {
+        let (peers, mut others) = (self.mail.peers(), self.mail.peers().members());
+        others.retain(|node| *node != peers.id() && peers.reaches(*node));
+        let (problems, _) = peers.call_all(PROBE, others, &record).await;
+        problems.into_iter().flatten().next().map_or(Ok(()), |problem| Err(Error::Peer(problem)))
+    }
+}

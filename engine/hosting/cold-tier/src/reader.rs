@@ -1,0 +1,195 @@
+//! Fetches cold messages into the store's cache.
+//!
+//! Neighbouring frames share a ranged request, and the requests of a fetch run concurrently. A reader
+//! waits only for those with a message that it wants.
+//!
+//! Invariants:
+//! - A message is in at most one request of its account at a time. Further readers wait for that one.
+//! - A request holds its share of the memory until it ends, even if its reader has gone.
+
+use crate::objects::REQUEST_TIMEOUT;
+use crate::{ColdTier, Error, pack};
+use estafette_mailbox::cold::ColdEmail;
+use estafette_mailstore::{ColdError, ColdReader};
+use estafette_node::admission::{Pool, Shares};
+use estafette_storage::BlobHash;
+use estafette_types::AccountId;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Shared};
+use parking_lot::Mutex;
+use std::collections::{HashMap, HashSet};
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::oneshot;
+
+/// The memory of the requests in progress, in bytes.
+const MEMORY: Shares = Shares::new(512 << 20, 256 << 20).per_account(128 << 20);
+/// The least that a request counts for, which bounds the number of connections.
+const REQUEST_MIN_BYTES: u64 = 4 << 20;
+/// The longest range with several frames, in bytes.
+const RANGE_MAX_BYTES: u64 = 2 << 20;
+/// The most unwanted bytes between two frames of a range.
+const GAP_MAX_BYTES: u64 = 256 * 1024;
+/// After a timeout, an account's reads fail at once for so long. A command on many messages would
+/// otherwise wait for each of them.
+const STALL_TIME: Duration = Duration::from_secs(5);
+
+type Outcome = Shared<oneshot::Receiver<Result<(), ColdError>>>;
+
+pub(crate) struct Reads {
+    memory: Pool,
+    pending: Mutex<HashMap<(AccountId, BlobHash), Outcome>>,
+    /// The accounts of which a request has timed out lately, with the time.
+    stalled: Mutex<HashMap<AccountId, Instant>>,
+}
+
+impl Reads {
+    pub(crate) fn new() -> Reads {
+        Reads {
+            memory: Pool::new("cold-reads", MEMORY),
+            pending: Mutex::default(),
+            stalled: Mutex::default(),
+        }
+    }
+
+    fn is_stalled(&self, account: AccountId) -> bool {
+        let mut stalled = self.stalled.lock();
+        stalled.retain(|_, since| since.elapsed() < STALL_TIME);
+        stalled.contains_key(&account)
+    }
+}
+
+/// One ranged request. Its emails are pending until it is dropped.
+struct Request {
+    tier: Arc<ColdTier>,
+    account: AccountId,
+    emails: Vec<ColdEmail>,
+}
+
+impl Drop for Request {
+    fn drop(&mut self) {
+        let mut pending = self.tier.reads.pending.lock();
+        self.emails.iter().for_each(|email| drop(pending.remove(&(self.account, email.blob))));
+    }
+}
+
+impl Request {
+    /// Waits for memory, and then fetches the emails.
+    async fn run(self) -> Result<(), ColdError> {
+        let (tier, account, range) = (Arc::clone(&self.tier), self.account, pack::range_of(&self.emails));
+        let Some(largest) = self.emails.iter().max_by_key(|email| email.size).copied() else { return Ok(()) };
+        let failed = move |error: Error| {
+            tracing::warn!(account = account.0, %error, "cannot fetch old mail");
+            ColdError::Unavailable
+        };
+        // The response, its decrypted copy, and the content of one frame.
+        let bytes = (2 * range.end.saturating_sub(range.start) + largest.size).max(REQUEST_MIN_BYTES);
+        let claim = tier
+            .reads
+            .memory
+            .acquire_many(tier.mail.peers().claimant(account), usize::try_from(bytes).unwrap_or(usize::MAX));
+        let permit =
+            tokio::time::timeout(REQUEST_TIMEOUT, claim).await.map_err(|_| ColdError::Unavailable)?;
+        let name = tier.name(account, largest.location.pack).map_err(failed)?;
+        let bytes = tier.objects().map_err(failed)?.get(name, range).await;
+        if matches!(&bytes, Err(Error::Bucket(error)) if error.kind() == ErrorKind::TimedOut) {
+            tier.reads.stalled.lock().insert(account, Instant::now());
+        }
+        let bytes = bytes.map_err(failed)?;
+        let unpack = permit.run(move || {
+            let (request, mut outcome) = (self, Ok(()));
+            for (email, message) in pack::read(&tier.key(name), &bytes, &request.emails) {
+                let Some(message) = message else {
+                    outcome = Err(ColdError::Damaged);
+                    continue;
+                };
+                let cached =
+                    tier.mail.store().cache_blob(email.blob, &message, tier.settings.cache_size.bytes());
+                cached.map_err(|error| failed(Error::Mail(error.into())))?;
+            }
+            outcome.inspect_err(|_| tier.suspect(name))
+        });
+        unpack.await.unwrap_or(Err(ColdError::Unavailable))
+    }
+}
+
+/// Divides emails among requests.
+fn ranges(mut emails: Vec<ColdEmail>) -> Vec<Vec<ColdEmail>> {
+    emails.sort_by_key(|email| email.location);
+    let mut ranges: Vec<Vec<ColdEmail>> = Vec::new();
+    for email in emails {
+        let continues = |others: &&mut Vec<ColdEmail>| {
+            let (range, next) = (pack::range_of(others), email.location);
+            others.first().is_some_and(|first| first.location.pack == next.pack)
+                && next.frame_start.saturating_sub(range.end) <= GAP_MAX_BYTES
+                && next.frame_end.saturating_sub(range.start) <= RANGE_MAX_BYTES
+        };
+        match ranges.last_mut().filter(continues) {
+            Some(others) => others.push(email),
+            None => ranges.push(vec![email]),
+        }
+    }
+    ranges
+}
+
+impl ColdTier {
+    /// Starts the requests that are needed, and returns the one that brings each wanted message.
+    fn begin_reads(
+        self: &Arc<Self>,
+        account: AccountId,
+        wanted: &[ColdEmail],
+        ahead: Vec<ColdEmail>,
+    ) -> Vec<(BlobHash, Outcome)> {
+        let (mut pending, mut seen, mut requests) = (self.reads.pending.lock(), HashSet::new(), Vec::new());
+        let is_new =
+            |email: &ColdEmail| !pending.contains_key(&(account, email.blob)) && seen.insert(email.blob);
+        let new = wanted.iter().copied().chain(ahead).filter(is_new).collect();
+        let wanted: HashSet<BlobHash> = wanted.iter().map(|email| email.blob).collect();
+        for emails in ranges(new) {
+            let (done, outcome) = oneshot::channel();
+            let outcome = outcome.shared();
+            pending.extend(emails.iter().map(|email| ((account, email.blob), outcome.clone())));
+            requests.push((emails, done));
+        }
+        let outcomes =
+            wanted.iter().filter_map(|hash| Some((*hash, pending.get(&(account, *hash))?.clone()))).collect();
+        drop(pending);
+        // The pool serves an account's claims in their order.
+        requests.sort_by_cached_key(|(emails, _)| !emails.iter().any(|email| wanted.contains(&email.blob)));
+        for (emails, done) in requests {
+            let request = Request { tier: Arc::clone(self), account, emails };
+            tokio::spawn(async move { done.send(request.run().await) });
+        }
+        outcomes
+    }
+}
+
+impl ColdReader for ColdTier {
+    fn fetch(
+        self: Arc<Self>,
+        account: AccountId,
+        mut wanted: Vec<ColdEmail>,
+        ahead: Vec<ColdEmail>,
+    ) -> BoxFuture<'static, Result<(), ColdError>> {
+        Box::pin(async move {
+            let store = self.mail.store();
+            wanted.retain(|email| !store.can_read(&email.blob));
+            if self.objects().and_then(|objects| objects.require_up()).is_err()
+                || self.reads.is_stalled(account)
+            {
+                return if wanted.is_empty() { Ok(()) } else { Err(ColdError::Unavailable) };
+            }
+            let mut result = Ok(());
+            for (hash, outcome) in self.begin_reads(account, &wanted, ahead) {
+                match outcome.await.unwrap_or(Err(ColdError::Unavailable)) {
+                    Err(_) if store.can_read(&hash) => {}
+                    Err(ColdError::Damaged) => result = result.and(Err(ColdError::Damaged)),
+                    Err(ColdError::Unavailable) => result = Err(ColdError::Unavailable),
+                    Ok(()) => {}
+                }
+            }
+            result
+        })
+    }
+}

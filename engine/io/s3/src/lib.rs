@@ -1,0 +1,167 @@
+//! The client of an S3 bucket, for backups and the cold tier. `object_store` signs and retries the
+//! requests, and the node's own HTTP client sends them.
+//!
+//! Invariant: only requests that Garage, MinIO and SeaweedFS treat alike are used. There is no
+//! conditional write, no bulk deletion and no storage class.
+#![forbid(unsafe_code)]
+
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use estafette_egress::{Http, HttpLimits, Net};
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt};
+use http_body_util::BodyExt;
+use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+};
+use object_store::path::Path;
+use object_store::{ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+
+/// The words in which services report a full disk or bucket.
+const FULL: [&str; 4] = ["Insufficient Storage", "StorageFull", "QuotaExceeded", "BucketQuota"];
+
+/// The way to a service. The `AWS_*` variables supply the texts that are empty.
+#[derive(Clone, Copy, Debug)]
+pub struct Options<'a> {
+    /// The URL of the service; empty for Amazon's.
+    pub endpoint: &'a str,
+    /// The region of the bucket.
+    pub region: &'a str,
+    /// The ID of the access key.
+    pub access_key_id: &'a str,
+    /// The file with the secret of the access key.
+    pub secret_key_file: &'a std::path::Path,
+    /// The limits of one attempt.
+    pub limits: HttpLimits,
+    /// The number of further attempts after a failure.
+    pub retries_max: usize,
+}
+
+/// An object in a listing.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// The name, without the folder that was listed.
+    pub name: String,
+    /// The size in bytes.
+    pub bytes: u64,
+    /// The time of the last write by the service's clock, in ms since 1970.
+    pub modified_ms: u64,
+}
+
+/// The objects under one prefix of a bucket.
+///
+/// A request fails with [`ErrorKind::NotFound`] if the bucket lacks the object, with
+/// [`ErrorKind::StorageFull`] if it has no room, and otherwise with [`ErrorKind::Other`].
+pub struct Bucket {
+    store: AmazonS3,
+    prefix: String,
+}
+
+#[allow(clippy::missing_errors_doc, reason = "the type documents the errors of all requests")]
+impl Bucket {
+    /// Prepares the client without sending anything. `place` is `BUCKET/PREFIX`.
+    ///
+    /// # Errors
+    /// If the secret cannot be read, or an option is invalid.
+    pub fn new(place: &str, options: Options<'_>, net: &Net) -> io::Result<Bucket> {
+        let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
+        let mut builder = AmazonS3Builder::from_env()
+            .with_bucket_name(bucket)
+            .with_allow_http(true)
+            .with_disable_bulk_delete(true)
+            .with_retry(RetryConfig { max_retries: options.retries_max, ..RetryConfig::default() })
+            .with_http_connector(Client(net.http().unguarded().with_plaintext(), options.limits));
+        if !options.endpoint.is_empty() {
+            builder = builder.with_endpoint(options.endpoint);
+        }
+        if !options.region.is_empty() {
+            builder = builder.with_region(options.region);
+        }
+        if !options.access_key_id.is_empty() {
+            let file = options.secret_key_file;
+            let secret = std::fs::read_to_string(file)
+                .map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
+            builder = builder.with_access_key_id(options.access_key_id).with_secret_access_key(secret.trim());
+        }
+        Ok(Bucket { store: builder.build().map_err(convert)?, prefix: prefix.to_owned() })
+    }
+
+    fn path(&self, object: &str) -> Path {
+        Path::from(format!("{}/{object}", self.prefix))
+    }
+
+    /// Reads an object.
+    #[crate::boxed]
+    pub async fn get(&self, object: &str) -> io::Result<Bytes> {
+        self.store.get(&self.path(object)).await.map_err(convert)?.bytes().await.map_err(convert)
+    }
+
+    /// Reads a range of bytes, as far as the object has them.
+    #[crate::boxed]
+    pub async fn get_range(&self, object: &str, range: Range<u64>) -> io::Result<Bytes> {
+        match self.store.get_range(&self.path(object), range).await {
+            Err(error) if error.to_string().contains("416 Range Not Satisfiable") => Ok(Bytes::new()),
+            result => result.map_err(convert),
+        }
+    }
+
+    /// Writes an object, which appears whole or not at all.
+    #[crate::boxed]
+    pub async fn put(&self, object: &str, bytes: Bytes) -> io::Result<()> {
+        self.store.put(&self.path(object), bytes.into()).await.map(drop).map_err(convert)
+    }
+
+    /// Deletes an object. It succeeds if the object does not exist.
+    #[crate::boxed]
+    pub async fn delete(&self, object: &str) -> io::Result<()> {
+        match self.store.delete(&self.path(object)).await.map_err(convert) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Lists the objects at any depth under a folder. Each page is requested when it is needed.
+    pub fn list(&self, folder: &str) -> BoxStream<'static, io::Result<Listed>> {
+        let folder = self.path(folder);
+        let skipped = folder.as_ref().len() + 1;
+        let listed = self.store.list(Some(&folder)).map_ok(move |object| Listed {
+            name: object.location.as_ref().get(skipped..).unwrap_or_default().to_owned(),
+            bytes: object.size,
+            modified_ms: u64::try_from(object.last_modified.timestamp_millis()).unwrap_or(0),
+        });
+        listed.map_err(convert).boxed()
+    }
+}
+
+fn convert(error: object_store::Error) -> io::Error {
+    let text = error.to_string();
+    let kind = match error {
+        object_store::Error::NotFound { .. } if !text.contains("NoSuchBucket") => ErrorKind::NotFound,
+        _ if FULL.iter().any(|words| text.contains(words)) => ErrorKind::StorageFull,
+        _ => ErrorKind::Other,
+    };
+    io::Error::new(kind, text)
+}
+
+#[derive(Clone, Debug)]
+struct Client(Http, HttpLimits);
+
+impl HttpConnector for Client {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait::async_trait]
+impl HttpService for Client {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (head, body) = request.into_parts();
+        let request = hyper::Request::from_parts(head, body.collect().await?.to_bytes());
+        // All of our requests are idempotent, and this kind of error is always retried.
+        let failed = |error| HttpError::new(HttpErrorKind::Request, error);
+        Ok(self.0.send(request, self.1).await.map_err(failed)?.map(Into::into))
+    }
+}
