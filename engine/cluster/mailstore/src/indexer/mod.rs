@@ -16,6 +16,7 @@ use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue, Pause};
 use estafette_raft::GroupId;
 use estafette_search_index::{Limits, Reader, Review, Writer, next_indexed};
 use estafette_storage::now_ms;
+use estafette_types::ShardId;
 use parking_lot::Mutex;
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -29,7 +30,7 @@ use tokio::task::spawn_blocking;
 /// The interval between sweeps. They find the changes that came in Raft snapshots, the deleted mail
 /// whose words are due for removal, and the indexes of accounts that have left.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
-/// The interval between checks for a new replica, which is swept at once.
+/// The interval between checks for a new replica, which is swept as soon as it has its blobs.
 const REPLICA_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after the queue was emptied, in which further changes gather.
 const GATHER_DELAY: Duration = Duration::from_millis(250);
@@ -58,6 +59,13 @@ pub struct IndexStatus {
     pub stale: u64,
     /// The size in bytes before compression.
     pub bytes: u64,
+}
+
+#[derive(Default)]
+struct Sweeps {
+    /// The local shards at the last sweep without missing blobs.
+    complete: Vec<ShardId>,
+    due: Due,
 }
 
 /// The queue of the indexer. It holds each account at most once.
@@ -159,15 +167,20 @@ impl MailStore {
             self.start_cold_indexer(jobs);
         }
         let job = Job::every("search-index-sweep", REPLICA_INTERVAL).at_once();
-        jobs.add_with_state(job, self, |mail, due: &mut Due<_>| {
-            Box::pin(async move {
-                if !due.begin(mail.shards.all(), SWEEP_INTERVAL) {
-                    return Ok(NotDue);
-                }
-                spawn_blocking(move || mail.sweep_index()).await??;
-                Ok(Done)
-            })
-        });
+        jobs.add_with_state(job, self, |mail, swept| Box::pin(mail.sweep_if_due(swept)));
+    }
+
+    async fn sweep_if_due(self: Arc<Self>, swept: &mut Sweeps) -> JobResult {
+        let (local, store) = (self.shards.all(), self.store.clone());
+        // A message that has not arrived yet would be indexed as unreadable.
+        if local != swept.complete && spawn_blocking(move || store.missing(None, 1)).await??.is_empty() {
+            *swept = Sweeps { complete: local, due: Due::default() };
+        }
+        if !swept.due.begin((), SWEEP_INTERVAL) {
+            return Ok(NotDue);
+        }
+        spawn_blocking(move || self.sweep_index()).await??;
+        Ok(Done)
     }
 
     /// Works on the queue for one turn. While accounts change, a pause of `pause_ratio` turns follows.
