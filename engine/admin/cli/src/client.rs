@@ -137,7 +137,7 @@ impl Client {
         }
         let (mut body, mut size) = (response.into_body(), 0);
         while let Some(frame) = self.runtime.block_on(body.frame()) {
-            if let Some(bytes) = frame.map_err(CliError::Connection)?.data_ref() {
+            if let Some(bytes) = frame.map_err(|_| CliError::BrokenOff)?.data_ref() {
                 out.write_all(bytes)?;
                 size += bytes.len() as u64;
             }

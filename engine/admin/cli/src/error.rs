@@ -16,6 +16,11 @@ pub enum CliError {
     /// The connection to the server broke.
     #[error("the connection to the server was lost: {0}")]
     Connection(hyper::Error),
+    /// A download has ended early. Its status was sent before the failure, so only the log has the cause.
+    #[error(
+        "the server broke off the download, for example because some mail is unavailable; its log has the cause"
+    )]
+    BrokenOff,
     /// The response is too large or not of the expected type.
     #[error("invalid response from the server; check that it runs the same version")]
     InvalidResponse,

@@ -21,7 +21,8 @@ use std::io::{self, ErrorKind};
 use std::ops::Range;
 
 /// The words in which services report a full disk or bucket.
-const FULL: [&str; 4] = ["Insufficient Storage", "StorageFull", "QuotaExceeded", "BucketQuota"];
+const FULL: [&str; 5] =
+    ["Insufficient Storage", "StorageFull", "QuotaExceeded", "BucketQuota", "quota is reached"];
 
 /// The way to a service. The `AWS_*` variables supply the texts that are empty.
 #[derive(Clone, Copy, Debug)]
@@ -75,6 +76,7 @@ impl Bucket {
             .with_retry(RetryConfig { max_retries: options.retries_max, ..RetryConfig::default() })
             .with_http_connector(Client(net.http().unguarded().with_plaintext(), options.limits));
         if !options.endpoint.is_empty() {
+            check_endpoint(options.endpoint)?;
             builder = builder.with_endpoint(options.endpoint);
         }
         if !options.region.is_empty() {
@@ -143,7 +145,22 @@ fn convert(error: object_store::Error) -> io::Error {
         _ if FULL.iter().any(|words| text.contains(words)) => ErrorKind::StorageFull,
         _ => ErrorKind::Other,
     };
-    io::Error::new(kind, text)
+    io::Error::new(kind, reason(&text).unwrap_or(text))
+}
+
+/// Returns the service's own explanation, with which the library ends a text of several hundred bytes.
+fn reason(text: &str) -> Option<String> {
+    let element = |name| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
+    Some(format!("the service responds: {} ({})", element("Message")?, element("Code")?))
+}
+
+/// The library examines the endpoint only at the first request.
+fn check_endpoint(endpoint: &str) -> io::Result<()> {
+    let uri = endpoint.parse::<hyper::Uri>().unwrap_or_default();
+    if matches!(uri.scheme_str(), Some("http" | "https")) && uri.host().is_some_and(|host| !host.is_empty()) {
+        return Ok(());
+    }
+    Err(io::Error::other(format!("s3_endpoint {endpoint:?} is not a URL such as https://s3.example.net")))
 }
 
 #[derive(Clone, Debug)]
@@ -163,5 +180,27 @@ impl HttpService for Client {
         // All of our requests are idempotent, and this kind of error is always retried.
         let failed = |error| HttpError::new(HttpErrorKind::Request, error);
         Ok(self.0.send(request, self.1).await.map_err(failed)?.map(Into::into))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_endpoint_is_a_url() {
+        for endpoint in ["https://s3.example.net", "http://[::1]:9000/path"] {
+            check_endpoint(endpoint).unwrap();
+        }
+        assert!(check_endpoint("s3://mail/cold").is_err());
+    }
+
+    #[test]
+    fn an_error_has_the_words_of_the_service() {
+        let body =
+            "403 Forbidden: <Error><Code>AccessDenied</Code><Message>Bucket size quota is reached</Message>";
+        let error = convert(object_store::Error::Generic { store: "S3", source: body.into() });
+        assert_eq!(error.kind(), ErrorKind::StorageFull);
+        assert_eq!(error.to_string(), "the service responds: Bucket size quota is reached (AccessDenied)");
     }
 }

@@ -35,7 +35,8 @@ impl Results {
         if status.state == ColdTierState::Off && problem.is_none() {
             return None;
         }
-        let has_reports = status.shards.iter().all(|shard| shard.node.is_some());
+        let has_reports =
+            status.state != ColdTierState::Starting && status.shards.iter().all(|shard| shard.node.is_some());
         let has_counts = status.shards.iter().all(|shard| shard.finished_ms.is_some());
         Some(Results {
             working: Outcome::fails_if(problem.is_some()).because(problem).if_complete(has_reports),
