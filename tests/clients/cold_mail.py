@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import re
 import shutil
+import signal
 import time
 
 import pytest
@@ -15,7 +16,7 @@ from cold import GRACE_SECONDS, S3, STORAGE, Bucket, tier
 from imap_talk import Talk
 from jmap import Jmap
 from mail import wait_for
-from nodes import PROGRAM
+from nodes import PROGRAM, Node
 from programs import fixture_needs
 from whole_account import cli
 
@@ -175,6 +176,19 @@ def restart(server):
     blobs = [cli(node, "check")["blobs"] for node in server.nodes]
     wait_idle(server.start())
     return blobs
+
+
+def copy_of(node, folder):
+    """Returns a stopped node with a snapshot of another's data directory, and with its settings."""
+    folder.mkdir()
+    copy = Node(folder, demo=False, number=node.number)
+    shutil.copy(node.config_file, copy.config_file)
+    with contextlib.ExitStack() as stack:
+        if node.runs:
+            node.process.send_signal(signal.SIGSTOP)
+            stack.callback(node.process.send_signal, signal.SIGCONT)
+        shutil.copytree(node.data, copy.data, ignore=shutil.ignore_patterns("*.sock"))
+    return copy
 
 
 def sweep(server):

@@ -408,6 +408,7 @@ TABLE = [
     ("POST /cold-tier/run", "operator", {}),
     ("POST /cold-tier/recall", "operator"),
     ("POST /cold-tier/resume", "operator"),
+    ("POST /cold-tier/take-over", "operator"),
     ("GET /search-index", "operator"),
     ("POST /search-index/rebuild", "operator"),
     ("POST /store/compact", "operator"),

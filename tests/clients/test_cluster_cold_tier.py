@@ -7,7 +7,7 @@ import pytest
 
 from backups import expunge, folders
 from clustered import RECONCILE_SECONDS_MAX, Senders, equal, group_of, leader, nothing_lost_or_doubled
-from cold import Bucket, collect_garbage, move_out, tier
+from cold import GRACE_SECONDS, Bucket, collect_garbage, move_out, tier
 from cold_mail import (MIB, NO_HISTORY, assert_listed_locally, bucket, config, is_readable, letters, listing, only,  # noqa: F401
                        packs_of, pause_at, read, restart, s3, store, sweep, wait_idle, wait_store, with_attachment)
 from mail import wait_for
@@ -223,3 +223,41 @@ def test_a_recovered_node_takes_the_bucket_from_its_former_cluster(own_cluster, 
     assert not only("put", requests) and not only("delete", requests)
     cluster.stop()
     assert read(survivor.start(), account) == messages
+
+
+def make_copies(cluster, bucket, status, nodes):
+    """Restarts nodes as if their originals had run since."""
+    for node in nodes:
+        node.stop()
+    for node in nodes:
+        bucket.put(f"{status['location'].split('/', 3)[3]}/owner/node-{node.number}", b"%d" % (time.time() * 1000 + 3_600_000))
+        node.launch()
+    for node in nodes:
+        node.wait_ready()
+    equal(cluster)
+
+
+def test_no_node_deletes_packs_while_others_are_copies(own_cluster, bucket):
+    """In a copied cluster, a node cannot tell that it is a copy if its own original is down."""
+    cluster, (account, messages) = own_cluster, filled(own_cluster)
+    status, packs = move_out(cluster), bucket.packs()
+    first, *others = sorted(cluster.nodes, key=lambda node: node.number != status["shards"][0]["node"])
+    make_copies(cluster, bucket, status, others)
+    tier(first, "recall", succeeds=False)
+    for _ in range(2):
+        assert "another copy" in str(tier(first, "run", succeeds=False)["problems"])
+        time.sleep(GRACE_SECONDS + 0.5)
+    assert bucket.packs() == packs
+    tier(first, "take-over")
+    assert sweep(cluster)["messages"] == 0 and bucket.packs() == {}
+    assert_intact(cluster, account, messages)
+
+
+def test_one_node_from_an_old_copy_of_its_disk_rejoins_by_itself(own_cluster, bucket):
+    cluster, node = own_cluster, own_cluster.nodes[2]
+    make_copies(cluster, bucket, move_out(cluster), [node])
+    wait_for(lambda: "replaces the original" in node.whole_log(), "the node's take-over", 60)
+    wait_store(node, is_up=True)
+    account, messages = filled(cluster)
+    assert move_out(cluster)["messages"] == len(messages)
+    assert_intact(cluster, account, messages)

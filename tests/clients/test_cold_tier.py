@@ -17,9 +17,9 @@ import store_files
 from api import metrics
 from backups import Repository, contents, expunge, folders, next_pass
 from clustered import deliver, found, text
-from cold import Bucket, collect_garbage, move_out, tier
-from cold_mail import (MIB, NO_HISTORY, assert_listed_locally, bucket, config, is_readable, letters, listing, only,  # noqa: F401
-                       packs_of, pause_at, read, reading, restart, s3, store, sweep, wait_idle, wait_store, with_attachment)
+from cold import GRACE_SECONDS, STORAGE, Bucket, collect_garbage, move_out, tier
+from cold_mail import (MIB, NO_HISTORY, assert_listed_locally, bucket, config, copy_of, is_readable, letters, listing,  # noqa: F401
+                       only, packs_of, pause_at, read, reading, restart, s3, store, sweep, wait_idle, wait_store, with_attachment)
 from conftest import DIFFICULT_MAIL, needs
 from imap_talk import Talk, fetched
 from jmap import Jmap, held
@@ -82,10 +82,10 @@ def tenant(site):
 def start(bucket, tmp_path):
     """Starts a node for one test, or one that was restored, and checks its store in the end."""
     with contextlib.ExitStack() as stack:
-        def started(more="", node=None, **settings):
+        def started(more="", node=None, number=None, **settings):
             if node:
                 node.config_file.write_text(node.config_file.read_text() + config(bucket, more, **settings))
-            node = node or Node(tmp_path, shards=1, demo=False, config=config(bucket, more, **settings))
+            node = node or Node(tmp_path, shards=1, demo=False, number=number, config=config(bucket, more, **settings))
             stack.callback(cli, node, "check")
             stack.callback(node.stop)
             wait_idle(node.start())
@@ -685,6 +685,67 @@ def test_wrong_settings_lose_nothing(start, bucket):
     node.config_file.write_text(right)
     restart(node)
     assert tier(node, "run", "--verify")["messages"] == 8 and read(node, tenant.ann) == tenant.old
+
+
+@pytest.mark.parametrize("way", ["stopped", "running", "recovered", "without its heartbeat"])
+def test_a_copy_of_the_data_directory_changes_no_packs(start, bucket, tmp_path, way):
+    node = start(NO_HISTORY, number=1 if way == "recovered" else None)
+    if way == "recovered":
+        node.command("cluster", "init")
+    tenant = filled(node)
+    move_out(node)
+    if way == "running":
+        copy = copy_of(node, tmp_path / "copy")
+    else:
+        node.stop()
+        copy = copy_of(node, tmp_path / "copy")
+        wait_idle(node.start())
+        tenant.newer, other = store(node, tenant.ann, letters()), filled(node)
+        move_out(node)
+    if way == "recovered":
+        node.stop()
+        cli(copy, "cluster", "recover", "--config", copy.config_file, "--yes", "--no-backup")
+    if way == "without its heartbeat":
+        (copy.data / "store/cold-heartbeat").unlink()
+    packs = bucket.packs()
+
+    # To the copy, the newer packs are unreferenced, an account is unknown, and the old pack becomes unused.
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.stop)
+        assert read(copy.start(), tenant.ann) == tenant.old
+        for command in "recall", "run":
+            tier(copy, command, succeeds=None)
+            collect_garbage(copy)
+        assert "another copy" in str(tier(copy, "run", succeeds=False)["problems"])
+        tier(copy, "resume", succeeds=False)
+    assert bucket.packs() == packs
+    restart(node)
+    assert tier(node, "run", "--verify")["unreadable_messages"] == 0
+    if way != "running":
+        assert read(node, tenant.ann) == tenant.old + tenant.newer and read(node, other.ann) == other.old
+
+
+def test_a_copy_replaces_only_a_stopped_original(start, bucket, tmp_path):
+    node = start()
+    tenant = filled(node)
+    move_out(node)
+    copy = copy_of(node, tmp_path / "copy")
+    settings = copy.config_file.read_text()
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.stop)
+        # With the default grace period, the original may be silent for a minute.
+        copy.config_file.write_text(settings.replace(STORAGE, ""))
+        copy.start()
+        wait_for(lambda: "another copy" in str(tier(copy, "run", succeeds=None)["problems"]), "the original's heartbeat")
+        assert "is running" in copy.command("cold-tier", "take-over", check=False).stderr
+        node.stop()
+        copy.stop()
+        copy.config_file.write_text(settings)
+        time.sleep(GRACE_SECONDS)
+        assert tier(copy.start(), "take-over")["unreadable_messages"] == 0
+        tenant.old += store(copy, tenant.ann, letters())
+        assert move_out(copy)["messages"] == 12 and read(copy, tenant.ann) == tenant.old
+    assert "another copy" in str(tier(node.start(), "run", succeeds=False)["problems"])
 
 
 @pytest.mark.parametrize("step", ["before-upload", "uploaded", "verified", "committed", "retired", "deleted", "recalled"])

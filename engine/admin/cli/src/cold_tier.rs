@@ -39,6 +39,11 @@ pub enum ColdTierCommand {
     },
     /// End a recall, or write a lost owner marker again
     Resume,
+    /// Let a copied data directory replace its original, which must be gone for good
+    ///
+    /// The packs that only the original knows are deleted. The command verifies all others, and its exit
+    /// status is 1 if there are problems.
+    TakeOver,
 }
 
 const FIELDS: [Column<ColdTierStatus>; 8] = [
@@ -74,6 +79,7 @@ impl ColdTierCommand {
             }
             ColdTierCommand::Recall { no_wait } => (api.call(Method::POST, "/cold-tier/recall")?, !no_wait),
             ColdTierCommand::Resume => (api.call(Method::POST, "/cold-tier/resume")?, false),
+            ColdTierCommand::TakeOver => (api.call(Method::POST, "/cold-tier/take-over")?, true),
         };
         if !waits {
             return print(context, &status);

@@ -26,6 +26,15 @@ pub enum Error {
     /// A cluster that was recovered from this one uses the packs now.
     #[error("a recovered cluster has taken over the packs, so this one changes none; shut it down")]
     Superseded,
+    /// Another process has written this node's heartbeat.
+    #[error(
+        "another copy of this data directory has used the bucket, so this one changes no packs; if the other \
+         is gone for good, run `estafette cold-tier take-over`"
+    )]
+    Copied,
+    /// The other process has written a heartbeat lately.
+    #[error("the other copy of this data directory is running; shut it down, wait a minute, and try again")]
+    OriginalRuns,
     /// The failure of another node's probe.
     #[error("{0}")]
     Peer(String),

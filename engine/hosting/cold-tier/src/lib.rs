@@ -7,11 +7,13 @@
 //! - An email names a pack only after the whole pack was read back and verified.
 //! - A pack belongs to one account, is written once under a new name, and never changes.
 //! - A pack is deleted only if no email names it and none ever can; see [`estafette_mailbox::cold`].
-//! - Packs are written and deleted only while the newest marker in the bucket is this cluster's.
+//! - Packs are written and deleted only while the newest marker in the bucket is this cluster's, and
+//!   never by a copy of a data directory whose original has run since.
 //! - No delivery, and no read of a local message, waits for the bucket.
 #![forbid(unsafe_code)]
 
 mod error;
+mod heartbeat;
 mod objects;
 mod ownership;
 mod pack;
@@ -63,6 +65,8 @@ pub struct ColdTier {
     reports: Mutex<BTreeMap<ShardId, ColdShard>>,
     /// Held during an upload, so that none ends after the erasure of its account.
     uploading: tokio::sync::Mutex<()>,
+    /// Held during a heartbeat, so that its time in the data directory never goes back.
+    beating: tokio::sync::Mutex<()>,
 }
 
 impl ColdTier {
@@ -80,8 +84,10 @@ impl ColdTier {
             suspects: Mutex::default(),
             reports: Mutex::default(),
             uploading: tokio::sync::Mutex::default(),
+            beating: tokio::sync::Mutex::default(),
         });
         mail.read_cold_with(&tier);
+        heartbeat::serve(&tier);
         ownership::serve(&tier);
         status::serve(&tier);
         Ok(tier)
@@ -97,6 +103,8 @@ impl ColdTier {
             jobs.add_with_state(job("cold-tier-probe").at_once(), self, |tier, due| {
                 Box::pin(ownership::watch(tier, due))
             });
+            let heartbeat = Job::every("cold-tier-heartbeat", self.heartbeat_interval());
+            jobs.add_with_state(heartbeat, self, |tier, runs| Box::pin(heartbeat::run(tier, runs)));
             let sweep = job("cold-tier-sweep").on_control_leader().backoff(POLL_INTERVAL, RETRY_INTERVAL);
             jobs.add_with_state(sweep, self, |tier, due| Box::pin(purge::sweep(tier, due)));
             jobs.add(job("cold-tier-repair").backoff(POLL_INTERVAL, repair::BACKOFF_MAX), self, repair::run);

@@ -3,6 +3,7 @@
 //! | name | content |
 //! | --- | --- |
 //! | `CLUSTER/owner/TIME` | the marker of the cluster that has used the packs since that time |
+//! | `CLUSTER/owner/node-NODE` | the time of a node's last heartbeat |
 //! | `CLUSTER/ACCOUNT/TIME-RANDOM` | a pack |
 //!
 //! Invariants:
@@ -29,6 +30,8 @@ use std::time::Duration;
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BYTES_PER_SECOND_MIN: u64 = 512 * 1024;
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A probe also reads a heartbeat, and must end before the peer that asks for it gives up.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(4);
 const RETRIES_MAX: usize = 2;
 
 /// The name of a pack under the prefix of the settings.
@@ -51,6 +54,19 @@ impl PackName {
         let (cluster, account) = (hex(parts.next()?)?, AccountId(parts.next()?.parse().ok()?));
         let pack = PackId { time_ms: parts.next()?.parse().ok()?, random: hex(parts.next()?)? };
         Some(PackName { cluster, account, pack }).filter(|name| name.to_string() == text)
+    }
+}
+
+/// The name of a node's heartbeat.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Heartbeat {
+    pub(crate) cluster: u64,
+    pub(crate) node: u64,
+}
+
+impl fmt::Display for Heartbeat {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}/owner/node-{}", self.cluster, self.node)
     }
 }
 
@@ -192,6 +208,18 @@ impl Objects {
             Bytes::from_static(b"Estafette keeps mail under this prefix. Do not delete its objects.\n");
         let name = format!("{cluster:016x}/owner/{owner_ms}");
         self.count("put", within(PROBE_TIMEOUT, self.bucket.put(&name, text)).await)
+    }
+
+    /// Returns the time of a node's last heartbeat, in ms.
+    pub(crate) async fn get_heartbeat(&self, name: Heartbeat) -> Result<Option<u64>, Error> {
+        match within(HEARTBEAT_TIMEOUT, self.bucket.get(&name.to_string())).await {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            result => Ok(String::from_utf8_lossy(&result?).parse().ok()),
+        }
+    }
+
+    pub(crate) async fn put_heartbeat(&self, name: Heartbeat, time_ms: u64) -> Result<(), Error> {
+        Ok(within(HEARTBEAT_TIMEOUT, self.bucket.put(&name.to_string(), time_ms.to_string().into())).await?)
     }
 }
 

@@ -23,7 +23,7 @@ const PROBE: PeerCall<ColdTierRecord, Option<String>> =
 
 pub(crate) fn serve(tier: &Arc<ColdTier>) {
     tier.mail.peers().serve(PROBE, tier, |tier, _, record| async move {
-        tier.probe(record).await.err().map(|error| format!("node {}: {error}", tier.mail.peers().id()))
+        tier.probe(record).await.err().map(|error| tier.named(&error))
     });
 }
 
@@ -62,38 +62,64 @@ impl ColdTier {
     /// Writes this cluster's marker, by which an operator confirms that an emptied bucket is the right one.
     ///
     /// # Errors
-    /// [`Error::NotConfigured`], [`Error::NotStarted`], [`Error::Bucket`].
+    /// [`Error::NotConfigured`], [`Error::NotStarted`], [`Error::Bucket`], [`Error::Copied`].
     #[crate::boxed]
     pub async fn write_marker(&self) -> Result<(), Error> {
         let record = self.record().ok_or(Error::NotStarted)?;
+        self.require_original(record).await?;
         self.objects()?.put_marker(record.id, record.owner_ms).await
     }
 
-    fn note(&self, result: Result<(), Error>) -> Result<(), Error> {
+    pub(crate) fn named(&self, error: &Error) -> String {
+        format!("node {}: {error}", self.mail.peers().id())
+    }
+
+    pub(crate) fn note(&self, result: Result<(), Error>) -> Result<(), Error> {
         *self.problem.lock() = result.as_ref().err().map(Error::to_string);
         metrics::gauge!("estafette_cold_store_up").set(u8::from(result.is_ok()));
         result
     }
 
     /// Succeeds if this node reaches the bucket, and the packs there are this cluster's.
-    pub(crate) async fn probe(
-        &self,
-        ColdTierRecord { id, owner_ms, .. }: ColdTierRecord,
-    ) -> Result<(), Error> {
+    pub(crate) async fn probe(&self, record: ColdTierRecord) -> Result<(), Error> {
         let objects = self.objects()?;
-        self.note(match objects.probe(id).await {
-            Ok(None) => Err(Error::NoMarker),
-            Ok(Some(newest)) if newest > owner_ms => Err(Error::Superseded),
-            Ok(Some(newest)) if newest < owner_ms => objects.put_marker(id, owner_ms).await,
-            other => other.map(drop),
-        })
+        let check = async {
+            let newest = objects.probe(record.id).await?.ok_or(Error::NoMarker)?;
+            if newest > record.owner_ms {
+                return Err(Error::Superseded);
+            }
+            // A copy on which a recovery is rehearsed must not supersede its original.
+            self.require_original(record).await?;
+            if newest < record.owner_ms {
+                objects.put_marker(record.id, record.owner_ms).await?;
+            }
+            Ok(())
+        };
+        self.note(check.await)
     }
 
     /// Fails if a node that responds could not read the mail that moves now.
     pub(crate) async fn probe_others(&self, record: ColdTierRecord) -> Result<(), Error> {
+        self.ask_others(PROBE, record).await
+    }
+
+    /// Whether all other nodes may use the packs. No other cluster can then have had a quorum.
+    pub(crate) async fn others_are_originals(&self, record: ColdTierRecord) -> bool {
+        let (peers, mut others) = (self.mail.peers(), self.mail.peers().members());
+        others.retain(|node| *node != peers.id());
+        let (problems, silent) = peers.call_all(PROBE, others, &record).await;
+        silent.is_empty() && !problems.is_empty() && problems.iter().all(Option::is_none)
+    }
+
+    /// Fails with the first problem that another node reports.
+    pub(crate) async fn ask_others(
+        &self,
+        call: PeerCall<ColdTierRecord, Option<String>>,
+        record: ColdTierRecord,
+    ) -> Result<(), Error> {
         let (peers, mut others) = (self.mail.peers(), self.mail.peers().members());
         others.retain(|node| *node != peers.id() && peers.reaches(*node));
-        let (problems, _) = peers.call_all(PROBE, others, &record).await;
+        let (problems, _) = peers.call_all(call, others, &record).await;
         problems.into_iter().flatten().next().map_or(Ok(()), |problem| Err(Error::Peer(problem)))
     }
 }

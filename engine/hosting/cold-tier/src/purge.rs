@@ -20,7 +20,7 @@ pub(crate) async fn sweep(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierReco
 
 impl ColdTier {
     async fn sweep(&self, record: ColdTierRecord) -> Result<(), Error> {
-        self.probe(record).await?;
+        self.require_owner(record).await?;
         let mut packs = self.objects()?.all_packs(record.id);
         while let Some((name, _)) = packs.next().await? {
             let is_gone = || self.mail.directory().read().kept_account(name.account).is_none();
@@ -41,7 +41,7 @@ impl ColdTier {
             return Ok(());
         };
         drop(self.uploading.lock().await);
-        self.probe(record).await?;
+        self.require_owner(record).await?;
         for account in accounts {
             if self.mail.directory().read().kept_account(account).is_some() {
                 continue;

@@ -23,6 +23,7 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .routes(routes!(run))
         .routes(routes!(recall))
         .routes(routes!(resume))
+        .routes(routes!(take_over))
 }
 
 /// Returns the state of the cold tier, and the result of the last pass over each shard.
@@ -67,18 +68,37 @@ async fn resume(State(api): State<ClusterApi>, caller: Caller) -> Status {
     request(&api, caller, ColdTierChange::Resume).await
 }
 
-async fn request(api: &ClusterApi, caller: Caller, change: ColdTierChange) -> Status {
+/// Lets copies of data directories replace their stopped originals, and starts a pass that verifies every
+/// pack. The packs that only the originals know are deleted.
+#[utoipa::path(
+    post, path = "/cold-tier/take-over", operation_id = "take_over_cold_tier", tag = "cluster",
+    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
+)]
+async fn take_over(State(api): State<ClusterApi>, caller: Caller) -> Status {
+    require_usable(&api, &caller).await?;
+    api.group.cold_tier.take_over().await.map_err(failed)?;
+    request(&api, caller, ColdTierChange::Run { verify: true }).await
+}
+
+fn failed(error: estafette_cold_tier::Error) -> Coded {
+    Coded::new(StatusCode::SERVICE_UNAVAILABLE, "cold-tier-failed", error)
+}
+
+async fn require_usable(api: &ClusterApi, caller: &Caller) -> Result<(), ApiError> {
     caller.require_operator(&api.directory())?;
-    let tier = &api.group.cold_tier;
-    if !tier.is_configured() {
+    if !api.group.cold_tier.is_configured() {
         let message = "this node has no cold tier; set cold_tier.bucket on all nodes, and restart them";
         return Err(Coded::new(StatusCode::CONFLICT, "cold-tier-not-configured", message).into());
     }
     api.peers.directory_barrier().await?;
-    require_started(&api.directory())?;
+    require_started(&api.directory())
+}
+
+async fn request(api: &ClusterApi, caller: Caller, change: ColdTierChange) -> Status {
+    require_usable(api, &caller).await?;
+    let tier = &api.group.cold_tier;
     if change == ColdTierChange::Resume {
-        let written = tier.write_marker().await;
-        written.map_err(|error| Coded::new(StatusCode::SERVICE_UNAVAILABLE, "cold-tier-failed", error))?;
+        tier.write_marker().await.map_err(failed)?;
     }
     api.peers.change(caller.actor, caller.origin, Change::ColdTier(change)).await?;
     // The status must have the number of this request, because the client waits for it.

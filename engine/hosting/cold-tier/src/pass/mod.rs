@@ -46,6 +46,7 @@ pub(crate) async fn run(tier: Arc<ColdTier>, shard: ShardId, last: &mut LastPass
         shard,
         record,
         may_write: false,
+        may_delete: false,
         pause,
         retry_pause,
         report: ColdShard::default(),
@@ -72,6 +73,8 @@ struct Pass<'a> {
     record: ColdTierRecord,
     /// Whether new packs may be written.
     may_write: bool,
+    /// Whether unused packs may be retired and deleted.
+    may_delete: bool,
     /// The time until the next pass.
     pause: Duration,
     /// That time after a failure. It doubles with each failed pass.
@@ -85,7 +88,8 @@ impl Pass<'_> {
         let moves = || tier.mail.directory().read().last_shard_move();
         let (moves_before, mut after) = (moves(), None);
         tier.mail.shards().read_barrier(shard).await.map_err(|_| Error::Interrupted)?;
-        let mut ready = tier.probe(self.record).await;
+        let mut ready = tier.require_owner(self.record).await;
+        self.may_delete = ready.is_ok();
         if ready.is_ok() && !self.record.is_recalled {
             ready = tier.probe_others(self.record).await;
             self.may_write = ready.is_ok();
@@ -278,7 +282,7 @@ impl Pass<'_> {
     ) -> Result<(), Error> {
         let (tier, grace) = (self.tier, self.tier.mail.store().settings().gc_grace);
         // After a recovery from a stale node, an unknown pack may have the mail of a missing one.
-        if survey.packs.keys().any(|pack| !listed.contains_key(pack)) {
+        if !self.may_delete || survey.packs.keys().any(|pack| !listed.contains_key(pack)) {
             return Ok(());
         }
         let retired = survey.state.as_ref().map_or(&[][..], |state| &state.retired);
