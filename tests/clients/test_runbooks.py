@@ -30,10 +30,12 @@ COMPLETIONS = {
     "sender show": "ACCOUNT",
     "trace": "ADDRESS",
 }
-# These commands need the internet, and must say what they lack. The tests with a private internet have their success.
+# These commands need the internet or a bucket, and must say what they lack. Other tests have their success.
 REFUSALS = {
     "certificate request NAME --wait": "ACME",
+    "cold-tier run --verify": "cold_tier.bucket",
     "domain dns DOMAIN --check": "DNS",
+    "health": "checks that have not passed",
     "queue resume NAME": "no destination with this name is slowed down",
 }
 
