@@ -88,6 +88,8 @@ pub(crate) struct Compaction {
     max_bytes: u64,
     entries: AtomicU64,
     bytes: AtomicU64,
+    /// Whether the compaction that is due was caused by the limit on bytes.
+    pub(crate) by_size: AtomicBool,
     pub(crate) due: Notify,
 }
 
@@ -98,6 +100,7 @@ impl Compaction {
         if entries >= self.max_entries || bytes >= self.max_bytes {
             self.entries.store(0, Ordering::Relaxed);
             self.bytes.store(0, Ordering::Relaxed);
+            self.by_size.fetch_or(bytes >= self.max_bytes, Ordering::Relaxed);
             self.due.notify_one();
         }
     }
@@ -196,6 +199,7 @@ impl Shared {
                 max_bytes: settings.compact_bytes.max(1),
                 entries: AtomicU64::new(kept.saturating_sub(settings.keep_entries)),
                 bytes: AtomicU64::new(0),
+                by_size: AtomicBool::new(false),
                 due: Notify::new(),
             },
             appended: watch::Sender::new(found.last.map_or(0, |id| id.index)),

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use estafette_storage::{Batch, BlobHash, Family, Mark, NewBlob, Read, Store};
 use futures_util::future::{BoxFuture, join_all};
+use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{Fatal, InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use parking_lot::Mutex;
@@ -507,6 +509,15 @@ fn config(group: GroupId, settings: &Settings) -> Config {
 async fn compact(raft: Raft, shared: Arc<Shared>) {
     loop {
         shared.compaction.due.notified().await;
+        // openraft keeps a number of entries whatever their size, which can be gigabytes. The entries
+        // since the previous compaction remain for lagging replicas.
+        let previous = raft.metrics().borrow_watched().snapshot;
+        if shared.compaction.by_size.swap(false, Ordering::Relaxed)
+            && let Some(previous) = previous
+            && raft.trigger().purge_log(previous.index).await.is_err()
+        {
+            return;
+        }
         if raft.trigger().snapshot().await.is_err() {
             return;
         }

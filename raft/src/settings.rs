@@ -34,7 +34,7 @@ pub struct Settings {
     /// The log is compacted after this many bytes have been appended, excluding blobs.
     pub compact_bytes: u64,
     /// The number of entries kept after compaction, so that a slightly lagging replica needs no
-    /// snapshot.
+    /// snapshot. Fewer are kept if they would exceed `compact_bytes`.
     pub keep_entries: u64,
     /// The size of each group's row cache in bytes. 0 disables the cache.
     pub row_cache_bytes: usize,

@@ -324,6 +324,22 @@ async fn the_log_is_compacted_by_count_and_the_state_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_entries_are_purged_although_they_are_few() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut settings = settings(folder.path());
+    settings.compact_bytes = 200;
+    settings.keep_entries = 1_000;
+    let (store, node, group) = one(folder.path(), settings).await;
+    for id in 0..200 {
+        group.propose(command(id)).await.unwrap();
+    }
+    let purged = wait_for(|| group.status().purged.filter(|purged| *purged > 100)).await;
+    assert!(Some(purged) < group.status().last, "no entry is left for a lagging replica");
+    assert!((0..200).all(|id| count(&store, 7, id) == 1));
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_file_is_written_and_the_one_before_removed() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
