@@ -3,12 +3,10 @@
 
 use std::sync::Arc;
 
-use rocksdb::WriteBatch;
-
 use crate::batch::Batch;
 use crate::blob::{BlobHash, BlobState};
 use crate::error::Error;
-use crate::gc::{self, Collected};
+use crate::gc::Collected;
 use crate::missing;
 use crate::new_blob::NewBlob;
 use crate::references::{self, Rebuilt};
@@ -146,19 +144,6 @@ impl Store {
         progress: &mut dyn FnMut(Progress),
     ) -> Result<Report, Error> {
         self.view().verify(references, progress)
-    }
-
-    /// Makes blobs candidates for garbage collection. Use it for those that [`crate::View::verify`]
-    /// reports as unreferenced.
-    ///
-    /// # Errors
-    /// [`Error::Full`] or [`Error::Failed`] if the write fails.
-    pub fn release_unreferenced(&self, hashes: &[BlobHash]) -> Result<(), Error> {
-        let mut out = WriteBatch::default();
-        for hash in hashes {
-            gc::write_candidate(self.database(), &mut out, hash, now_ms());
-        }
-        self.shared().write_unsynced(out)
     }
 
     /// Rebuilds the reference counts of a scope (a shard), and blocks until they are durable.

@@ -179,12 +179,6 @@ impl Transaction {
         self.fault.as_ref().map_or(Ok(()), |(_, error)| Err(error.clone()))
     }
 
-    /// Returns the store that the transaction reads from.
-    #[must_use]
-    pub fn store(&self) -> &Store {
-        &self.store
-    }
-
     /// Records an invalid operation. It takes a slot in the undo log, so that a rollback clears it.
     fn refuse(&mut self, error: Error) {
         self.undo.push(Undo::Nothing);

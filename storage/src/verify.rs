@@ -100,8 +100,7 @@ pub enum Problem {
         /// The number of references in the rows.
         counted: i64,
     },
-    /// A blob is unreferenced but is not a candidate for garbage collection. See
-    /// [`crate::Store::release_unreferenced`].
+    /// A blob is unreferenced but is not a candidate for garbage collection.
     Unreferenced {
         /// The hash of the blob.
         hash: BlobHash,

@@ -60,15 +60,6 @@ impl View {
         View(Arc::new(cell))
     }
 
-    /// Looks up a blob in the current state of the store. Blobs are immutable, so they bypass the
-    /// snapshot.
-    ///
-    /// # Errors
-    /// [`Error::Damaged`] if the blob's metadata cannot be read.
-    pub fn blob(&self, hash: &BlobHash) -> Result<Option<Blob>, Error> {
-        Blob::find(self.0.borrow_owner(), hash)
-    }
-
     /// Like [`crate::Store::blob_with_len`].
     #[must_use]
     pub fn blob_with_len(&self, hash: BlobHash, len: u64) -> Blob {

@@ -125,6 +125,19 @@ describe('one node', () => {
     await screenshot(page, 'compose-delivery');
   });
 
+  test('an image that a reply quotes does not hide a forgotten attachment', async () => {
+    const { ann, page } = await start(site);
+    const attachments = [{ filename: 'logo.png', content: PNG, cid: 'logo@example.net' }];
+    const html = '<p>Regards <img src="cid:logo@example.net"></p>';
+    await append(site, ann, [message({ subject: 'Offer', html, attachments })]);
+    await openMessage(page, 'Offer');
+    await press(page, 'Reply');
+    await editor(page).locator('img').waitFor({ state: 'attached' });
+    await page.keyboard.type('The offer is attached.');
+    await press(page, 'Send');
+    await page.getByText('Send without an attachment?').waitFor();
+  });
+
   test('a reply leaves from the address that was written to, and keeps the styles of its quote', async () => {
     const { ann, bob, page } = await start(site);
     const other = `sales-${ann.address}`;

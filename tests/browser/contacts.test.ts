@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { choose, closed, exported, field, file, inspect, press, start } from './dav';
 import { useSite } from './harness';
+import { append, message } from './webmail';
 
 const site = useSite();
 const card = (uid: string, ...lines: string[]) =>
@@ -124,4 +125,13 @@ test('the user corrects the columns of a CSV file', async () => {
   for (const line of ['FN:Zoé', 'TEL;TYPE=CELL:0151', 'BDAY:1985-04-05'])
     expect(await stored()).toContain(line);
   expect(await stored()).not.toContain('secret');
+});
+
+test('the recent mail of a contact includes the messages that it got as a copy', async () => {
+  const { login, page, put } = await start(site, 'addressbooks', '/contacts');
+  await put('a.vcf', card('a', 'EMAIL:lee@example.com'));
+  await append(site, login, [message({ subject: 'Floor plan', cc: 'lee@example.com' })]);
+  await page.reload();
+  await page.locator('.contact-row', { hasText: 'lee@' }).click();
+  await page.locator('.contact-mail').getByText('Floor plan').waitFor();
 });

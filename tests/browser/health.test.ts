@@ -164,3 +164,18 @@ test('Home alone has the services, and says what an operator has imposed', async
   await page.getByRole('button', { name: 'Delete the account' }).waitFor();
   expect(await page.getByRole('switch', { name: 'Mailbox', exact: true }).count()).toBe(0);
 });
+
+test('the page of the cluster shows the problems of the cold tier, if it is in use', async () => {
+  const page = await site.signIn('operator', '/operator');
+  const status = await site.api<object>('GET', '/cold-tier');
+  const tier = page.getByRole('heading', { name: 'Cold tier' });
+  await Promise.all([page.waitForResponse('**/cold-tier'), page.goto('/operator/cluster')]);
+  await page.getByRole('heading', { name: 'Nodes' }).waitFor();
+  expect(await tier.count()).toBe(0);
+  const json = { ...status, state: 'active', problems: ['node 1 cannot reach the bucket'] };
+  await page.route('**/cold-tier', (route) => route.fulfill({ json }));
+  await page.reload();
+  await tier.waitFor();
+  await page.getByText('node 1 cannot reach the bucket').waitFor();
+  await axe(page);
+});

@@ -109,3 +109,22 @@ test('a silent frame can be tried again, and its text does not wait for images',
   expect((await opened.locator('iframe').boundingBox())?.height).toBeGreaterThan(15);
   expect(site.problems.splice(0).filter((one) => !one.includes('Blocked script'))).toEqual([]);
 });
+
+test('an unavailable message is reported as such, by the reader and by a search', async () => {
+  const login = await newUser(site);
+  await append(site, login, [message({ subject: 'Old', text: 'From the bucket' })]);
+  const page = await site.signIn(login, '/webmail/settings');
+  const description = 'a message is unavailable; try again later';
+  const methodResponses = [['error', { type: 'serverUnavailable', description }, '0']];
+  await page.route('**/jmap/api', (route) =>
+    /fetchHTMLBodyValues|the bucket/.test(route.request().postData() ?? '')
+      ? route.fulfill({ json: { methodResponses } })
+      : route.fallback(),
+  );
+  await page.goto('/webmail');
+  await row(page, 'Old').click();
+  await page.locator('.wm-reader').getByText('This message is temporarily unavailable').waitFor();
+  await page.getByLabel('Search mail').fill('"the bucket"');
+  await page.keyboard.press('Enter');
+  await page.getByText('This search must read a message').waitFor();
+});

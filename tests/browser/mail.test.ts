@@ -226,7 +226,7 @@ test('folders are created, filled by dragging, renamed, hidden, emptied and dele
   expect(paths.filter((path) => /Jobs|Work/.test(path))).toEqual(['Jobs']);
 });
 
-test('search finds bodies in all folders, ignores accents, and marks the matches', async () => {
+test('search finds bodies in all folders, ignores case, and marks the matches', async () => {
   const login = await userWith('Nothing');
   const attachments = [{ filename: 'a.bin', content: Buffer.alloc(40_000) }];
   await append(site, login, [

@@ -1,5 +1,6 @@
 """Helpers that send and read mail with Python's standard library."""
 
+import email
 import imaplib
 import poplib
 import re
@@ -50,6 +51,11 @@ def bodies(client, mailbox="INBOX"):
     status, data = client.fetch("1:*", "(UID BODY.PEEK[])")
     assert status == "OK", data
     return [part[1] for part in data if isinstance(part, tuple)]
+
+
+def decoded(message):
+    """Joins the content of all parts. Quoted-printable can break a line inside any word."""
+    return b"\n".join(part.get_payload(decode=True) or b"" for part in email.message_from_bytes(message).walk())
 
 
 def without_added(message):

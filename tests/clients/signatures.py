@@ -9,7 +9,8 @@ import dkim
 from mail import wait_for
 from programs import require
 
-RECIPIENTS = (f"to{number}@elsewhere.test" for number in itertools.count())
+# The length is fixed, so that the line breaks in a notice do not depend on the tests that ran before.
+RECIPIENTS = (f"to{number:04}@elsewhere.test" for number in itertools.count())
 
 # Prints the result for the first signature of each file. A resolver object stands in for the DNS.
 MAIL_DKIM = r"""

@@ -127,6 +127,12 @@ def test_csv_rows_are_judged_before_anything_is_created(server, tenant, tmp_path
     assert stored(server, zoe) == stored(server, {**yan, "password": "a rather long phrase"}) == []
 
 
+def test_an_import_says_where_an_invitation_went(server, tenant):
+    rows = f"address,send_to\ninvited,{tenant.bob['address']}\n"
+    done = server.command("account", "import", tenant.name, "-", "--invite", "--welcome", input=rows)
+    assert f"sent to {tenant.bob['address']}" in done.stdout, done.stdout
+
+
 def test_an_address_test_ends_at_other_customers(server, tenant):
     other, team = Tenant(server), f"team@{tenant.name}"
     console(server, "PUT", f"/accounts/{other.ann['username']}/forward", {"to": ["private@elsewhere.test"]})

@@ -17,6 +17,7 @@ import store_files
 from conftest import needs
 from internet import txt
 from mail import wait_for
+from nodes import Node
 from pebble import LABELS, Pebble, certificates, point
 
 pytestmark = needs("pebble")
@@ -103,6 +104,15 @@ def test_every_listener_serves_the_certificate_and_a_restart_keeps_it(node, pebb
     assert second.serial_number != first.serial_number and second.public_key() == first.public_key()
     assert node.whole_log().count("ACME account registered") == 1
     assert "PRIVATE KEY" not in node.whole_log() + node.command("audit", "--json").stdout
+
+
+def test_a_domain_has_no_names_to_certify_without_port_443(tmp_path):
+    acme = '[acme]\nenabled = true\ndirectory = "https://127.0.0.1:1/"\nnames = ["mail.provider.test"]\n'
+    node = Node(tmp_path, config=acme + "[public]\nhttps_port = 8443\n", accounts=1).start()
+    try:
+        assert "mta-sts." not in node.command("certificate", "list").stdout
+    finally:
+        node.stop()
 
 
 def test_the_names_of_a_domain_are_ordered_once_they_point_here(internet, node, pebble):

@@ -621,3 +621,31 @@ def test_the_commands_of_the_guide(start, tmp_path):
         assert name == "estafette" and done.returncode == 0, (line, done.stdout, done.stderr)
         print(line, done.stdout, sep="\n")
     assert contents(node, ann) == before and len(outcome(node.command("backup", "list", "--json"))) == 1
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a file")
+def test_commands_of_root_leave_the_data_directory_to_its_owner(start, repository, tmp_path):
+    node, owner = start(), (4321, 4322)
+    repository(node, "create")
+    node.stop()
+    owner_of = lambda path: (path.lstat().st_uid, path.lstat().st_gid)
+    strays = lambda data: [path for path in data.rglob("*") if owner_of(path) != owner and not path.name.endswith("link")]
+    (empty := tmp_path / "empty").mkdir()
+    for path in [empty, node.data, *node.data.rglob("*")]:
+        os.lchown(path, *owner)
+    (outside := tmp_path / "outside").write_text("of root")
+    (node.data / "symbolic-link").symlink_to(tmp_path)
+    os.link(outside, node.data / "hard-link")
+    node.command("check")
+    assert strays(node.data) == []
+    node.command("backup", "key", str(node.data / "backup.key"))
+    assert strays(node.data) == []
+    repository.offline("restore", "--all", data=empty)
+    assert strays(empty) == []
+    assert owner_of(outside)[0] == owner_of(repository.key)[0] == 0
+
+
+def test_a_missing_folder_of_a_repository_is_named(start, tmp_path):
+    repository = Repository(tmp_path, tmp_path / "unmounted" / "repository")
+    error = repository(start(), "create", code="backup-failed")["error"]
+    assert str(repository.path) in error and "locks/" not in error, error

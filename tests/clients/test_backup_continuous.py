@@ -47,6 +47,27 @@ def test_a_disaster_loses_nothing_from_before_the_last_pass(start, repository):
     assert folders(start(repository.rebuild("restored")), ann) == wanted
 
 
+def test_a_purged_account_returns_from_the_newest_backup_that_has_it(start, repository):
+    node = start(config=frequent(repository))
+    tenant = Tenant(node)
+    requested = repository(node, "create")["backup"]
+    accounts = [tenant.ann, tenant.create("newer")]
+    for account in accounts:
+        deliver(node, account, message("only in a continuous backup"))
+    next_pass(node)
+    assert requested in repository(node, "browse", accounts[1]["address"], code="not-in-backup")["error"]
+    # The continuous backups from before a restart stay.
+    node.stop()
+    start(node)
+    for account in accounts:
+        node.command("account", "delete", account["address"], "--confirm", account["username"], "--purge")
+    next_pass(node)
+    for account in accounts:
+        assert repository(node, "browse", account["address"])["backup"].endswith("-continuous")
+        restored = repository(node, "restore", "--account", account["address"])
+        assert restored["backup"].endswith("-continuous") and len(folders(node, account)["INBOX"][1]) == 1
+
+
 def test_a_pass_reads_only_what_has_changed(start, repository):
     node = start(config=frequent(repository))
     tenant, dice = Tenant(node), random.Random(1)

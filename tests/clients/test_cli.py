@@ -207,7 +207,8 @@ def test_deleting_an_account_removes_its_mail(server, run, refused, domain):
     assert "3 messages" in server.command("mailbox", "list", username).stdout
     words = refused("account", "delete", username)
     assert "--confirm" in words and run("account", "show", username)["messages"] == 3
-    done = server.command("account", "delete", username, "--confirm", username)
+    assert "nothing was deleted" in refused("account", "delete", username, "--confirm", f"other@{name}")
+    done = server.command("account", "delete", username, "--confirm", f"gone@{name}")
     assert "3 messages" in done.stdout
     assert "no such account" in refused("mailbox", "list", username)
     with mail.lmtp(server) as client:

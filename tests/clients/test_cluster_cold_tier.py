@@ -196,13 +196,29 @@ def test_a_lost_node_is_rebuilt_without_reading_the_bucket(own_cluster, bucket):
         assert read(new, account) == messages
 
 
+def recover(node):
+    cli(node, "cluster", "recover", "--config", node.config_file, "--yes", "--no-backup")
+
+
+def start_together(nodes):
+    for node in nodes:
+        node.launch()
+    for node in nodes:
+        node.wait_ready()
+    wait_idle(nodes[0])
+
+
 def test_a_recovered_node_takes_the_bucket_from_its_former_cluster(own_cluster, bucket):
     cluster, (account, messages) = own_cluster, filled(own_cluster)
-    survivor, *former = cluster.nodes
+    # The recovery makes it node 1, whose last heartbeat is later than its own.
+    *former, survivor = cluster.nodes
     before, location = folders(survivor, account), move_out(cluster)["location"]
     equal(cluster)
-    cluster.kill()
-    cli(survivor, "cluster", "recover", "--config", survivor.config_file, "--yes", "--no-backup")
+    survivor.kill()
+    time.sleep(GRACE_SECONDS / 2)
+    for node in former:
+        node.kill()
+    recover(survivor)
     assert folders(survivor.start(), account) == before
     messages += store(survivor, account, letters())
     assert move_out(survivor)["location"] == location
@@ -210,11 +226,7 @@ def test_a_recovered_node_takes_the_bucket_from_its_former_cluster(own_cluster, 
 
     # The others still have a quorum. To them, the new pack is unreferenced, and the old one becomes so.
     with bucket.counting() as requests:
-        for node in former:
-            node.launch()
-        for node in former:
-            node.wait_ready()
-        wait_idle(former[0])
+        start_together(former)
         expunge(former[0], account, "INBOX", "1:*")
         store(former[0], account, letters())
         for _ in range(2):
@@ -225,12 +237,40 @@ def test_a_recovered_node_takes_the_bucket_from_its_former_cluster(own_cluster, 
     assert read(survivor.start(), account) == messages
 
 
+def test_only_an_operator_takes_the_packs_from_a_cluster_that_has_run_since_a_recovery(own_cluster, bucket):
+    cluster, (account, messages) = own_cluster, filled(own_cluster)
+    *live, spare = cluster.nodes
+    move_out(cluster)
+    equal(cluster)
+    cluster.kill()
+    recover(spare)
+    start_together(live)
+    # To the recovered node, this account is unknown.
+    newer = Tenant(live[0]).ann
+    newer_messages = store(live[0], newer, letters())
+    move_out(cluster)
+    packs = bucket.packs()
+    assert "former member has used" in str(tier(spare.start(), "run", succeeds=False)["problems"])
+    tier(spare, "resume", succeeds=False)
+    assert read(spare, account) == messages
+    tier(live[0], "run", "--verify")
+    assert read(live[0], newer) == newer_messages
+
+    for node in live:
+        node.kill()
+    time.sleep(GRACE_SECONDS)
+    tier(spare, "run", succeeds=False)
+    assert bucket.packs() == packs
+    assert tier(spare, "take-over")["messages"] == len(messages)
+
+
 def make_copies(cluster, bucket, status, nodes):
     """Restarts nodes as if their originals had run since."""
     for node in nodes:
         node.stop()
     for node in nodes:
-        bucket.put(f"{status['location'].split('/', 3)[3]}/owner/node-{node.number}", b"%d" % (time.time() * 1000 + 3_600_000))
+        own = (node.data / "store/cold-heartbeat").read_text().split()[1]
+        bucket.put(f"{status['location'].split('/', 3)[3]}/owner/node-{own}", b"%d" % (time.time() * 1000 + 3_600_000))
         node.launch()
     for node in nodes:
         node.wait_ready()

@@ -143,7 +143,11 @@ def test_init_can_be_repeated_until_another_node_joins(cluster, stranger):
     """Initialization can be repeated to get a token if the first run was interrupted."""
     stranger.number = None
     stranger.start()
-    first, second = [stranger.command("cluster", "init").stdout.strip() for _ in range(2)]
+    early = stranger.command("cluster", "token", check=False).stderr
+    assert "standalone" in early and "rejected" not in early, early
+    runs = [stranger.command("cluster", "init") for _ in range(2)]
+    assert "connect to this node at 127.0.0." in runs[0].stderr and "loopback" in runs[0].stderr
+    first, second = [run.stdout.strip() for run in runs]
     assert first.startswith(PREFIX) and second.startswith(PREFIX) and first != second
     done = cluster.command("cluster", "init", check=False)
     assert done.returncode == 1 and "already a member of a cluster" in done.stderr, done.stderr

@@ -725,6 +725,56 @@ def test_a_copy_of_the_data_directory_changes_no_packs(start, bucket, tmp_path, 
         assert read(node, tenant.ann) == tenant.old + tenant.newer and read(node, other.ann) == other.old
 
 
+def test_a_copy_deletes_nothing_before_the_first_heartbeat_of_its_original(start, bucket, tmp_path):
+    node = start()
+    move_out(node)
+    node.stop()
+    # With the default grace period, that heartbeat comes after a minute.
+    node.config_file.write_text(node.config_file.read_text().replace(STORAGE, ""))
+    copy = copy_of(node, tmp_path / "copy")
+    filled(node.start())
+    tier(node, "run")
+    packs = bucket.packs()
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.stop)
+        wait_idle(copy.start())
+        time.sleep(GRACE_SECONDS)
+    assert packs and bucket.packs() == packs
+
+
+def test_an_original_takes_its_packs_back_from_a_recovered_copy(start, tmp_path):
+    node = start(number=1)
+    node.command("cluster", "init")
+    tenant = filled(node)
+    move_out(node)
+    node.stop()
+    copy = copy_of(node, tmp_path / "copy")
+    cli(copy, "cluster", "recover", "--config", copy.config_file, "--yes", "--no-backup")
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.stop)
+        move_out(copy.start())
+        copy.stop()
+        assert "has taken over" in str(tier(node.start(), "run", succeeds=False)["problems"])
+        tier(node, "resume", succeeds=False)
+        time.sleep(GRACE_SECONDS)
+        assert tier(node, "take-over")["messages"] == len(tenant.old)
+        node.stop()
+        tier(copy.start(), "run", succeeds=False)
+
+
+def test_a_copy_without_a_heartbeat_fences_the_original_that_it_replaces(start, tmp_path):
+    node = start()
+    move_out(node)
+    node.stop()
+    copy = copy_of(node, tmp_path / "copy")
+    (copy.data / "store/cold-heartbeat").unlink()
+    time.sleep(GRACE_SECONDS)
+    with contextlib.ExitStack() as stack:
+        stack.callback(copy.stop)
+        tier(copy.start(), "take-over")
+    assert "another copy" in str(tier(node.start(), "run", succeeds=False)["problems"])
+
+
 def test_a_copy_replaces_only_a_stopped_original(start, bucket, tmp_path):
     node = start()
     tenant = filled(node)

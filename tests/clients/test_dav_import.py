@@ -10,8 +10,6 @@ import tarfile
 import time
 import types
 
-import pytest
-
 import mail
 from clustered import group_of, leader
 from conftest import needs

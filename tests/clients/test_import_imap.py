@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import time
 
 import pytest
@@ -19,7 +20,8 @@ from test_import_dovecot import cli, config, create_domains
 
 pytestmark = needs(*PROGRAMS)
 PASSWORD = "an old password 1"
-NAMES = "whole swap body size hosts ids rules keywords welcome-imap welcome-dovecot used crlf unopened many changed late compared".split()
+NAMES = "whole swap body size hosts ids rules keywords welcome-imap welcome-dovecot used crlf unopened many changed late compared acl".split()
+NAMES += ["twin-host", "twin-name", "twin-drained"]
 
 
 class Namespaces(OldServer):
@@ -225,6 +227,38 @@ def test_the_host_name_may_change_between_passes(dovecot, new):
         ok(client.rename("Old", "New")), ok(client.delete("Gone"))
     account.copy(host=["--host", "localhost", *dovecot.host()[2:]])
     assert state(new, account.target) == state(dovecot, account.source)
+
+
+@pytest.mark.parametrize("case", ["host", "name", "drained"])
+def test_another_server_with_the_same_login_and_uidvalidity_expunges_nothing(dovecot, new, case):
+    """The second server has another host name, has taken the name of the first, or has none of its UIDs."""
+    account = Account(dovecot, new, f"twin-{case}")
+
+    def fill(uid, subject):
+        shutil.rmtree(dovecot.maildir(account.name), ignore_errors=True)
+        account.drop("cur/1.a:2,", text(subject))
+        uids = dovecot.maildir(account.name) / "dovecot-uidlist"
+        uids.write_text(f"3 V7 N{uid + 1}\n{uid} :1.a\n")
+        os.chown(uids, USER.pw_uid, USER.pw_gid)
+
+    fill(1, "first")
+    account.copy()
+    fill(5 if case == "drained" else 1, "of the second server")
+    host = None if case == "name" else ["--host", "localhost", *dovecot.host()[2:]]
+    assert "may be another one" in account.copy(host=host, status=1)["error"]
+    assert account.bodies() == {"INBOX": {1: text("first")}}
+    with account.here() as client:
+        ok(client.create("First")), ok(client.select("INBOX")), ok(client.uid("MOVE", "1", "First"))
+    account.copy(host=host)
+    assert {name: list(found.values()) for name, found in account.bodies().items()} == {
+        "First": [text("first")], "INBOX": [text("of the second server")]}
+
+
+def test_folders_that_are_shared_there_are_named(cyrus, new):
+    account = Account(cyrus, new, "acl")
+    with account.there() as client:
+        ok(client.create("Team")), ok(client.create("Own")), ok(client.setacl("Team", "whole", "lr"))
+    assert [note.split(": ")[-1] for note in account.copy()["notes"] if "are shared" in note] == ["Team"]
 
 
 def test_a_file_with_crlf_in_courier_shows_its_text(courier, new):

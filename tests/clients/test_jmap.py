@@ -401,6 +401,22 @@ def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     assert ann.destroy("EmailSubmission", sent) is None
 
 
+def test_delayed_messages_are_bounded_by_the_quota(server, tenant):
+    account = tenant.create("small", quota=1 << 20)
+    user, own = Jmap(server, account), account["address"]
+
+    def schedule():
+        draft = user.draft(own, own, "Later", bodyValues={"1": {"value": "Hello, again\n" * 40_000}})
+        made = user.submit(draft, envelope=held(own, own, 3600))
+        assert user.destroy("Email", draft) is None
+        return made
+
+    first = schedule()
+    assert schedule().get("type") == "overQuota"
+    assert user.update("EmailSubmission", first["id"], {"undoStatus": "canceled"}) is None
+    assert schedule()["undoStatus"] == "pending"
+
+
 def test_an_alias_of_one_account_is_an_identity(server, tenant, ann):
     own, bob, before = tenant.ann["address"], tenant.bob["address"], ann("Identity/get")["state"]
     for name, destinations in {"sales": [own], "shared": [own, bob], "help": [tenant.ann["username"]], "his": [bob]}.items():

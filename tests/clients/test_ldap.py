@@ -232,6 +232,36 @@ def test_adoption_spares_the_administrator_and_the_providers_staff(server, slapd
         assert error(local(server, method, f"/api/v1{path}", body)) == (409, "ldap-needs-local-account")
 
 
+@pytest.mark.parametrize("part, restriction", [
+    ("", {"suspended": True}), ("/permissions", {"submission": False}), ("/sending", {"limits": {"messages_per_day": 5}})])
+def test_a_sync_moves_no_account_away_from_an_operators_restriction(server, slapd, part, restriction):
+    own = Company(server, slapd)
+    other = f"second-{own.name}"
+    console(server, "POST", "/domains", {"name": other, "customer": own.name})
+    slapd.add(own.person("cat", mail=f"cat@{other}"), own.person("dan", mail=f"dan@{other}", mailLocalAddress=own.at("dan")))
+    own.sync()
+    console(server, "PATCH", f"/domains/{other}{part}", restriction)
+    for name in ("cat", "dan"):
+        slapd.replace(own.dn(name), mail=own.at(name), mailLocalAddress=[])
+    assert own.sync()["listed"] == {("refused", "cat"), ("refused", "dan")}
+
+
+def test_a_sync_takes_no_subaddress_of_a_closed_account(server, slapd):
+    own, stranger = Company(server, slapd, "eve"), Tenant(server)
+    other = f"second-{own.name}"
+    console(server, "POST", "/domains", {"name": other, "customer": own.name})
+    console(server, "PATCH", f"/accounts/{own.at('bob')}", {"role": "operator"})
+    console(server, "PUT", f"/domains/{stranger.name}/administrators/{own.at('ann')}")
+    slapd.add(own.person("fay", mail=f"fay@{other}"))
+    own.sync()
+    slapd.add(own.person("cat", mailLocalAddress=[own.at("bob+further"), own.at("ann+further"), own.at("admin+open")]),
+              own.person("dan", mail=own.at("bob+new")), group(own.base, "team", [own.dn("eve")], mail=own.at("bob+group")))
+    slapd.replace(own.dn("eve"), mail=own.at("bob+renamed"))
+    slapd.replace(own.dn("fay"), mail=own.at("bob+moved"))
+    taken = "ann+further", "bob+further", "bob+new", "bob+group", "bob+renamed", "bob+moved"
+    assert own.sync()["listed"] == {("create", "cat"), *(("address-taken", name) for name in taken)}
+
+
 def test_an_ldap_account_has_no_local_password_until_it_is_released(server, slapd):
     own = Company(server, slapd, "cat", "dan", "eve")
     own.sync()

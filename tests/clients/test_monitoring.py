@@ -11,6 +11,7 @@ import json
 import pathlib
 import re
 import smtplib
+import socket
 import ssl
 import subprocess
 import threading
@@ -23,9 +24,14 @@ import pytest
 import mail
 import no_names
 from api import local, metrics
+from backups import Repository, append, message
+from cold import Bucket, tier, wait_active
 from conftest import needs
+from dav import Dav, card
+from jmap import Jmap
 from mail import wait_for
 from nodes import Cluster, Node, free_port
+from s3 import MemoryS3
 
 ROOT = pathlib.Path(__file__).parents[2]
 MONITORING = ROOT / "deploy/monitoring"
@@ -52,7 +58,7 @@ SUBMITTED = b"Subject: Load\r\n\r\nOne line of text.\r\n"
 
 
 def run(*command, input=None):
-    done = subprocess.run(command, input=input, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(command, input=input, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -135,6 +141,10 @@ class Prometheus:
         values = [series["value"][1] for series in self.get("query", query=query)["result"]]
         return [float(value) for value in values if value != "NaN"]
 
+    def labels(self, query):
+        """Returns the names of the labels that the series of a query have."""
+        return {name for series in self.get("query", query=query)["result"] for name in series["metric"]}
+
     def targets_up(self):
         with contextlib.suppress(OSError):
             return sum(self.values("up"))
@@ -157,7 +167,12 @@ def one_round_of_load(node, account):
         client.sendmail(account["address"], ["b@remote.test"], SUBMITTED)
     with mail.imap(node, account) as client:
         assert client.select("INBOX")[0] == "OK"
+        assert client.search(None, "TEXT", "line")[0] == "OK"
     mail.pop3(node, account).quit()
+    Jmap(node, account).mailbox("inbox")
+    dav = Dav(node, account)
+    dav.put(f"{dav.book}load.vcf", card("load"))
+    assert dav("GET", f"{dav.book}absent.vcf").status == 404
     fail_login(node, account["username"])
     reject_recipient(node, f"nobody@{account['address'].split('@')[1]}")
 
@@ -182,10 +197,61 @@ def under_load(cluster):
 
 
 def dashboard_queries():
+    """Yields the title of the panel, the expression and the labels of the legend for each query."""
     for path in DASHBOARDS:
         for panel in json.loads(path.read_text())["panels"]:
             for target in panel["targets"]:
-                yield re.sub(r"\$\w+", lambda variable: VARIABLES[variable[0]], target["expr"])
+                query = re.sub(r"\$\w+", lambda variable: VARIABLES[variable[0]], target["expr"])
+                yield panel["title"], query, set(re.findall(r"{{(\w+)}}", target["legendFormat"]))
+
+
+def wait_for_data(prometheus, queries):
+    """Waits until each query has had a value, with the labels that it is mapped to."""
+    deadline = time.monotonic() + WAIT_SECONDS
+    while queries and time.monotonic() < deadline:
+        time.sleep(2)
+        queries = {query: labels for query, labels in queries.items()
+                   if not (prometheus.values(query) and labels <= prometheus.labels(query))}
+    assert list(queries) == []
+
+
+def wait_for_activity(prometheus, *titles):
+    """Waits until all queries of these panels have been above zero."""
+    panels = [panel for panel in dashboard_queries() if panel[0] in titles]
+    assert {title for title, _, _ in panels} == set(titles)
+    wait_for_data(prometheus, {f"({query}) > 0": labels for _, query, labels in panels})
+
+
+def check_imports(prometheus, cluster, folder):
+    """An old server that never answers stalls its import. The import of a file adds messages."""
+    address, mbox = cluster.accounts[1]["address"], folder / "old.mbox"
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        cluster.command("import", "imap", "--host", "127.0.0.1", "--port", str(silent.getsockname()[1]), "--security", "none",
+                        "--account", address, "--password-stdin", input="an old password")
+        wait_for_activity(prometheus, "Running imports", "Pool use")
+        wait_for(lambda: prometheus.firing("EstafetteImportStalled"), "the alert for the import", WAIT_SECONDS)
+        cluster.command("import", "imap", "cancel", address)
+    mbox.write_bytes(b"From a@sender.test Sat Jul 17 02:44:25 2021\n" + MESSAGE)
+    cluster.command("import", "mbox", str(mbox), "--account", address)
+    wait_for_activity(prometheus, "Imported messages")
+
+
+def check_backups_and_cold_tier(prometheus, cluster):
+    append(cluster, cluster.accounts[1], "Old", message("old"))
+    cluster.command("backup", "create")
+    cluster.command("backup", "verify")
+    wait_for_activity(prometheus, "Newest verified backup", "Continuous backup lag", "Backup size", "Backup throughput",
+                      "Continuous backup passes", "Backup jobs")
+    wait_active(cluster)
+    tier(cluster, "run")
+    wait_for_activity(prometheus, "Cold tier reachable", "Cold messages", "Cold tier size", "Bucket requests", "Bucket traffic")
+
+
+def check_pool_names(prometheus):
+    """The pools that the rules and the panels name do exist."""
+    text = ALERT_RULES + "".join(query for _, query, _ in dashboard_queries())
+    pools = {pool for names in re.findall(r'pool=~?"(.*?)"', text) for pool in names.split("|")}
+    assert pools and pools <= set(prometheus.get("label/pool/values"))
 
 
 def check_against_reference(text):
@@ -226,19 +292,22 @@ def check_values(prometheus, cluster):
 @needs("prometheus", "promtool", "openssl")
 def test_dashboards_show_data_and_alerts_fire(tmp_path):
     with contextlib.ExitStack() as stack:
-        cluster = Cluster(tmp_path, nodes=3, accounts=4, config=CONFIG)
+        bucket = stack.enter_context(Bucket(stack.enter_context(MemoryS3(tmp_path))))
+        config = CONFIG + Repository(tmp_path).settings(interval="5s") + bucket.settings()
+        cluster = Cluster(tmp_path, nodes=3, accounts=4, config=config)
         stack.callback(lambda: [node.kill() for node in cluster.nodes if node.runs])
         cluster.start()
         assert local(cluster, "PATCH", "/api/v1/filter", {"deny": ["*@denied.test"]})[0] == 200
         prometheus = stack.enter_context(contextlib.closing(Prometheus(tmp_path, cluster.nodes)))
         wait_for(lambda: prometheus.targets_up() == 3, "the first scrapes", WAIT_SECONDS)
 
+        check_imports(prometheus, cluster, tmp_path)
+        check_backups_and_cold_tier(prometheus, cluster)
         with under_load(cluster):
-            empty, deadline = list(dashboard_queries()), time.monotonic() + WAIT_SECONDS
-            while empty and time.monotonic() < deadline:
-                time.sleep(2)
-                empty = [query for query in empty if not prometheus.values(query)]
-        assert empty == []
+            # Some panels leave out the series that are zero, as the failures of a healthy cluster are.
+            wait_for_data(prometheus, {query.removesuffix(" > 0"): labels for _, query, labels in dashboard_queries()})
+            wait_for_activity(prometheus, "JMAP calls", "JMAP methods", "JMAP rows read", "DAV requests", "Job runs")
+        check_pool_names(prometheus)
         for node in cluster.nodes:
             run("promtool", "check", "metrics", input=(text := scrape(node)))
             check_against_reference(text)

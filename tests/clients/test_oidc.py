@@ -180,6 +180,20 @@ def test_a_provider_vouches_only_for_its_customer_and_sees_no_other_token(server
     assert call(server, company.admin, "PUT", f"{home(boss)}/oidc", {"subject": "x"})[0] == 403
 
 
+def test_a_customer_that_copies_an_issuer_captures_no_token(server, providers, company):
+    issuer, other = company.issuer, Company(server, providers)
+    assert logs_in(server, "", issuer.sign("bob", email=company.bob["address"], email_verified=True))
+    other.configure(**issuer.settings, trusted_claim="nickname")
+    for account, subject in (other.ann, "new"), (other.bob, "bob"):
+        change(server, "PUT", f"{home(account)}/oidc", {"subject": subject})
+    assert not logs_in(server, "", issuer.sign("new"))
+    assert not logs_in(server, "", issuer.sign("new", nickname=other.ann["username"]))
+    assert logs_in(server, company.ann["address"], issuer.sign("ann"))
+    # The binding that a sign-in has made outranks that of an administrator.
+    change(server, "PATCH", home(other.bob), {"disabled": True})
+    assert logs_in(server, "", issuer.sign("bob"))
+
+
 def test_a_refusal_does_not_tell_whether_the_account_exists(server, company):
     names = (company.ann["address"], company.bob["address"], f"nobody@{company.name}")
     for token in ("", "short", "x" * 43, company.issuer.sign("stranger")):

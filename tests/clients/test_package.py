@@ -1,4 +1,5 @@
-"""Builds the Debian package, and installs, runs and purges it on a disposable copy of this machine.
+"""Builds the files of a release, and installs, runs and purges its Debian package on a disposable
+copy of this machine.
 
 systemd does not run there. The test starts the commands of the unit as its user and with its
 capabilities, but without the rest of its sandbox.
@@ -10,6 +11,7 @@ import json
 import os
 import pathlib
 import shlex
+import shutil
 import smtplib
 import socket
 import ssl
@@ -31,12 +33,18 @@ ADDRESS = "jane@example.org"
 
 
 @pytest.fixture(scope="module")
-def package(tmp_path_factory):
+def release(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("release")
     # The script installs its own tools.
     environment = os.environ | {"PATH": FULL_PATH, "ESTAFETTE_PROGRAM": PROGRAM, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
-    done = subprocess.run([ROOT / "deploy/deb", tmp_path_factory.mktemp("package")], env=environment,
-                          stdout=subprocess.PIPE, text=True, check=True)
-    return done.stdout.strip()
+    subprocess.run([ROOT / "deploy/release", folder], env=environment, check=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def package(release):
+    [path] = release.glob("*.deb")
+    return str(path)
 
 
 @pytest.fixture
@@ -102,6 +110,23 @@ def size_limit(machine):
     with machine.network(), smtplib.SMTP("127.0.0.1", 25, "client.example.net", timeout=30) as client:
         client.ehlo()
         return int(client.esmtp_features["size"])
+
+
+def test_the_checksums_cover_all_files_of_the_release(release):
+    checked = subprocess.run(["sha256sum", "--check", "SHA256SUMS"], cwd=release, capture_output=True, text=True, check=True)
+    assert sorted(checked.stdout.splitlines()) == sorted(f"{path.name}: OK" for path in release.iterdir() if path.name != "SHA256SUMS")
+    [program] = release.glob("estafette-*-linux-*")
+    assert subprocess.run([program, "--version"], capture_output=True, text=True).stdout.split()[1] in program.name
+    assert program.stat().st_size < os.stat(shutil.which(PROGRAM)).st_size
+
+
+def test_the_bill_of_materials_has_what_is_linked_and_nothing_of_the_tests(release):
+    [path] = release.glob("*.cdx.json")
+    urls = [component["purl"] for component in json.loads(path.read_text())["components"]]
+    assert len(urls) == len(set(urls))
+    names = {url.rpartition("@")[0] for url in urls}
+    assert {"pkg:cargo/rustls", "pkg:npm/react", "pkg:npm/%40fluent/bundle", "pkg:github/facebook/rocksdb"} <= names
+    assert not {"pkg:cargo/proptest", "pkg:cargo/windows-sys", "pkg:cargo/estafette-main", "pkg:npm/vitest"} & names
 
 
 @needs("lintian")

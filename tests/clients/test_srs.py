@@ -10,6 +10,7 @@ import urllib.parse
 
 import pytest
 
+import api
 import mail
 from conftest import needs
 from nodes import Server, free_port
@@ -120,12 +121,48 @@ def test_which_senders_are_rewritten(node, relay):
     assert srs(node, "change", "--domain", tenant.name)["domain"] == tenant.name
     address = rewritten(node, relay, "ann@example.net")
     assert address.endswith(f"=example.net=ann@{tenant.name}")
+    status, body = api.local(node, "DELETE", f"/api/v1/domains/{tenant.name}?confirm={tenant.name}")[:2]
+    assert status == 409 and "srs-domain-in-use" in str(body)
     assert srs(node, "change", "--disable", "--domain", "")["enabled"] is False
     assert rewritten(node, relay, "ann@example.net") == "ann@example.net" and refusal(node, address).startswith("250")
     srs(node, "change", "--enable")
     for method, path, body in [("GET", "", None), ("PATCH", "", {"enabled": False}), ("POST", "/secrets", {}),
                                ("DELETE", "/secrets/old", None)]:
         assert call(node, tenant.admin, method, f"/srs{path}", body)[0] == 403
+
+
+def test_no_envelope_aligns_with_a_forged_author_of_another_customer(new_server, relay):
+    node = new_server(accounts=1, config=settings(relay.port, "[dkim]\nsign = false"))
+    provider, tenant, target = Tenant(node), Tenant(node), next(RECIPIENTS)
+    shared, sibling = f"srs.{provider.name}", f"shop.{provider.name}"
+    console(node, "POST", "/domains", {"name": shared, "subdomain_of": provider.name})
+    console(node, "POST", "/domains", {"name": sibling, "plan": "large"})
+    for domain in tenant.name, sibling:
+        console(node, "POST", "/aliases", {"address": f"out@{domain}", "destinations": [target]})
+
+    def send(author, domain, sender):
+        with mail.smtp(node) as client:
+            client.sendmail(sender, [f"out@{domain}"], f"From: {author}\r\nSubject: hello\r\n\r\ntext\r\n")
+
+    def envelope_domain(author, domain=tenant.name, sender="joe@example.net"):
+        send(author, domain, sender)
+        return arrival(relay, target)[0].rpartition("@")[2]
+
+    srs(node, "change", "--domain", shared)
+    assert envelope_domain("joe@example.net") == shared
+    assert envelope_domain(provider.ann["address"]) == tenant.name
+    assert envelope_domain(provider.ann["address"], sibling) == ""
+    assert envelope_domain(f"ann@{sibling}", sibling) == shared
+    srs(node, "change", "--disable")
+    assert envelope_domain("joe@example.net") == "example.net"
+    assert envelope_domain(provider.ann["address"], sender=provider.ann["address"]) == ""
+    # SPF checks the host name in place of a null sender, so this copy returns to its owner.
+    with mail.smtp(node) as client:
+        author = f"billing@{client.ehlo()[1].split()[0].decode()}"
+    send(author, tenant.name, "")
+    with mail.imap(node, tenant.admin) as client:
+        mail.wait_for(lambda: any(b"unverified" in mail.decoded(one) for one in mail.bodies(client)), "the notice")
+    assert not any(target in to for _, to, _ in relay.messages)
 
 
 def test_only_bounces_to_valid_addresses_are_accepted(node, relay):

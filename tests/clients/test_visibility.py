@@ -72,7 +72,8 @@ def test_plans_count_only_visible_domains(server):
     ours, _ = Tenant(server), Tenant(server)
     assert console(server, "GET", "/plans/large")["domains"] >= 2
     assert get(server, ours.admin, "/plans/large")["domains"] == 1
-    assert sum(plan["domains"] for plan in get(server, ours.admin, "/plans")["items"]) == 1
+    assert [(plan["name"], plan["domains"]) for plan in get(server, ours.admin, "/plans")["items"]] == [("large", 1)]
+    assert call(server, ours.admin, "GET", "/plans/simple")[0] == 404
 
 
 def test_lists_are_the_same_whether_or_not_a_hidden_entry_matches(server):

@@ -67,6 +67,7 @@ TESTS = {
     "test_cluster_quorum.py": "full cluster",
     "test_cluster_quorum.py::test_the_retry_of_a_delivery_with_an_unknown_outcome_is_ignored": "long cluster",
     "test_cluster_sharing.py": "full cluster",
+    "test_cluster_soak.py": "long cluster serial",
     "test_cluster_spread.py": "full cluster",
     "test_cluster_upgrade.py": "full cluster",
     "test_cluster_upgrade.py::test_the_frozen_build_is_upgraded_and_cannot_return_afterwards": "long cluster",

@@ -75,7 +75,7 @@ const EDGES: &[(&str, &str)] = &[
         "api-types directory egress mailbox mailstore message mime node raft s3 search-index storage types",
     ),
     ("domain-setup", "api-types directory egress model types"),
-    ("import-export", "directory egress imap mailbox mailfile mailstore model node raft storage types"),
+    ("import-export", "directory egress imap mailbox mailfile mailstore model node storage types"),
     ("webhooks", "directory egress node storage"),
     // engine/mail
     ("spam-checks", "message mime model record"),
@@ -96,7 +96,7 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "dmarc-tlsrpt",
-        "api-types delivery directory egress mailstore message mime node outbound queue raft record \
+        "api-types delivery egress mailstore message mime node outbound queue raft record \
         spam-checks spam-filter storage types",
     ),
     (

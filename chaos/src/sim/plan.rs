@@ -47,6 +47,7 @@ pub(super) struct Plan {
     pub(super) think_ms_max: u64,
     pub(super) sync_us_max: u64,
     compact_entries: u64,
+    compact_bytes: u64,
     pub(super) keep_entries: u64,
     entries_in_flight: usize,
     max_entry_commands: usize,
@@ -90,6 +91,7 @@ impl Plan {
             commit_wait_ms: pick(&[0, 2, 2, 50]),
             // The second size holds only a few rows, which exercises eviction.
             recent_bytes: usize::try_from(pick(&[0, 2_000, 1 << 20])).unwrap_or(0),
+            compact_bytes: pick(&[4_000, 256 << 20, 256 << 20]),
             disks: Arc::new(Mutex::new(disks)),
         }
     }
@@ -102,6 +104,7 @@ impl Plan {
     pub(super) fn raft_settings(&self, snapshots: &Path) -> estafette_raft::Settings {
         estafette_raft::Settings {
             compact_entries: self.compact_entries,
+            compact_bytes: self.compact_bytes,
             keep_entries: self.keep_entries,
             entries_in_flight: self.entries_in_flight,
             max_entry_commands: self.max_entry_commands,

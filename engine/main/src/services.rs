@@ -144,12 +144,12 @@ pub(crate) async fn open(
     auth.reach_identity_providers(net.clone());
     let public =
         estafette_domain_setup::autoconfig::Public::new(&config.public, &hostname, peers.directory().clone());
-    let names = public.configured_names();
+    let (names, https) = (public.configured_names(), public.ports().https);
     let importer = importer(config, data.join("import-keys"), &mail, &net, Arc::clone(&auth));
     let (usage, group) = ((shared_state.clone(), usage), shared_state.clone());
     Ok(Services {
-        certificates: CertificateService::new(&config.acme, names, Arc::clone(&peers), net.clone()),
-        notifier: estafette_delivery::notices::Notifier::new(&mail, public.hostname(), public.ports().https),
+        certificates: CertificateService::new(&config.acme, names, https, Arc::clone(&peers), net.clone()),
+        notifier: estafette_delivery::notices::Notifier::new(&mail, public.hostname(), https),
         importer,
         public,
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),

@@ -3,7 +3,8 @@
 //! Its list of UIDs has the first format of Dovecot's, so [`crate::dovecot`] reads that one. Memory is
 //! proportional to the number of messages.
 
-use crate::dovecot::{Files, base_name, open_regular, read_line};
+use crate::dovecot::{Files, ListedFile, base_name, open_regular, read_line};
+use crate::maildir::{Entry, file_name};
 use estafette_types::Keyword;
 use std::path::Path;
 use std::{fs, io};
@@ -58,6 +59,19 @@ fn read_keywords(file: &mut impl io::BufRead) -> io::Result<Vec<String>> {
         keywords.push(line.trim().to_owned());
     }
     Ok(keywords)
+}
+
+/// Whether Courier may have keywords for one of these messages. Its files are stale in a folder that
+/// Dovecot has taken over.
+pub(crate) fn has_keywords(folder: &Path, entries: &[Entry]) -> bool {
+    if !folder.join(KEYWORDS).exists() || folder.join("dovecot-uidlist").exists() {
+        return false;
+    }
+    let mut files = Files::new();
+    for entry in entries {
+        files.insert(base_name(&file_name(&entry.path)).into(), ListedFile::default());
+    }
+    add_keywords(folder, &mut files).is_err() || files.values().any(|file| !file.keywords.is_empty())
 }
 
 /// Gives the files of a folder their keywords. The updates `.N.NAME` override `:list` in the order of

@@ -38,6 +38,12 @@ impl Keywords {
     pub fn is_full(&self) -> bool {
         self.0.iter().any(|(letter, _)| *letter == 'z')
     }
+
+    /// Whether the name of a message file has a keyword letter that stands for no valid keyword.
+    pub fn lacks_letter_of(&self, file: &Path) -> bool {
+        let is_unknown = |letter: char| self.0.iter().all(|(known, _)| *known != letter);
+        letters(&file_name(file)).chars().filter(char::is_ascii_lowercase).any(is_unknown)
+    }
 }
 
 /// A file in `cur` or `new`.
@@ -135,13 +141,17 @@ pub(crate) fn attribute(name: &str, key: &str) -> Option<u64> {
     name.split_once(key)?.1.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// Returns the IMAP flags and keywords that a file name encodes after `:2,`. On file systems that
-/// forbid the colon, `;` or `!` takes its place.
-pub fn flags(name: &str, keywords: &Keywords) -> Vec<String> {
+/// Returns the letters after `:2,`. On file systems that forbid the colon, `;` or `!` takes its place.
+fn letters(name: &str) -> &str {
     let start = [":2,", ";2,", "!2,"].iter().find_map(|mark| name.rfind(mark).map(|at| at + mark.len()));
-    let letters = start.and_then(|start| name.get(start..)).unwrap_or_default();
+    let rest = start.and_then(|start| name.get(start..)).unwrap_or_default();
+    rest.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default()
+}
+
+/// Returns the IMAP flags and keywords that a file name encodes after `:2,`, `;2,` or `!2,`.
+pub fn flags(name: &str, keywords: &Keywords) -> Vec<String> {
     let mut flags: Vec<String> = Vec::new();
-    for letter in letters.chars().take_while(char::is_ascii_alphabetic) {
+    for letter in letters(name).chars() {
         let flag = match letter {
             'S' => "\\Seen",
             'R' => "\\Answered",

@@ -26,6 +26,8 @@ const SUBSCRIPTION_FILES: [&str; 4] =
     ["subscriptions", ".subscriptions", "courierimapsubscribed", ".mailboxlist"];
 /// The files that only the root of a Maildir has.
 const ROOT_FILES: [&str; 2] = ["maildirsize", "dovecot-uidvalidity"];
+/// The files of Dovecot's private index, which holds the `\Seen` flags of a folder.
+const PRIVATE_INDEX_FILES: [&str; 2] = ["dovecot.index.pvt", "dovecot.index.pvt.log"];
 /// The endings of the names of indexes, locks and settings that lie beside mbox files.
 const METADATA_ENDINGS: [&str; 12] = [
     ".msf",
@@ -89,8 +91,13 @@ pub enum Remark {
     #[error("imported as {0}")]
     Renamed(MailboxName),
     /// The folder uses all keyword letters.
-    #[error("keywords after the 26th are only in Dovecot's index, and are not imported")]
+    #[error(
+        "all 26 keyword letters are in use, and any further keywords are not imported; use `import imap`"
+    )]
     KeywordsInIndex,
+    /// The folder has a private index of Dovecot.
+    #[error("the \\Seen flags are in Dovecot's private index, and are not imported; use `import imap`")]
+    SeenInIndex,
     /// Thunderbird has an index of a folder, but no messages.
     #[error("an index without a mail file; the folder is empty or was not downloaded")]
     IndexOnly,
@@ -100,10 +107,15 @@ pub enum Remark {
 }
 
 impl Remark {
-    /// Whether mail may have been left out.
+    /// Whether mail or its flags may have been left out.
     pub fn is_loss(&self) -> bool {
-        use Remark::{Alias, Deleted, ImapCache, IndexOnly, KeywordsInIndex, Renamed};
-        !matches!(self, Alias | Deleted | Renamed(_) | KeywordsInIndex | IndexOnly | ImapCache)
+        use Remark::{Alias, Deleted, ImapCache, IndexOnly, Renamed};
+        !matches!(self, Alias | Deleted | Renamed(_) | IndexOnly | ImapCache)
+    }
+
+    /// Whether the loss concerns only flags and keywords, and no message or folder.
+    pub fn is_about_flags(&self) -> bool {
+        matches!(self, Remark::KeywordsInIndex | Remark::SeenInIndex)
     }
 }
 
@@ -222,6 +234,12 @@ impl<'a> Walk<'a> {
             let control = dovecot::control_directory(self.root, self.control, directory);
             if maildir::keywords(&control).is_ok_and(|keywords| keywords.is_full()) {
                 self.remark(directory, Remark::KeywordsInIndex);
+            }
+            if PRIVATE_INDEX_FILES
+                .iter()
+                .any(|name| directory.join(name).exists() || control.join(name).exists())
+            {
+                self.remark(directory, Remark::SeenInIndex);
             }
         }
         for (path, kind) in self.children(directory, depth) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use bytes::Bytes;
 
 use super::{commit, open};
-use crate::{Batch, BlobHash, CHUNK_BYTES, Error, Family, Problem, Read, Report, Store};
+use crate::{Batch, BlobHash, CHUNK_BYTES, Error, Family, Problem, Report, Store};
 
 fn pieces(number: u8) -> Vec<Bytes> {
     let len = if number.is_multiple_of(2) { 40 } else { 2 * CHUNK_BYTES + usize::from(number) };
@@ -194,7 +194,7 @@ fn rows_that_were_removed_as_a_range_are_read_too() {
 }
 
 #[test]
-fn unreferenced_blobs_are_found_and_can_be_released() {
+fn unreferenced_blobs_are_found() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let references = filled(&store);
@@ -206,9 +206,6 @@ fn unreferenced_blobs_are_found_and_can_be_released() {
         references.into_iter().filter(|r| r.as_ref().is_ok_and(|(_, h)| *h != hash(2))).collect();
     let report = verify(&store, references);
     assert_eq!(report.problems, [Problem::Unreferenced { hash: hash(2), bytes: 40 }]);
-    store.release_unreferenced(&[hash(2)]).unwrap();
-    assert_eq!(store.collect_garbage(10).unwrap().blobs, 1);
-    assert!(store.read(Family::BlobRef, &hash(2).0).unwrap().is_none());
 }
 
 #[test]

@@ -57,7 +57,7 @@ pub enum AccountCommand {
     Delete {
         #[command(flatten)]
         account: AccountArgument,
-        /// Repeat the username to skip the prompt
+        /// Repeat the username or an address to skip the prompt
         #[arg(long, value_name = "USERNAME")]
         confirm: Option<String>,
         /// Remove the mail at once, so that the deletion cannot be undone
@@ -407,7 +407,11 @@ fn delete(
         Some(successor) => format!(".\nMail reaches it through {list}.\nIts successor is {successor}"),
         None => format!(".\nMail reaches it through {list}.\nUse --successor to pass that mail on"),
     };
-    confirm::confirm(username, &format!("{what}{warning}"), confirmed)?;
+    let is_address =
+        |given: &str| details.account.addresses.iter().any(|one| one.address.eq_ignore_ascii_case(given));
+    if !confirmed.as_deref().is_some_and(is_address) {
+        confirm::confirm(username, &format!("{what}{warning}"), confirmed)?;
+    }
     let query = wire::AccountDeleteQuery { confirm: username.clone(), purge, successor };
     let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
     let deletion: wire::Deletion = client.delete(&path)?;

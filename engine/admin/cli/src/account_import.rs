@@ -40,7 +40,11 @@ const COLUMNS: [Column<wire::AccountImportRow>; 5] = [
     ("ADDRESS", |v| v.address.clone()),
     ("USERNAME", |v| optional(v.username.as_ref())),
     ("PASSWORD OR LINK", |v| {
-        optional(v.password.as_ref().or(v.onboarding.as_ref().and_then(|done| done.invitation_url.as_ref())))
+        let done = v.onboarding.as_ref();
+        let link = done.and_then(|done| done.invitation_url.clone());
+        let invited = done.filter(|done| done.expires_ms.is_some()).and_then(|done| done.sent_to.first());
+        let sent = invited.map(|to| format!("sent to {to}"));
+        optional(v.password.clone().or(link).or(sent))
     }),
     ("PROBLEM", |v| {
         let unsent = v.onboarding.as_ref().and_then(|done| done.error.as_ref());

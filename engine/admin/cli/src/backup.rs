@@ -125,8 +125,8 @@ enum ImageCommand {
 
 #[derive(Args, Debug)]
 struct Choice {
-    /// The backup or `latest` [default: the newest that is not continuous; `latest` for --all
-    /// and for accounts that await their data]
+    /// The backup or `latest` [default: the newest that is not continuous; `latest` for --all;
+    /// the newest that has it for what the server lacks or awaits]
     #[arg(long, value_name = "ID")]
     backup: Option<String>,
 }

@@ -7,6 +7,8 @@ use crate::{CliError, Context, shard_move, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
 use hyper::Method;
+use std::io::Write;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -141,6 +143,7 @@ impl ClusterCommand {
         match self {
             ClusterCommand::Init => {
                 let _: wire::NodeRef = client.call(Method::POST, "/cluster")?;
+                tell_address(context, client)?;
                 token(context, client, wire::NewJoinToken::default())
             }
             ClusterCommand::Token { valid, zone } => {
@@ -191,6 +194,27 @@ fn abandon_data(
         return Err(CliError::argument("ACCOUNT", "this account does not await its data"));
     }
     context.output.done(&done, &format!("empty and in service now: {}", joined(&done.accounts)))
+}
+
+/// Names the address of a new cluster's node on standard error, which keeps standard output for the token.
+fn tell_address(context: &Context, client: &mut Client) -> Result<(), CliError> {
+    if context.output.is_json() {
+        return Ok(());
+    }
+    let status: wire::ClusterStatus = client.get("/cluster")?;
+    if let Some(own) = status.nodes.iter().find(|node| node.id == status.node) {
+        let _ = writeln!(std::io::stderr(), "{}", address_notice(&own.address));
+    }
+    Ok(())
+}
+
+const LOOPBACK: &str = "\nwarning: other machines cannot reach a loopback address. Set cluster.listen and \
+                        cluster.advertise, restart the server, and run `estafette cluster init` again";
+
+fn address_notice(address: &str) -> String {
+    let is_loopback = address.starts_with("localhost:")
+        || address.parse::<SocketAddr>().is_ok_and(|socket| socket.ip().to_canonical().is_loopback());
+    format!("other nodes will connect to this node at {address}{}", if is_loopback { LOOPBACK } else { "" })
 }
 
 fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
@@ -250,6 +274,8 @@ fn poll_of_leaving_node<T>(
 const NODES_SAFE_MIN: usize = 3;
 const TOO_FEW: &str =
     ". Fewer than three nodes remain: until another joins, the loss of one node means loss of quorum";
+const BEFORE_REMOVAL: &str = ". If it took the backups, first copy the backup key, which may be in that \
+                              directory, and configure [backup] on another node. Then update DNS";
 
 fn leave(
     context: &Context,
@@ -277,8 +303,9 @@ fn leave(
             Some(response?)
         };
         let Some(status) = status.filter(|status| status.nodes.iter().any(|other| other.id == node)) else {
-            let sentence =
-                format!("node {node} has left; it can be stopped and its data directory removed{warning}");
+            let sentence = format!(
+                "node {node} has left; it can be stopped and its data directory removed{BEFORE_REMOVAL}{warning}"
+            );
             return context.output.done(&wire::NodeRef { node }, &sentence);
         };
         let is_hosted = |group: &&wire::ClusterGroup| group.members.iter().any(|member| member.node == node);
@@ -292,6 +319,16 @@ fn leave(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn init_warns_of_a_loopback_address() {
+        for address in ["127.0.0.1:7400", "[::1]:7400", "localhost:7400"] {
+            assert!(address_notice(address).contains("warning"), "{address}");
+        }
+        for address in ["192.0.2.1:7400", "mx1.example.org:7400"] {
+            assert!(address_notice(address).ends_with(address), "{address}");
+        }
+    }
 
     #[test]
     fn a_lost_connection_counts_as_leaving_only_if_the_removal_is_recorded() {

@@ -39,10 +39,10 @@ pub enum ColdTierCommand {
     },
     /// End a recall, or write a lost owner marker again
     Resume,
-    /// Let a copied data directory replace its original, which must be gone for good
+    /// Take the packs from the original of a copy, or from the other side of a recovery
     ///
-    /// The packs that only the original knows are deleted. The command verifies all others, and its exit
-    /// status is 1 if there are problems.
+    /// That server must be gone for good, because the packs that only it knows are deleted. The command
+    /// verifies all others, and its exit status is 1 if there are problems.
     TakeOver,
 }
 

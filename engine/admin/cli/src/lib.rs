@@ -55,6 +55,7 @@ mod openid;
 mod operator;
 pub mod output;
 mod own_account;
+pub mod ownership;
 pub mod paths;
 mod permissions;
 mod plan;

@@ -30,7 +30,15 @@ pub enum Error {
         "other nodes cannot connect to {0}: set `cluster.advertise` to the host and port at which they reach this node"
     )]
     Advertised(String),
-    /// No member accepted the join request.
+    /// The operation needs a cluster.
+    #[error("this node is standalone; run `estafette cluster init` first")]
+    Standalone,
+    /// No member answered the join request.
+    #[error(
+        "no member of the cluster answered: {0}; check the firewall, and the addresses in `estafette cluster status`"
+    )]
+    Unreachable(String),
+    /// A member rejected the join request.
     #[error("the cluster rejected the join request: {0}")]
     NotAdmitted(String),
     /// The operating system's random number generator failed.

@@ -32,9 +32,7 @@ fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette
 
 /// The id and the CA of this node's cluster.
 pub(crate) fn authority_of(directory: &View) -> Result<(ClusterId, Authority), Error> {
-    let (id, made) = authority(directory).ok_or(Error::NotAdmitted(
-        "this node is standalone; run `estafette cluster init` first".to_owned(),
-    ))?;
+    let (id, made) = authority(directory).ok_or(Error::Standalone)?;
     Ok((id, made?))
 }
 
@@ -139,7 +137,7 @@ impl Membership {
     /// Creates a token that admits one node within `valid`. `label` sets that node's failure domain.
     ///
     /// # Errors
-    /// [`Error::NotAdmitted`] on a standalone node, or a failure of the directory.
+    /// [`Error::Standalone`] on a standalone node, or a failure of the directory.
     #[crate::boxed]
     pub async fn token(
         &self,

@@ -110,8 +110,8 @@ pub struct Joined {
 /// Joins a cluster with an empty data directory. The node's server is started afterwards.
 ///
 /// # Errors
-/// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`]; [`Error::NotAdmitted`] with the
-/// cluster's reason.
+/// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`], [`Error::Unreachable`];
+/// [`Error::NotAdmitted`] with the cluster's reason.
 #[crate::boxed]
 pub async fn join(
     data: &Path,
@@ -171,10 +171,9 @@ async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResp
         };
         let is_rejection = matches!(error, estafette_mesh::Error::Refused { .. });
         let slot = if is_rejection { &mut refused } else { &mut unreachable };
-        *slot = Some(format!("{address}: {error}"));
+        *slot = Some(error.to_string());
     }
-    let problem = refused.or(unreachable).unwrap_or_else(|| "the token contains no address".to_owned());
-    Err(Error::NotAdmitted(problem))
+    Err(refused.map(Error::NotAdmitted).or(unreachable.map(Error::Unreachable)).unwrap_or(Error::Token))
 }
 
 /// Loads the key of an interrupted join, or generates and stores a new one.
@@ -234,6 +233,6 @@ mod tests {
             addresses: addresses.clone(),
         };
         let error = request_admission(&token, Bytes::new()).await.err().unwrap().to_string();
-        assert!(error.contains(&addresses[1]), "{error}");
+        assert!(error.contains(&addresses[1]) && !error.contains("rejected"), "{error}");
     }
 }

@@ -66,7 +66,7 @@ pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation,
 pub use cold::{ColdError, ColdReader};
 pub use error::Error;
 pub use estafette_search_index::{
-    EmailFilter, EmailSearch, Filter, Snippet, SortAddress, SortFields, SortKeys, TextField,
+    EmailFilter, EmailSearch, Filter, SortAddress, SortFields, SortKeys, TextField,
 };
 pub use indexer::IndexStatus;
 pub use install::Installation;

@@ -7,8 +7,7 @@ use crate::{Clearance, Error, Shards};
 use estafette_message_log::Record;
 use estafette_queue::read::{self, Counters};
 use estafette_queue::{
-    ACCOUNT_HOLD, Command, Entry, EntryId, EntryInfo, EntryKey, EntryPage, Hold, LocalAction, Recipient,
-    Response, State,
+    ACCOUNT_HOLD, Command, Entry, EntryId, EntryKey, EntryPage, Hold, LocalAction, Recipient, Response, State,
 };
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::{BlobHash, Read, now_ms};
@@ -293,16 +292,6 @@ impl QueueClient {
         Ok(changed)
     }
 
-    /// Schedules an entry for immediate delivery. Returns false if it does not exist.
-    ///
-    /// # Errors
-    /// [`Error::Raft`] or [`Error::NoShard`] if the shard is unavailable.
-    #[crate::boxed]
-    pub async fn retry(&self, key: EntryKey) -> Result<bool, Error> {
-        let command = Command::RetryNow { id: key.id }.encode();
-        Ok(self.propose(key.shard, &command).await? == Response::Changed)
-    }
-
     /// Cancels an entry, optionally with a DSN to its sender. Returns false if it does not exist.
     ///
     /// # Errors
@@ -341,14 +330,6 @@ impl QueueClient {
             }
         }
         Ok(page)
-    }
-
-    /// Reads one entry from the local rows.
-    ///
-    /// # Errors
-    /// [`Error::Queue`] if its row cannot be read.
-    pub fn entry<R: Read + ?Sized>(&self, rows: &R, key: EntryKey) -> Result<Option<EntryInfo>, Error> {
-        Ok(read::entry(rows, key.shard, key.id)?.map(|entry| entry.info(key)))
     }
 
     /// Sums the queue counters of the local shards.

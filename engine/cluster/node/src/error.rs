@@ -72,11 +72,3 @@ pub enum Error {
     )]
     StoreLost(NodeId),
 }
-
-impl Error {
-    /// Whether a later retry may succeed.
-    pub fn is_transient(&self) -> bool {
-        matches!(self, Error::TooManyChanges)
-            || matches!(self, Error::Raft(error) if error.class() == estafette_raft::Class::Transient)
-    }
-}

@@ -88,6 +88,8 @@ pub struct CertificateService {
     hostname: String,
     /// The names for which this node needs certificates, unless it has files for them.
     server_names: Vec<String>,
+    /// Whether HTTPS is announced on port 443, the only one that MTA-STS and autoconfiguration use.
+    has_standard_port: bool,
     peers: Arc<Peers>,
     net: Net,
     source: Arc<Source>,
@@ -98,8 +100,14 @@ pub struct CertificateService {
 
 impl CertificateService {
     /// Creates the service. `names` are the node's configured host names in lower-case ASCII,
-    /// beginning with its own.
-    pub fn new(settings: &Settings, names: Vec<String>, peers: Arc<Peers>, net: Net) -> Arc<Self> {
+    /// beginning with its own. `https_port` is the port that is announced to clients.
+    pub fn new(
+        settings: &Settings,
+        names: Vec<String>,
+        https_port: Option<u16>,
+        peers: Arc<Peers>,
+        net: Net,
+    ) -> Arc<Self> {
         let hostname = names.first().cloned().unwrap_or_default();
         let mut server_names = if settings.names.is_empty() { names.clone() } else { settings.ascii_names() };
         let source = Arc::new(Source::new(peers.directory().clone(), [names, server_names.clone()].concat()));
@@ -110,6 +118,7 @@ impl CertificateService {
             settings,
             hostname,
             server_names,
+            has_standard_port: https_port == Some(443),
             peers,
             net,
             source,

@@ -71,7 +71,8 @@ impl CertificateService {
         let mut survey = Survey::new();
         let directory = self.peers.directory().read();
         let records: Vec<_> = directory.certified_hosts().cloned().collect();
-        let hosted = directory.hosted_names().filter(|_| self.settings.enabled && self.settings.domains);
+        let has_labels = self.settings.enabled && self.settings.domains && self.has_standard_port;
+        let hosted = directory.hosted_names().filter(|_| has_labels);
         let domains: Vec<(Domain, DomainId)> = hosted.map(|(name, id)| (name.clone(), id)).collect();
         for name in directory.node_names().flat_map(|(_, names)| &names.certificate_names) {
             survey.insert(name.clone(), Host { is_server: true, is_managed: true, ..Host::default() });

@@ -192,6 +192,19 @@ impl Repository {
         }
     }
 
+    /// Attributes a failed write to the repository's folder, if that could not be created.
+    fn blame_folder(&self, error: Error) -> Error {
+        match (&self.target, error) {
+            (Target::Folder(root), Error::Access { reason, .. }) if !root.exists() => {
+                let text = format!(
+                    "cannot create the folder of the repository: {reason}; create it for the server's user"
+                );
+                Error::File { path: root.clone(), source: io::Error::other(text) }
+            }
+            (_, error) => error,
+        }
+    }
+
     /// Renews the lock if that is due. Fails if the job must stop.
     pub(crate) fn tick(&self) -> Result<(), Error> {
         if self.cancelled.load(Ordering::Relaxed) {
@@ -225,7 +238,7 @@ impl Repository {
         HELD.lock().insert(own.clone());
         *self.lock.lock() = Some((own.clone(), began_ms));
         let lock = Lock(Arc::clone(self));
-        self.put(&own, Vec::new())?;
+        self.put(&own, Vec::new()).map_err(|error| self.blame_folder(error))?;
         let all = self.list(LOCKS)?;
         let now_ms = all.iter().find(|one| one.name == name).ok_or(Error::Missing(own))?.modified_ms;
         let is_lock = |name: &str| !name.ends_with(PRUNED) && !name.ends_with(RESTORED);

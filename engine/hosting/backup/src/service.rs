@@ -523,7 +523,7 @@ impl Backups {
         create(run, &self.live, occasion, &mut base)
     }
 
-    /// Chooses the backup of a restore. Accounts that await their data get the very newest by default.
+    /// Chooses the backup of a restore. Accounts that await their data get the newest that has it.
     fn backup_for(&self, run: &mut Run, request: &wire::BackupRestore) -> Result<Option<String>, Error> {
         let awaiting: BTreeSet<(u64, u64)> = {
             let directory = self.live.mail.directory().read();
@@ -544,10 +544,16 @@ impl Backups {
         if request.backup.is_some() || awaiting.is_empty() {
             return Ok(request.backup.clone());
         }
-        let latest = run.select(Some(LATEST))?;
-        let holds_any =
-            run.parts(&latest)?.iter().filter_map(|part| part.account).any(|one| awaiting.contains(&one));
-        Ok(holds_any.then(|| LATEST.to_owned()))
+        let all = run.repository.backups()?;
+        run.cache.sync(&run.repository)?;
+        for (place, found) in all.into_iter().enumerate() {
+            let parts = run.parts(&found.manifest?)?;
+            if parts.iter().filter_map(|part| part.account).any(|one| awaiting.contains(&one)) {
+                // A pass may replace the newest backup before the restore reads it.
+                return Ok(Some(if place == 0 { LATEST.to_owned() } else { found.summary.id }));
+            }
+        }
+        Ok(None)
     }
 
     fn execute(&self, job: &Job) -> Result<(), Error> {

@@ -24,8 +24,20 @@ pub enum Error {
     )]
     NoMarker,
     /// A cluster that was recovered from this one uses the packs now.
-    #[error("a recovered cluster has taken over the packs, so this one changes none; shut it down")]
+    #[error(
+        "a recovered cluster has taken over the packs, so this one changes none; shut this one down or, if the \
+         other is gone for good, run `estafette cold-tier take-over`"
+    )]
     Superseded,
+    /// A recovered cluster is still watching for the heartbeats of its former members.
+    #[error("this recovered cluster is checking that its former members have stopped; wait two minutes")]
+    JustRecovered,
+    /// A former member has written a heartbeat since the recovery.
+    #[error(
+        "a former member has used the bucket since the recovery, so this cluster changes no packs; if all former \
+         members are gone for good, run `estafette cold-tier take-over`"
+    )]
+    FormerCluster,
     /// Another process has written this node's heartbeat.
     #[error(
         "another copy of this data directory has used the bucket, so this one changes no packs; if the other \
@@ -33,7 +45,7 @@ pub enum Error {
     )]
     Copied,
     /// The other process has written a heartbeat lately.
-    #[error("the other copy of this data directory is running; shut it down, wait a minute, and try again")]
+    #[error("the other server that uses the packs is running; shut it down, wait a minute, and try again")]
     OriginalRuns,
     /// The failure of another node's probe.
     #[error("{0}")]

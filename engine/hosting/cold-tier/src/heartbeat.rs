@@ -5,12 +5,12 @@
 //!
 //! Invariants:
 //! - A time is durable in the data directory before it is sent to the bucket.
-//! - A running original writes a heartbeat before a started copy writes one, and before the grace
-//!   period lets that copy delete a pack.
+//! - A running original writes a heartbeat before a started copy writes one, deletes a pack that the
+//!   original uses, or supersedes it.
 //! - A cluster deletes no pack while one of its running nodes is a copy.
 
 use crate::objects::{Heartbeat, PROBE_TIMEOUT};
-use crate::{ColdTier, Error, millis};
+use crate::{ColdTier, Error, millis, random};
 use estafette_directory::ColdTierRecord;
 use estafette_node::job::{Done, JobResult, NotDue};
 use estafette_node::{Channel, PeerCall};
@@ -19,8 +19,9 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep_until};
 
-/// The file in the store's folder that has the time of the last heartbeat, in ms.
+/// The file in the store's folder that has the time of the last heartbeat in ms, a space, and its ID.
 const FILE: &str = "cold-heartbeat";
 const INTERVAL_MAX: Duration = Duration::from_secs(30);
 /// An original counts as stopped after so many intervals without a heartbeat.
@@ -32,6 +33,20 @@ const CHECK: PeerCall<ColdTierRecord, Option<String>> =
 /// Makes a node replace its original, if it is a copy. The response is the failure.
 const TAKE_OVER: PeerCall<ColdTierRecord, Option<String>> =
     PeerCall::new("cold-tier-take-over", Channel::Entries, PROBE_TIMEOUT.saturating_mul(2));
+
+/// The content of [`FILE`].
+#[derive(Clone, Copy)]
+struct LastHeartbeat {
+    time_ms: u64,
+    id: u64,
+}
+
+impl LastHeartbeat {
+    fn parse(text: &str, default_id: u64) -> Option<LastHeartbeat> {
+        let mut numbers = text.split(' ').map(|number| number.parse().ok());
+        Some(LastHeartbeat { time_ms: numbers.next()??, id: numbers.next().unwrap_or(Some(default_id))? })
+    }
+}
 
 pub(crate) fn serve(tier: &Arc<ColdTier>) {
     tier.mail.peers().serve(CHECK, tier, |tier, _, record| async move {
@@ -67,15 +82,23 @@ impl ColdTier {
         INTERVAL_MAX.min(self.mail.store().settings().gc_grace / (2 * SILENT_INTERVALS))
     }
 
-    fn heartbeat(&self, record: ColdTierRecord) -> Heartbeat {
-        Heartbeat { cluster: record.id, node: self.mail.peers().id().0 }
+    /// The time by which every node that started before this one has written a heartbeat.
+    pub(crate) fn startup_end(&self) -> Instant {
+        self.started + self.heartbeat_interval() * (SILENT_INTERVALS + 1)
     }
 
-    /// Returns `None` on a new or rebuilt node.
-    async fn last_heartbeat(&self) -> Result<Option<u64>, Error> {
-        let path = self.mail.store().dir().join(FILE);
+    /// Fails if the writer of a heartbeat may still be running.
+    pub(crate) fn require_silent(&self, heartbeat_ms: u64) -> Result<(), Error> {
+        let is_recent =
+            now_ms().abs_diff(heartbeat_ms) < millis(self.heartbeat_interval() * SILENT_INTERVALS);
+        if is_recent { Err(Error::OriginalRuns) } else { Ok(()) }
+    }
+
+    /// Returns `None` on a new or rebuilt node, and if the file is damaged.
+    async fn last_heartbeat(&self) -> Result<Option<LastHeartbeat>, Error> {
+        let (path, node) = (self.mail.store().dir().join(FILE), self.mail.peers().id());
         let read = move || match std::fs::read(&path) {
-            Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).parse().unwrap_or(0))),
+            Ok(bytes) => Ok(LastHeartbeat::parse(&String::from_utf8_lossy(&bytes), node.0)),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(source) => Err(estafette_node::Error::File { path, source }.into()),
         };
@@ -84,12 +107,16 @@ impl ColdTier {
 
     /// Returns the time of the original's last heartbeat, if this node is a copy.
     async fn original(&self, record: ColdTierRecord) -> Result<Option<u64>, Error> {
-        // In this order, a concurrent heartbeat of this process cannot look like that of another.
-        let in_bucket = self.objects()?.get_heartbeat(self.heartbeat(record)).await?;
-        let own = self.last_heartbeat().await?;
-        // Only peers can have filled an emptied store, and they know whether they are copies.
-        let is_rebuilt = own.is_none() && self.mail.peers().members().len() > 1;
-        Ok(in_bucket.filter(|_| in_bucket > own && !is_rebuilt))
+        let (objects, cluster) = (self.objects()?, record.id);
+        let in_bucket = match self.last_heartbeat().await? {
+            Some(LastHeartbeat { id, .. }) => objects.get_heartbeat(Heartbeat { cluster, id }).await?,
+            // Only peers can have filled an emptied store, and they know whether they are copies.
+            None if self.mail.peers().members().len() > 1 => return Ok(None),
+            None => objects.all_heartbeats(cluster).await?.into_iter().max(),
+        };
+        // The file is read again, so that a concurrent heartbeat of this process does not count.
+        let own = self.last_heartbeat().await?.map(|last| last.time_ms);
+        Ok(in_bucket.filter(|_| in_bucket > own))
     }
 
     /// Fails if another process has run as this node since this data directory last did.
@@ -99,38 +126,51 @@ impl ColdTier {
 
     /// Fails unless this node may delete packs. The original of a single node may have been down.
     pub(crate) async fn require_owner(&self, record: ColdTierRecord) -> Result<(), Error> {
-        self.probe(record).await?;
+        match self.probe(record).await {
+            Err(Error::JustRecovered) => {
+                sleep_until(self.startup_end()).await;
+                self.probe(record).await?;
+            }
+            result => result?,
+        }
         self.ask_others(CHECK, record).await
     }
 
     /// Writes a heartbeat that is later than the last one of this data directory, and than `after_ms`.
     async fn beat(&self, record: ColdTierRecord, after_ms: u64) -> Result<(), Error> {
         let _beating = self.beating.lock().await;
-        let last_ms = self.last_heartbeat().await?.unwrap_or(0).max(after_ms);
+        let last = self.last_heartbeat().await?;
+        let id = last.map_or_else(random, |last| Ok(last.id))?;
+        let last_ms = last.map_or(0, |last| last.time_ms).max(after_ms);
         let (time_ms, path) = (now_ms().max(last_ms.saturating_add(1)), self.mail.store().dir().join(FILE));
-        let write = move || estafette_node::write_private(&path, time_ms.to_string().as_bytes());
+        let write = move || estafette_node::write_private(&path, format!("{time_ms} {id}").as_bytes());
         spawn_blocking(write).await.map_err(|_| Error::Interrupted)??;
-        self.objects()?.put_heartbeat(self.heartbeat(record), time_ms).await
+        self.objects()?.put_heartbeat(Heartbeat { cluster: record.id, id }, time_ms).await
     }
 
     async fn replace_original(&self, record: ColdTierRecord) -> Result<(), Error> {
         let Some(original_ms) = self.original(record).await? else { return Ok(()) };
-        if now_ms().abs_diff(original_ms) < millis(self.heartbeat_interval() * SILENT_INTERVALS) {
-            return Err(Error::OriginalRuns);
+        self.require_silent(original_ms)?;
+        if self.last_heartbeat().await?.is_none() {
+            // The original's ID is unknown, so every earlier writer must find a later time than its own.
+            self.objects()?
+                .put_all_heartbeats(record.id, now_ms().max(original_ms.saturating_add(1)))
+                .await?;
         }
         tracing::warn!("this copy of the data directory replaces the original in the cold tier");
         self.beat(record, original_ms).await?;
         self.probe(record).await
     }
 
-    /// Lets the running nodes that are copies replace their originals. Passes then delete the packs that
-    /// only the originals know.
+    /// Lets the running nodes that are copies replace their originals, and this cluster replace the other
+    /// side of a recovery. Passes then delete the packs that only those know.
     ///
     /// # Errors
     /// [`Error::OriginalRuns`], [`Error::NotStarted`], [`Error::Bucket`], or [`Error::Peer`] with one of them.
     #[crate::boxed]
     pub async fn take_over(&self) -> Result<(), Error> {
         let record = self.record().ok_or(Error::NotStarted)?;
+        self.replace_owner(record).await?;
         self.replace_original(record).await?;
         self.ask_others(TAKE_OVER, record).await
     }

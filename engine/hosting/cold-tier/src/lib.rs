@@ -67,6 +67,7 @@ pub struct ColdTier {
     uploading: tokio::sync::Mutex<()>,
     /// Held during a heartbeat, so that its time in the data directory never goes back.
     beating: tokio::sync::Mutex<()>,
+    started: tokio::time::Instant,
 }
 
 impl ColdTier {
@@ -85,6 +86,7 @@ impl ColdTier {
             reports: Mutex::default(),
             uploading: tokio::sync::Mutex::default(),
             beating: tokio::sync::Mutex::default(),
+            started: tokio::time::Instant::now(),
         });
         mail.read_cold_with(&tier);
         heartbeat::serve(&tier);

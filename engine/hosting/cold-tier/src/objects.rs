@@ -3,7 +3,7 @@
 //! | name | content |
 //! | --- | --- |
 //! | `CLUSTER/owner/TIME` | the marker of the cluster that has used the packs since that time |
-//! | `CLUSTER/owner/node-NODE` | the time of a node's last heartbeat |
+//! | `CLUSTER/owner/node-ID` | the time of the last heartbeat of a data directory |
 //! | `CLUSTER/ACCOUNT/TIME-RANDOM` | a pack |
 //!
 //! Invariants:
@@ -61,12 +61,13 @@ impl PackName {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Heartbeat {
     pub(crate) cluster: u64,
-    pub(crate) node: u64,
+    /// The random ID of a data directory. A node ID would not do, because a recovery changes it.
+    pub(crate) id: u64,
 }
 
 impl fmt::Display for Heartbeat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}/owner/node-{}", self.cluster, self.node)
+        write!(f, "{:016x}/owner/node-{}", self.cluster, self.id)
     }
 }
 
@@ -104,6 +105,10 @@ impl Packs<'_> {
 async fn within<T>(timeout: Duration, request: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     let late = |_| io::Error::new(ErrorKind::TimedOut, format!("no response within {} s", timeout.as_secs()));
     tokio::time::timeout(timeout, request).await.map_err(late)?
+}
+
+fn marker_name(cluster: u64, owner_ms: u64) -> String {
+    format!("{cluster:016x}/owner/{owner_ms}")
 }
 
 fn timeout_for(bytes: u64) -> Duration {
@@ -206,8 +211,40 @@ impl Objects {
     pub(crate) async fn put_marker(&self, cluster: u64, owner_ms: u64) -> Result<(), Error> {
         let text =
             Bytes::from_static(b"Estafette keeps mail under this prefix. Do not delete its objects.\n");
-        let name = format!("{cluster:016x}/owner/{owner_ms}");
+        let name = marker_name(cluster, owner_ms);
         self.count("put", within(PROBE_TIMEOUT, self.bucket.put(&name, text)).await)
+    }
+
+    /// Lists the numbers that follow `start` in the names of the markers and heartbeats.
+    async fn owners(&self, cluster: u64, start: &str) -> Result<Vec<u64>, Error> {
+        let listing = self.bucket.list(&format!("{cluster:016x}/owner")).try_collect();
+        let listed: Vec<Listed> = within(PROBE_TIMEOUT, listing).await?;
+        Ok(listed.iter().filter_map(|one| one.name.strip_prefix(start)?.parse().ok()).collect())
+    }
+
+    pub(crate) async fn delete_markers_after(&self, cluster: u64, owner_ms: u64) -> Result<(), Error> {
+        for later_ms in self.owners(cluster, "").await?.into_iter().filter(|time_ms| *time_ms > owner_ms) {
+            let name = marker_name(cluster, later_ms);
+            self.count("delete", within(PROBE_TIMEOUT, self.bucket.delete(&name)).await)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the time of the last heartbeat of each node that has ever written one, in ms.
+    pub(crate) async fn all_heartbeats(&self, cluster: u64) -> Result<Vec<u64>, Error> {
+        let mut times = Vec::new();
+        for id in self.owners(cluster, "node-").await? {
+            times.extend(self.get_heartbeat(Heartbeat { cluster, id }).await?);
+        }
+        Ok(times)
+    }
+
+    /// Overwrites the heartbeats of all nodes.
+    pub(crate) async fn put_all_heartbeats(&self, cluster: u64, time_ms: u64) -> Result<(), Error> {
+        for id in self.owners(cluster, "node-").await? {
+            self.put_heartbeat(Heartbeat { cluster, id }, time_ms).await?;
+        }
+        Ok(())
     }
 
     /// Returns the time of a node's last heartbeat, in ms.

@@ -1,7 +1,8 @@
 //! Gives the cluster its prefix in the bucket, and watches whether the bucket is reachable and its own.
 //!
 //! A marker under the prefix shows that a node's settings lead to the right bucket. A recovered cluster
-//! adds a later one, which keeps its former members from deleting the packs that it needs.
+//! adds a later one, which keeps its former members from deleting the packs that it needs. If they have
+//! run since the recovery, it may have been a rehearsal, and only an operator can add that marker.
 
 use crate::objects::PROBE_TIMEOUT;
 use crate::{ColdTier, Error, random};
@@ -62,12 +63,44 @@ impl ColdTier {
     /// Writes this cluster's marker, by which an operator confirms that an emptied bucket is the right one.
     ///
     /// # Errors
-    /// [`Error::NotConfigured`], [`Error::NotStarted`], [`Error::Bucket`], [`Error::Copied`].
+    /// [`Error::NotConfigured`], [`Error::NotStarted`], [`Error::Bucket`], or another cluster has the packs.
     #[crate::boxed]
     pub async fn write_marker(&self) -> Result<(), Error> {
         let record = self.record().ok_or(Error::NotStarted)?;
-        self.require_original(record).await?;
+        match self.probe(record).await {
+            Err(Error::NoMarker) => self.require_original(record).await?,
+            result => return result,
+        }
         self.objects()?.put_marker(record.id, record.owner_ms).await
+    }
+
+    /// Makes this cluster's marker the newest, if the present owner has stopped.
+    pub(crate) async fn replace_owner(&self, record: ColdTierRecord) -> Result<(), Error> {
+        let objects = self.objects()?;
+        if objects.probe(record.id).await?.ok_or(Error::NoMarker)? == record.owner_ms {
+            return Ok(());
+        }
+        // Only the nodes of the owner write heartbeats.
+        objects.all_heartbeats(record.id).await?.into_iter().try_for_each(|one| self.require_silent(one))?;
+        tracing::warn!("this cluster replaces the owner of the cold tier");
+        objects.put_marker(record.id, record.owner_ms).await?;
+        objects.delete_markers_after(record.id, record.owner_ms).await
+    }
+
+    /// Adds the marker of a recovered cluster, whose `owner_ms` is the time of the recovery.
+    async fn supersede(&self, record: ColdTierRecord) -> Result<(), Error> {
+        if tokio::time::Instant::now() < self.startup_end() {
+            return Err(Error::JustRecovered);
+        }
+        if self.objects()?.all_heartbeats(record.id).await?.iter().any(|time_ms| *time_ms > record.owner_ms) {
+            return Err(Error::FormerCluster);
+        }
+        self.objects()?.put_marker(record.id, record.owner_ms).await
+    }
+
+    /// Fails if the latest probe has failed.
+    pub(crate) fn require_no_problem(&self) -> Result<(), Error> {
+        if self.problem.lock().is_some() { Err(Error::Down) } else { Ok(()) }
     }
 
     pub(crate) fn named(&self, error: &Error) -> String {
@@ -91,7 +124,7 @@ impl ColdTier {
             // A copy on which a recovery is rehearsed must not supersede its original.
             self.require_original(record).await?;
             if newest < record.owner_ms {
-                objects.put_marker(record.id, record.owner_ms).await?;
+                self.supersede(record).await?;
             }
             Ok(())
         };

@@ -3,11 +3,13 @@
 //! Invariant: an account counts as gone only in a directory that is newer than the listing of its pack.
 //! An account that a restore brings back later has its mail locally.
 
+use crate::objects::PackName;
 use crate::{ColdTier, Error};
 use estafette_directory::ColdTierRecord;
 use estafette_node::job::{Done, Due, JobResult, NotDue};
 use estafette_types::AccountId;
 use std::sync::Arc;
+use tokio::time::{Instant, sleep_until};
 
 pub(crate) async fn sweep(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierRecord>>) -> JobResult {
     let record = tier.record();
@@ -18,14 +20,39 @@ pub(crate) async fn sweep(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierReco
     Ok(Done)
 }
 
+/// Deletes packs without a grace period. A started node first waits to learn whether it is a copy.
+struct Deleter<'a> {
+    tier: &'a ColdTier,
+    record: ColdTierRecord,
+    /// Whether the ownership was checked too early to see the heartbeat of an original.
+    is_early: bool,
+}
+
+impl<'a> Deleter<'a> {
+    async fn new(tier: &'a ColdTier, record: ColdTierRecord) -> Result<Deleter<'a>, Error> {
+        let is_early = Instant::now() < tier.startup_end();
+        tier.require_owner(record).await?;
+        Ok(Deleter { tier, record, is_early })
+    }
+
+    async fn delete(&mut self, name: PackName) -> Result<(), Error> {
+        if self.is_early {
+            sleep_until(self.tier.startup_end()).await;
+            *self = Deleter::new(self.tier, self.record).await?;
+        }
+        self.tier.require_no_problem()?;
+        self.tier.objects()?.delete(name).await
+    }
+}
+
 impl ColdTier {
     async fn sweep(&self, record: ColdTierRecord) -> Result<(), Error> {
-        self.require_owner(record).await?;
+        let mut deleter = Deleter::new(self, record).await?;
         let mut packs = self.objects()?.all_packs(record.id);
         while let Some((name, _)) = packs.next().await? {
             let is_gone = || self.mail.directory().read().kept_account(name.account).is_none();
             if is_gone() && self.mail.peers().directory_barrier().await.map(|_| is_gone())? {
-                self.objects()?.delete(name).await?;
+                deleter.delete(name).await?;
             }
         }
         Ok(())
@@ -41,13 +68,13 @@ impl ColdTier {
             return Ok(());
         };
         drop(self.uploading.lock().await);
-        self.require_owner(record).await?;
+        let mut deleter = Deleter::new(self, record).await?;
         for account in accounts {
             if self.mail.directory().read().kept_account(account).is_some() {
                 continue;
             }
             for pack in self.objects()?.packs_of(record.id, account).await?.into_keys() {
-                self.objects()?.delete(self.name(account, pack)?).await?;
+                deleter.delete(self.name(account, pack)?).await?;
             }
         }
         Ok(())

@@ -56,6 +56,13 @@ pub enum Error {
     /// The old server does not follow the protocol, or exceeds a limit.
     #[error("the old server has sent {0}")]
     Protocol(&'static str),
+    /// The old server has the keys of an earlier import, but not its messages.
+    #[error(
+        "the account has mail from an earlier import with the same login name and UIDVALIDITY, but this \
+         server does not have those messages and may be another one; move that mail to other folders \
+         here, or use another account"
+    )]
+    OtherServer,
     /// The mail cannot be stored or read here.
     #[error(transparent)]
     Store(#[from] estafette_mailstore::Error),

@@ -1,18 +1,7 @@
-//! The errors of this crate and their classification.
+//! The errors of this crate.
 
 use crate::NodeName;
 use std::sync::Arc;
-
-/// Classifies an [`Error`] by the action that it requires.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Class {
-    /// The request is invalid or the peer rejected it. A retry will fail again.
-    Caller,
-    /// A retry may succeed.
-    Transient,
-    /// This node cannot communicate with other nodes until an operator intervenes.
-    Fatal,
-}
 
 /// An error in communication between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -63,16 +52,6 @@ pub enum Error {
 }
 
 impl Error {
-    /// Returns the class of this error.
-    #[must_use]
-    pub fn class(&self) -> Class {
-        match self {
-            Self::TooLarge { .. } | Self::Refused { .. } => Class::Caller,
-            Self::NotSent { .. } | Self::NoResponse { .. } | Self::Unreachable { .. } => Class::Transient,
-            Self::Identity(_) => Class::Fatal,
-        }
-    }
-
     /// Returns whether the request certainly had no effect on the peer.
     #[must_use]
     pub fn was_not_sent(&self) -> bool {

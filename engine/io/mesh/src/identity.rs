@@ -9,7 +9,6 @@ use rustls::sign::CertifiedKey;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, TrustAnchor, UnixTime};
 use std::fmt;
 use std::sync::Arc;
-use std::time::SystemTime;
 use webpki::KeyUsage;
 
 /// The credentials that a node presents, and the CA that it trusts.
@@ -59,15 +58,6 @@ impl Identity {
     #[must_use]
     pub fn node(&self) -> NodeName {
         self.node
-    }
-
-    /// Returns whether the certificate is valid at the given time.
-    #[must_use]
-    pub fn is_valid_at(&self, at: SystemTime) -> bool {
-        let since = at.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let at = UnixTime::since_unix_epoch(since);
-        let verify = |local| self.trust.verify(local, &[], at, KeyUsage::server_auth()).is_ok();
-        self.certified.end_entity_cert().is_ok_and(verify)
     }
 }
 

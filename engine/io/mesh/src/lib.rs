@@ -19,14 +19,13 @@
 //!
 //! ```
 //! use estafette_mesh::{Authority, ClusterId, Identity, NodeKey, NodeName};
-//! use std::time::{Duration, SystemTime};
+//! use std::time::Duration;
 //!
 //! let authority = Authority::create(ClusterId::random()?)?;
 //! let (node, key) = (NodeName(1), NodeKey::create()?);
 //! let certificate = authority.certify(node, key.public_key()?, Duration::from_secs(3600))?;
 //! let ca_certificate = authority.certificate().to_vec();
 //! let identity = Identity::new(authority.cluster(), node, certificate, &key, ca_certificate)?;
-//! assert!(identity.is_valid_at(SystemTime::now()));
 //! # Ok::<(), estafette_mesh::Error>(())
 //! ```
 #![forbid(unsafe_code)]
@@ -58,7 +57,7 @@ mod tls;
 use async_recursion::async_recursion as boxed;
 
 pub use authority::{Authority, NodeKey, PublicKey};
-pub use error::{Class, Error};
+pub use error::Error;
 pub use identity::Identity;
 pub use join::request_join;
 pub use link::LinkStatus;

@@ -77,6 +77,8 @@ pub(super) struct Connection {
     /// The server's certificates, leaf first. `None` without TLS.
     chain: Option<Vec<CertificateDer<'static>>>,
     trust: Trust,
+    /// The name that this node gives in EHLO.
+    client_name: String,
     /// The name that the server gave in its reply to EHLO.
     server_name: Option<String>,
     last_reply: Option<Reply>,
@@ -106,6 +108,7 @@ impl Connection {
         let _ = stream.set_nodelay(true);
         Connection {
             deadline: Instant::now() + config.times.tls,
+            client_name: config.hostname.clone(),
             client: Client::recording(Arc::new(config)),
             stream: Some(Box::new(stream)),
             peer,
@@ -173,6 +176,11 @@ impl Connection {
 
     pub(super) fn set_trust(&mut self, trust: Trust) {
         self.trust = trust;
+    }
+
+    /// Returns the name that this node gives in EHLO.
+    pub(super) fn client_name(&self) -> &str {
+        &self.client_name
     }
 
     /// Returns whether the server introduced itself as `hostname`.

@@ -77,20 +77,3 @@ pub enum CaFileError {
     #[error("the file contains no certificate")]
     Empty,
 }
-
-impl Error {
-    /// Whether a retry cannot help and an operator is needed.
-    pub fn is_fatal(&self) -> bool {
-        match self {
-            Error::Mail(error) => error.is_fatal(),
-            Error::Queue(error) => error.is_fatal(),
-            Error::Storage(error) => error.is_fatal(),
-            Error::LeaseLost(_) | Error::Dsn(_) | Error::Random(_) | Error::Panicked => false,
-            Error::MissingBlob(_)
-            | Error::Authorities { .. }
-            | Error::RelayPassword { .. }
-            | Error::Tls(_) => true,
-            Error::RelayHost(_) | Error::RelayPort(_) | Error::RelayDomain(_) | Error::RelayRoute(_) => true,
-        }
-    }
-}

@@ -35,6 +35,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod alignment;
 mod auto_reply;
 mod callout;
 mod config;

@@ -3,12 +3,15 @@
 //!
 //! Invariant: a domain's signature goes only on mail that this server wrote, or that an account
 //! submitted which may use the From address. Mail that merely passes through is never signed under
-//! its own From, whatever that claims.
+//! its own From, whatever that claims. Nor does its envelope sender align with an unauthenticated From,
+//! unless the forwarding customer owns that domain.
 
+use crate::alignment::{Unverified, site};
 use crate::signing::{Error, Keyring};
 use estafette_directory::{Directory, HostedDomain};
 use estafette_dkim::Digester;
 use estafette_queue::{Entry, Forwarders};
+use estafette_smtp::client::Outgoing;
 use estafette_types::{Address, Domain, ReversePath};
 
 /// The greatest age of the date in an SRS address when it is sent, in seconds. Until then, all
@@ -24,6 +27,8 @@ pub(crate) struct Origin<'a> {
     pub(crate) keyring: Option<&'a Keyring>,
     /// Whether the mail goes to an old server, where neither the sender nor From is rewritten.
     pub(crate) keeps_sender: bool,
+    /// The name that this node gives in EHLO. SPF checks it in place of a null sender (RFC 7208 §2.4).
+    pub(crate) client_name: &'a str,
 }
 
 impl Origin<'_> {
@@ -57,7 +62,8 @@ impl Origin<'_> {
         // Submission has checked the address, but its domain may have changed hands since.
         let account = self.entry.submitter?;
         let is_entitled = |author: &Address| {
-            directory.is_local_domain(&author.domain) && directory.may_send_as(account, author)
+            directory.domain_named(&author.domain).is_some_and(|domain| !directory.is_unproven(domain))
+                && directory.may_send_as(account, author)
         };
         authors.find(is_entitled).map(|author| author.domain)
     }
@@ -77,28 +83,75 @@ impl Origin<'_> {
     /// Returns the hosted domain in whose name the copy is forwarded. The domain that was written to
     /// must belong to the owner's customer, because its DNS records direct bounces and DMARC reports.
     pub(crate) fn forwarding_domain(&self, directory: &Directory) -> Option<Domain> {
+        self.forwarding_domains(directory).into_iter().next()
+    }
+
+    /// Returns the candidates for [`Origin::forwarding_domain`], the best first.
+    fn forwarding_domains(&self, directory: &Directory) -> Vec<Domain> {
         let own = self.owner_domain(directory);
         let written = self.entry.written_to(self.recipient_index).map(|address| &address.domain);
         let written = written.filter(|name| {
             directory.domain_named(name).zip(own).is_some_and(|(named, own)| named.customer == own.customer)
         });
-        let mut names = directory.srs().domain.iter().chain(written).chain(own.map(|own| &own.name));
-        let domain = names.find(|name| directory.receiving_domain(name).is_some());
-        domain.or_else(|| Some(&directory.postmaster_domain()?.name)).cloned()
+        let names = directory.srs().domain.iter().chain(written).chain(own.map(|own| &own.name));
+        let mut found: Vec<Domain> =
+            names.filter(|name| directory.receiving_domain(name).is_some()).cloned().collect();
+        if found.is_empty() {
+            found.extend(directory.postmaster_domain().map(|domain| domain.name.clone()));
+        }
+        found
+    }
+
+    /// Returns the authors of `message` for which the envelope must not vouch. Only a forwarded copy has
+    /// any, and none that this server wrote or that passed DMARC under an enforcing policy.
+    pub(crate) fn unverified_authors(&self, message: &Outgoing) -> Unverified {
+        let is_unverified = self.forwarders().is_some_and(|hops| hops.rewrite.is_none())
+            && !self.entry.control.generated
+            && !self.keeps_sender;
+        let Some(keyring) = self.keyring.filter(|_| is_unverified) else {
+            return Unverified::Sites(Vec::new());
+        };
+        let directory = keyring.directory().read();
+        let customer = self.owner_domain(&directory).map(|domain| domain.customer);
+        Unverified::of(&directory, (message.body.clone(), message.rest > 0), customer, self.entry.submitter)
+    }
+
+    /// Returns whether a null sender would make an `unverified` author pass DMARC.
+    pub(crate) fn client_name_aligns(&self, unverified: &Unverified) -> bool {
+        self.keyring
+            .is_some_and(|keyring| unverified.aligns_with(&keyring.directory().read(), self.client_name))
     }
 
     /// Returns the SRS address that replaces the envelope sender, if the message needs one. A sender
-    /// that is too long for SRS becomes null, because a bounce would reveal the destination.
-    pub(crate) async fn rewritten_sender(&self) -> Result<Option<ReversePath>, Error> {
+    /// that is too long for SRS becomes null, because a bounce would reveal the destination. So does one
+    /// for which every domain aligns with an `unverified` author.
+    pub(crate) async fn rewritten_sender(
+        &self,
+        unverified: &Unverified,
+    ) -> Result<Option<ReversePath>, Error> {
         let (Some(keyring), ReversePath::Address(sender)) = (self.keyring, &self.entry.reverse_path) else {
             return Ok(None);
         };
-        let domain = self.srs_domain(&keyring.directory().read(), sender);
-        let Some(domain) = domain else { return Ok(None) };
+        let domain = {
+            let directory = keyring.directory().read();
+            let is_safe = |name: &Domain| !unverified.aligns_with(&directory, &name.to_ascii());
+            match self.srs_domain(&directory, sender) {
+                Some(domain) if is_safe(&domain) => Some(domain),
+                Some(_) => self.forwarding_domains(&directory).into_iter().find(is_safe),
+                None if !is_safe(&sender.domain) && self.may_pass_spf(&directory, &sender.domain) => None,
+                None => return Ok(None),
+            }
+        };
+        let Some(domain) = domain else { return Ok(Some(ReversePath::Null)) };
         let earliest = (estafette_storage::now_ms() / 1000).saturating_sub(SRS_BACKDATE_MAX_SECONDS);
         let seconds = earliest.max(self.entry.created_ms / 1000);
         let address = Box::pin(keyring.srs_address(sender, domain, seconds)).await?;
         Ok(Some(address.map_or(ReversePath::Null, ReversePath::Address)))
+    }
+
+    /// Returns whether the SPF record of `name` is likely to list this server.
+    fn may_pass_spf(&self, directory: &Directory, name: &Domain) -> bool {
+        directory.closest_hosted(name.as_str()).is_some() || site(&name.to_ascii()) == site(self.client_name)
     }
 
     fn srs_domain(&self, directory: &Directory, sender: &Address) -> Option<Domain> {

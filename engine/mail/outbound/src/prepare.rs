@@ -30,7 +30,7 @@ pub(super) struct Prepared {
 /// Makes `message` ready for `server`.
 ///
 /// # Errors
-/// The reply with which its recipients are deferred.
+/// The reply with which its recipients are deferred or refused.
 pub(super) async fn prepare(
     message: Outgoing,
     reader: &MessageReader,
@@ -54,10 +54,14 @@ pub(super) async fn prepare(
             message.body.insert(0, fields.into());
         }
     }
-    let sender = origin.rewritten_sender().await;
+    let unverified = origin.unverified_authors(message);
+    let sender = origin.rewritten_sender(&unverified).await;
     let sender = sender.map_err(|error| deferral("Cannot rewrite the sender with SRS", &error))?;
     if origin.forwarders().is_some() {
         redirect_dsns(&mut message.envelope, sender);
+    }
+    if message.envelope.reverse_path == ReversePath::Null && origin.client_name_aligns(&unverified) {
+        return Err(Reply::new(550, (5, 7, 1), "Forwarding would authenticate an unverified From address"));
     }
     Ok(prepared)
 }

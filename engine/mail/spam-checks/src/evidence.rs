@@ -254,8 +254,6 @@ pub struct Bulk {
     pub recipients: usize,
     /// The number of recipients at which the campaign is bulk mail.
     pub threshold: usize,
-    /// The similarity of this message to the first copy, from 0 to 1.
-    pub similarity: f32,
     /// Whether several users reported it as ham, and no more users reported it as spam.
     pub is_reported_ham: bool,
     /// Whether the campaign has been classified as spam.

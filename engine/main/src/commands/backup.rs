@@ -2,7 +2,7 @@
 
 use crate::config::Config;
 use estafette_backup::{Offline, Rebuild};
-use estafette_cli::{BackupOutcome, CliError, OfflineRequest};
+use estafette_cli::{BackupOutcome, CliError, OfflineRequest, ownership};
 use std::path::{Path, PathBuf};
 
 pub(super) fn failed(error: estafette_backup::Error) -> CliError {
@@ -25,7 +25,9 @@ pub(super) fn offline(
     let offline = open(&config)?;
     Ok(BackupOutcome::Job(Box::new(match request {
         OfflineRequest::Key(file) => {
-            return estafette_backup::generate_key(&file).map(|()| BackupOutcome::Key(file)).map_err(failed);
+            estafette_backup::generate_key(&file).map_err(failed)?;
+            ownership::hand_over_around(&file)?;
+            return Ok(BackupOutcome::Key(file));
         }
         OfflineRequest::List(location) => {
             return offline.list(&location).map(BackupOutcome::List).map_err(failed);
@@ -35,7 +37,9 @@ pub(super) fn offline(
             let storage = config.storage.database(estafette_reactor::Descriptors::of_system().store_files);
             let (data, sealing) = (data.to_owned(), config.secrets);
             let options = Rebuild { data, backup, new_uid_validity, allow_missing, storage, sealing };
-            offline.rebuild(&location, &options)
+            let job = offline.rebuild(&location, &options);
+            ownership::hand_over(&options.data)?;
+            job
         }
     })))
 }

@@ -3,7 +3,7 @@
 //! Opening the store replays its write-ahead log, as at any start. Nothing else is written.
 
 use super::CommandError;
-use estafette_cli::{CliError, Context};
+use estafette_cli::{CliError, Context, ownership};
 use estafette_directory::{Directory, StoreRows};
 use estafette_mailstore::verify::{ProblemReport, Report, verify};
 use estafette_storage::{Settings, Store};
@@ -16,6 +16,10 @@ const STORE: &str = "store";
 const SHOWN_MAX: usize = 100;
 
 pub(super) fn run(context: &Context) -> Result<(), CommandError> {
+    ownership::preserve(std::slice::from_ref(&context.data), || check(context))
+}
+
+fn check(context: &Context) -> Result<(), CommandError> {
     let store = open(&context.data, Settings::default())?;
     let view = store.view();
     let directory = Directory::load(&StoreRows(&view))?;
@@ -39,7 +43,10 @@ pub(super) fn open(data: &Path, settings: Settings) -> Result<Store, CommandErro
     if empty {
         return Err(CommandError::NoStore(data.to_owned()));
     }
-    match Store::open(&folder, settings) {
+    let opened = Store::open(&folder, settings);
+    // Opening creates files, even if it fails, and the command may be interrupted later.
+    ownership::hand_over(data)?;
+    match opened {
         Err(estafette_storage::Error::Locked { .. }) => Err(CommandError::Running(data.to_owned())),
         Err(error) => Err(error.into()),
         Ok(store) => Ok(estafette_directory::require_known_format(&store).map(|()| store)?),

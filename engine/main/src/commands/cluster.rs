@@ -4,7 +4,7 @@ use super::{CommandError, block_on};
 use crate::config::Config;
 use clap::Subcommand;
 use estafette_api_types::NodeRef;
-use estafette_cli::{CliError, Context};
+use estafette_cli::{CliError, Context, ownership};
 use estafette_controller::JoinToken;
 use std::path::PathBuf;
 
@@ -29,7 +29,11 @@ impl ClusterCommand {
         match self {
             ClusterCommand::Client(command) => Ok(command.run(context, estafette_node::was_removed)?),
             ClusterCommand::Recover(arguments) => arguments.run(context),
-            ClusterCommand::Join { token, config } => block_on(join(context, &token, config)),
+            ClusterCommand::Join { token, config } => {
+                ownership::preserve(std::slice::from_ref(&context.data), || {
+                    block_on(join(context, &token, config))
+                })
+            }
         }
     }
 }

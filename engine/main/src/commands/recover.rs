@@ -6,7 +6,7 @@ use crate::node::StartError;
 use clap::Args;
 use estafette_backup::{Error::NotFound, Refill};
 use estafette_cli::output::{print_json, timestamp};
-use estafette_cli::{Context, RepositoryArguments};
+use estafette_cli::{Context, RepositoryArguments, ownership};
 use estafette_controller::Error::Recovery;
 use estafette_controller::recovery::{self, Survivor};
 use estafette_node::MeshNetwork;
@@ -48,6 +48,11 @@ pub(super) struct RecoverArguments {
 
 impl RecoverArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CommandError> {
+        let directories = [std::slice::from_ref(&context.data), self.survivor.as_slice()].concat();
+        ownership::preserve(&directories, || self.recover(context))
+    }
+
+    fn recover(self, context: &Context) -> Result<(), CommandError> {
         let config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         let data = &context.data;
         config.secrets.check(data).map_err(StartError::from)?;

@@ -177,6 +177,7 @@ async fn services(node: &TestNode, config: &Config) -> Services {
         certificates: estafette_acme::CertificateService::new(
             &config.acme,
             vec![],
+            None,
             peers.clone(),
             net.clone(),
         ),

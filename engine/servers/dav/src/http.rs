@@ -230,6 +230,17 @@ fn paced(body: Bytes, held: impl Send + 'static) -> Body {
     Body::from_stream(futures_util::stream::poll_fn(move |context| receiver.poll_recv(context)))
 }
 
+/// Counts the response to a client. A 502 or a 507 concerns the request or its account, not the server.
+fn counted(response: Response) -> Response {
+    let result = match response.status().as_u16() {
+        500 | 503 => "failure",
+        400.. => "rejected",
+        _ => "success",
+    };
+    metrics::counter!("estafette_dav_requests_total", "result" => result).increment(1);
+    response
+}
+
 impl Dav {
     /// Answers an authenticated request for a path below [`crate::ROOT`]. `is_valid` tells whether the
     /// credential is still valid once the body has arrived.
@@ -242,7 +253,7 @@ impl Dav {
         Box::pin(async move {
             let claimant = self.mail.peers().claimant(user.account);
             let Ok(slot) = timeout(WAIT_TIMEOUT, self.requests.acquire(claimant)).await else {
-                return self.respond(claimant, busy().into(), None);
+                return counted(self.respond(claimant, busy().into(), None));
             };
             let path = (request.method() == "PUT").then(|| request.uri().path().to_owned());
             let max_bytes = self.object_max_bytes().max(XML_MAX_BYTES);
@@ -260,7 +271,7 @@ impl Dav {
                     _ => error.into(),
                 },
             };
-            self.respond(claimant, answer, Some(slot))
+            counted(self.respond(claimant, answer, Some(slot)))
         })
     }
 

@@ -107,7 +107,10 @@ impl Inbound {
         let directory = self.mail.directory().read();
         let own = directory.account(account).and_then(|account| account.domain);
         let named = match sender {
-            ReversePath::Address(address) => directory.domain_named(&address.domain).map(|domain| domain.id),
+            ReversePath::Address(address) => directory
+                .domain_named(&address.domain)
+                .filter(|domain| !directory.is_unproven(domain))
+                .map(|domain| domain.id),
             ReversePath::Null => None,
         };
         let limit = self.size_limit(&directory, own).min(self.size_limit(&directory, named));

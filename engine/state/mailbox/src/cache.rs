@@ -149,11 +149,6 @@ impl<T: Derived> MailboxCache<T> {
         self.cache.insert(at, known);
         Ok(value)
     }
-
-    /// Drops all entries. Call this after the rows were replaced.
-    pub fn clear(&self) {
-        self.cache.clear();
-    }
 }
 
 /// Updates a stale entry, or recomputes it if the expunge records no longer reach back far enough.

@@ -100,11 +100,6 @@ pub(crate) struct Presence {
 }
 
 impl EmailRow {
-    /// Whether JMAP shows this email.
-    pub fn is_visible(&self) -> bool {
-        self.copies.iter().any(EmailCopy::is_visible)
-    }
-
     pub(crate) fn join(id: EmailId, copies: Copies, content: EmailContent) -> EmailRow {
         let EmailContent { blob, size, received_ms, links, .. } = content;
         EmailRow { thread: copies.thread(id), blob, size, received_ms, links, copies: copies.all.into_vec() }

@@ -94,8 +94,7 @@ pub use email::{
 };
 pub use error::{Error, HexKey};
 pub use estafette_types::{
-    KEYWORD_MAX_BYTES, Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES,
-    NameError, SEPARATOR,
+    Keyword, KeywordError, LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR,
 };
 pub use export::{Content, describe_row};
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};

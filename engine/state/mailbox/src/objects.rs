@@ -1,6 +1,7 @@
 //! Small records that an account stores beside its mail: annotations (RFC 5464), and objects whose
 //! content only their protocol understands. Both are bounded, and neither counts towards the quota.
-//! The uploads of an account together are no larger than its quota.
+//! The uploads of an account together are no larger than its quota. The JMAP server bounds the
+//! delayed submissions in the same way before it proposes one.
 
 use super::codec::{Reader, Writer};
 use estafette_record::{Decode, Encode, as_bytes};

@@ -34,8 +34,6 @@ pub struct Listed {
     pub special_use: Option<SpecialUse>,
     /// Whether the name is subscribed.
     pub subscribed: bool,
-    /// Whether the name has children.
-    pub has_children: bool,
 }
 
 /// A message with its UID.
@@ -222,7 +220,6 @@ pub fn subscriptions<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<M
 pub fn mailboxes<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<Listed>, Error> {
     let names = names(rows, at)?;
     let subscribed: BTreeSet<MailboxName> = subscriptions(rows, at)?.into_iter().collect();
-    let parents: BTreeSet<MailboxName> = names.iter().filter_map(|(name, _)| name.parent()).collect();
     let mut list = Vec::with_capacity(names.len());
     for (name, row) in names {
         let mailbox = match row.mailbox.map(|id| at.mailbox(id)) {
@@ -233,7 +230,6 @@ pub fn mailboxes<R: Read + ?Sized>(rows: &R, at: AccountRef) -> Result<Vec<Liste
             mailbox,
             special_use: row.special_use,
             subscribed: subscribed.contains(&name),
-            has_children: parents.contains(&name),
             name,
         });
     }

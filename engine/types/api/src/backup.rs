@@ -111,6 +111,7 @@ pub struct BackupRestore {
     /// The repository. Operators only.
     pub location: BackupLocation,
     /// The ID of the backup, or `latest`. The default is the newest that is not continuous.
+    /// For an account, domain or customer that the server lacks, it is the newest that has it.
     pub backup: Option<String>,
     /// The username or an address of the account in the backup. Operators only.
     pub account: Option<String>,
@@ -139,6 +140,7 @@ pub struct BackupBrowse {
     /// The repository. Operators only.
     pub location: BackupLocation,
     /// The ID of the backup, or `latest`. The default is the newest that is not continuous.
+    /// For an account, domain or customer that the server lacks, it is the newest that has it.
     pub backup: Option<String>,
     /// The username or an address of the account in the backup. Operators only.
     pub account: Option<String>,

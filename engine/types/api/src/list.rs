@@ -31,12 +31,6 @@ impl<T> Page<T> {
     pub fn with_next(items: Vec<T>, next: Option<String>) -> Page<T> {
         Page { items, more: next.is_some(), next, total: None }
     }
-
-    /// Converts the entries.
-    pub fn map<U>(self, convert: impl FnMut(T) -> U) -> Page<U> {
-        let Page { items, more, next, total } = self;
-        Page { items: items.into_iter().map(convert).collect(), more, next, total }
-    }
 }
 
 /// The direction of a sorted list.

@@ -1,6 +1,6 @@
 // The brand of the provider or the customer, which the server has written into the start page.
 
-export function readBranding() {
+function readBranding() {
   const meta = document.querySelector<HTMLMetaElement>('meta[name=application-name]');
   const { logo, help } = meta?.dataset ?? {};
   return { name: meta?.content ?? 'Estafette', logo: logo || null, help_url: help || null };

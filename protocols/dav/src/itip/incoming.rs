@@ -232,9 +232,10 @@ impl<'a> Reply<'a> {
         let (line, group) = match attendee(item, author) {
             Some(line) => {
                 let claimed: Vec<_> = listed(line, "MEMBER").collect();
+                let is_believed = |group: &String| claimed.contains(group) && may_include(old, group, author);
                 let is_listed = old.items.values().all(|item| attendee(item, author).is_some());
                 let mut groups = invited.iter().filter(|group| !is_listed && *group != author);
-                (line, groups.find(|group| reaches(group, claimed.contains(group))))
+                (line, groups.find(|group| reaches(group, is_believed(group))))
             }
             // Many clients answer in the name of the address that was invited.
             None => item.all("ATTENDEE").find_map(|line| {
@@ -300,6 +301,14 @@ impl<'a> Reply<'a> {
         item.properties.extend(added.iter().map(|to| indirect(to, "DELEGATED-FROM", self.author)));
         Some(added.is_some())
     }
+}
+
+/// Whether the claim of `author` to be a member of an invited outside address is believed: the organizer
+/// has marked that address as a group (RFC 5545 §3.2.3), or both are of one domain.
+fn may_include(stored: &Version<'_>, group: &str, author: &str) -> bool {
+    let mut lines = stored.items.values().filter_map(|item| attendee(item, group));
+    group.rsplit('@').next() == author.rsplit('@').next()
+        || lines.any(|line| line.parameter("CUTYPE").is_some_and(|kind| kind.eq_ignore_ascii_case("GROUP")))
 }
 
 /// Removes the delegates of `author` other than `kept`, and theirs in turn. An attendee has one delegate, so

@@ -1,6 +1,6 @@
 //! Tests which changes guests are told of. The tests of the server cover the rest.
 
-use super::{Actor, Purpose, schedule};
+use super::{Actor, Incoming, Purpose, schedule};
 use crate::Calendar;
 
 const WEEKLY: &str = "DTSTART:20900301T100000Z\nDURATION:PT1H\nSUMMARY:Tea\nRRULE:FREQ=WEEKLY;COUNT=30\n";
@@ -13,21 +13,23 @@ fn meeting(lines: &str) -> Calendar {
     .unwrap()
 }
 
-/// The messages for a change of [`WEEKLY`], and whether the guest must answer again.
-fn effect(old: &str, new: &str) -> (Vec<Purpose>, bool) {
-    let is_own = |address: &str| address == "ann@example.org";
-    let actor = Actor {
-        is_own: &is_own,
-        is_organizer: &is_own,
+fn ann() -> Actor<'static> {
+    Actor {
+        is_own: &|address| address == "ann@example.org",
+        is_organizer: &|address| address == "ann@example.org",
         is_colleague: &|_| false,
         is_member: &|_, _| None,
         address: "ann@example.org",
         cancelled: None,
         now: 0,
-    };
+    }
+}
+
+/// The messages for a change of [`WEEKLY`], and whether the guest must answer again.
+fn effect(old: &str, new: &str) -> (Vec<Purpose>, bool) {
     assert!(WEEKLY.contains(old));
     let mut changed = meeting(&WEEKLY.replace(old, new));
-    let messages = schedule(Some(&meeting(WEEKLY)), Some(&mut changed), actor).unwrap();
+    let messages = schedule(Some(&meeting(WEEKLY)), Some(&mut changed), ann()).unwrap();
     (
         messages.iter().map(|message| message.purpose).collect(),
         !changed.root().to_string().contains("ACCEPTED"),
@@ -43,6 +45,25 @@ fn personal_and_equivalent_changes_send_nothing() {
         ("FREQ=WEEKLY;COUNT=30", "COUNT=30;INTERVAL=1;FREQ=WEEKLY"),
     ] {
         assert_eq!(effect(old, new), (Vec::new(), false), "{new}");
+    }
+}
+
+#[test]
+fn only_a_plausible_member_of_an_outside_address_joins() {
+    for (kind, author, joins) in [
+        ("INDIVIDUAL", "eve@other.example", false),
+        ("INDIVIDUAL", "eve@example.com", true),
+        ("GROUP", "eve@other.example", true),
+    ] {
+        let mut stored = meeting(&format!("{WEEKLY}ATTENDEE;CUTYPE={kind}:mailto:team@example.com\n"));
+        let reply = Incoming::parse(&format!(
+            "BEGIN:VCALENDAR\nMETHOD:REPLY\nBEGIN:VEVENT\nUID:a\nDTSTART:20900301T100000Z\n\
+             ORGANIZER:mailto:ann@example.org\n\
+             ATTENDEE;PARTSTAT=ACCEPTED;MEMBER=\"mailto:team@example.com\":mailto:{author}\n\
+             END:VEVENT\nEND:VCALENDAR\n"
+        ))
+        .unwrap();
+        assert_eq!(reply.answer(author, &mut stored, ann()).is_some(), joins, "{kind} {author}");
     }
 }
 

@@ -88,15 +88,6 @@ impl Pattern {
             before = *state;
         }
     }
-
-    /// The text before the first wildcard: every name that matches begins with it.
-    pub fn prefix(&self) -> String {
-        let chars = self.tokens.iter().map_while(|token| match token {
-            Token::Char(c) => Some(*c),
-            Token::Any | Token::Level => None,
-        });
-        chars.collect()
-    }
 }
 
 #[cfg(test)]
@@ -135,7 +126,6 @@ mod tests {
             assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
         }
         assert!(Pattern::new("Archive/", "%", '/').matches("Archive/2024"));
-        assert_eq!(Pattern::new("a/", "b%c", '/').prefix(), "a/b");
     }
 
     #[test]

@@ -18,8 +18,6 @@ pub enum Condition {
     Bad,
     /// `BYE`; only untagged.
     Bye,
-    /// `PREAUTH`; only untagged.
-    PreAuth,
 }
 
 impl Condition {
@@ -30,7 +28,6 @@ impl Condition {
             Condition::No => "NO",
             Condition::Bad => "BAD",
             Condition::Bye => "BYE",
-            Condition::PreAuth => "PREAUTH",
         }
     }
 }
@@ -58,8 +55,6 @@ pub enum Code {
     Cannot,
     /// `CAPABILITY names`
     Capability(Vec<String>),
-    /// `CLIENTBUG`
-    ClientBug,
     /// `CLOSED`
     Closed,
     /// `COMPRESSIONACTIVE` (RFC 4978)
@@ -70,8 +65,6 @@ pub enum Code {
     CopyUid(UidValidity, NumberSet, NumberSet),
     /// `CORRUPTION`
     Corruption,
-    /// `EXPIRED`
-    Expired,
     /// `EXPUNGEISSUED`
     ExpungeIssued,
     /// `HASCHILDREN`
@@ -80,8 +73,6 @@ pub enum Code {
     HighestModSeq(ModSeq),
     /// `INPROGRESS (tag done goal)` (RFC 9585); both numbers are NIL if they are unknown.
     InProgress(Tag, Option<Progress>),
-    /// `INUSE`
-    InUse,
     /// `LIMIT`
     Limit,
     /// `MAILBOXID (id)` (RFC 8474)
@@ -96,8 +87,6 @@ pub enum Code {
     MetadataNoPrivate,
     /// `MODIFIED set` (RFC 7162)
     Modified(NumberSet),
-    /// `NOMODSEQ` (RFC 7162)
-    NoModSeq,
     /// `NONEXISTENT`
     NonExistent,
     /// `NOPERM`
@@ -108,8 +97,6 @@ pub enum Code {
     NotSaved,
     /// `OVERQUOTA`
     OverQuota,
-    /// `PARSE`
-    Parse,
     /// `PERMANENTFLAGS (flags)`, with `\*` at the end when new keywords can be made.
     PermanentFlags {
         /// The flags.
@@ -131,8 +118,6 @@ pub enum Code {
     TryCreate,
     /// `UIDNEXT n`
     UidNext(Uid),
-    /// `UIDNOTSTICKY`
-    UidNotSticky,
     /// `UIDREQUIRED` (RFC 9586)
     UidRequired,
     /// `UIDVALIDITY n`
@@ -164,27 +149,22 @@ impl Code {
             Code::MetadataNoPrivate => "METADATA",
             Code::Cannot => "CANNOT",
             Code::Capability(_) => "CAPABILITY",
-            Code::ClientBug => "CLIENTBUG",
             Code::Closed => "CLOSED",
             Code::ContactAdmin => "CONTACTADMIN",
             Code::CopyUid(..) => "COPYUID",
             Code::Corruption => "CORRUPTION",
-            Code::Expired => "EXPIRED",
             Code::ExpungeIssued => "EXPUNGEISSUED",
             Code::HasChildren => "HASCHILDREN",
             Code::HighestModSeq(_) => "HIGHESTMODSEQ",
             Code::InProgress(..) => "INPROGRESS",
-            Code::InUse => "INUSE",
             Code::Limit => "LIMIT",
             Code::MailboxId(_) => "MAILBOXID",
             Code::Modified(_) => "MODIFIED",
-            Code::NoModSeq => "NOMODSEQ",
             Code::NonExistent => "NONEXISTENT",
             Code::NoPerm => "NOPERM",
             Code::NotificationOverflow => "NOTIFICATIONOVERFLOW",
             Code::NotSaved => "NOTSAVED",
             Code::OverQuota => "OVERQUOTA",
-            Code::Parse => "PARSE",
             Code::PermanentFlags { .. } => "PERMANENTFLAGS",
             Code::PrivacyRequired => "PRIVACYREQUIRED",
             Code::ReadOnly => "READ-ONLY",
@@ -193,7 +173,6 @@ impl Code {
             Code::TooBig => "TOOBIG",
             Code::TryCreate => "TRYCREATE",
             Code::UidNext(_) => "UIDNEXT",
-            Code::UidNotSticky => "UIDNOTSTICKY",
             Code::UidRequired => "UIDREQUIRED",
             Code::UidValidity(_) => "UIDVALIDITY",
             Code::Unavailable => "UNAVAILABLE",
@@ -266,22 +245,14 @@ pub enum MailboxAttribute {
     NonExistent,
     /// `\NoAccess` (RFC 5465 §3.1): the mailbox cannot be watched.
     NoAccess,
-    /// `\Noinferiors`
-    NoInferiors,
     /// `\Noselect`
     NoSelect,
     /// `\HasChildren`
     HasChildren,
     /// `\HasNoChildren`
     HasNoChildren,
-    /// `\Marked`
-    Marked,
-    /// `\Unmarked`
-    Unmarked,
     /// `\Subscribed`
     Subscribed,
-    /// `\Remote`
-    Remote,
     /// A special-use attribute (RFC 6154).
     Use(SpecialUse),
 }
@@ -292,14 +263,10 @@ impl MailboxAttribute {
         match self {
             MailboxAttribute::NonExistent => "\\NonExistent",
             MailboxAttribute::NoAccess => "\\NoAccess",
-            MailboxAttribute::NoInferiors => "\\Noinferiors",
             MailboxAttribute::NoSelect => "\\Noselect",
             MailboxAttribute::HasChildren => "\\HasChildren",
             MailboxAttribute::HasNoChildren => "\\HasNoChildren",
-            MailboxAttribute::Marked => "\\Marked",
-            MailboxAttribute::Unmarked => "\\Unmarked",
             MailboxAttribute::Subscribed => "\\Subscribed",
-            MailboxAttribute::Remote => "\\Remote",
             MailboxAttribute::Use(special) => special.as_str(),
         }
     }

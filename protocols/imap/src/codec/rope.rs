@@ -88,13 +88,6 @@ impl Rope {
         self.pieces.push(bytes);
     }
 
-    /// Adds the pieces of another.
-    pub fn append(&mut self, other: Rope) {
-        for piece in other.into_pieces() {
-            self.share(piece);
-        }
-    }
-
     /// Makes clones cheap: all bytes are shared from here on.
     pub(super) fn seal(&mut self) {
         self.close_tail();

@@ -1,8 +1,7 @@
 //! Sets of message numbers: [`SequenceSet`] as a client sends them, and [`NumberSet`] in normalized
 //! form.
 //!
-//! A client's set is never expanded: `1:4294967295` remains one range. [`NumberSet::select`]
-//! iterates over the existing messages instead.
+//! A client's set is never expanded: `1:4294967295` remains one range.
 
 use estafette_types::{Uid, UidSet};
 use std::fmt;
@@ -143,11 +142,6 @@ pub struct NumberSet {
 }
 
 impl NumberSet {
-    /// The empty set.
-    pub const fn new() -> NumberSet {
-        NumberSet { ranges: Vec::new() }
-    }
-
     /// From ranges in any order, overlapping or reversed.
     pub fn from_ranges(mut ranges: Vec<(u32, u32)>) -> NumberSet {
         for range in &mut ranges {
@@ -164,30 +158,6 @@ impl NumberSet {
             }
         }
         set
-    }
-
-    /// Adds a number. Constant time when numbers come in ascending order.
-    pub fn insert(&mut self, number: u32) {
-        match self.ranges.last_mut() {
-            Some(last) if number == last.1.saturating_add(1) => last.1 = number,
-            Some(last) if number <= last.1 => self.insert_within(number),
-            _ => self.ranges.push((number, number)),
-        }
-    }
-
-    fn insert_within(&mut self, number: u32) {
-        if !self.contains(number) {
-            let mut ranges = std::mem::take(&mut self.ranges);
-            ranges.push((number, number));
-            *self = NumberSet::from_ranges(ranges);
-        }
-    }
-
-    /// Whether the number is in the set; logarithmic in the number of ranges.
-    pub fn contains(&self, number: u32) -> bool {
-        let after = self.ranges.partition_point(|range| range.0 <= number);
-        let before = after.checked_sub(1).and_then(|i| self.ranges.get(i));
-        before.is_some_and(|range| number <= range.1)
     }
 
     /// True for the empty set.
@@ -219,16 +189,6 @@ impl NumberSet {
     /// name four billion numbers in twelve bytes.
     pub fn iter(&self) -> impl Iterator<Item = u32> + '_ {
         self.ranges.iter().flat_map(|range| range.0..=range.1)
-    }
-
-    /// The members of the set among the UIDs that exist (`uids` ascending), each with its index.
-    /// Time is bounded by what is found, not by what the set spans.
-    pub fn select<'a>(&'a self, uids: &'a [Uid]) -> impl Iterator<Item = (usize, Uid)> + 'a {
-        self.ranges.iter().flat_map(move |range| {
-            let start = uids.partition_point(|uid| uid.value() < range.0);
-            let within = uids.iter().enumerate().skip(start);
-            within.map(|(i, uid)| (i, *uid)).take_while(move |(_, uid)| uid.value() <= range.1)
-        })
     }
 }
 
@@ -283,6 +243,7 @@ mod tests {
         assert_eq!(shown(&[(0, 0)], 15), "15");
         assert_eq!(shown(&[(0, 0), (1, 0), (7, 8)], 0), "7:8");
         assert_eq!(shown(&[(1, u32::MAX), (3, 3)], 9), "1:4294967295");
+        assert_eq!(NumberSet::from_ranges(vec![(0, u32::MAX)]).len(), 1 << 32);
         assert_eq!(SequenceSet::Saved.resolve(9), None);
         assert_eq!(SequenceSet::all().to_string(), "1:*");
         assert_eq!(sequence(&[(4, 2), (0, 0)]).to_string(), "4:2,*");
@@ -290,29 +251,15 @@ mod tests {
         assert!(!sequence(&[(1, 0), (3, 8)]).exceeds(8));
     }
 
-    #[test]
-    fn selection_touches_only_what_exists() {
-        let uids: Vec<Uid> = [3, 5, 8, u32::MAX].into_iter().filter_map(Uid::new).collect();
-        let set = NumberSet::from_ranges(vec![(1, 4), (6, u32::MAX)]);
-        let found: Vec<_> = set.select(&uids).map(|(i, uid)| (i, uid.value())).collect();
-        assert_eq!(found, [(0, 3), (2, 8), (3, u32::MAX)]);
-        assert_eq!(NumberSet::from_ranges(vec![(0, u32::MAX)]).len(), 1 << 32);
-    }
-
     proptest! {
         #[test]
-        fn agrees_with_a_plain_set(ranges in prop::collection::vec((0u32..40, 0u32..40), 0..12), more in prop::collection::vec(0u32..50, 0..12)) {
-            let mut plain: BTreeSet<u32> = ranges.iter().flat_map(|(a, b)| *a.min(b)..=*a.max(b)).collect();
-            let mut set = NumberSet::from_ranges(ranges);
-            for n in more {
-                plain.insert(n);
-                set.insert(n);
-            }
+        fn agrees_with_a_plain_set(ranges in prop::collection::vec((0u32..40, 0u32..40), 0..12)) {
+            let plain: BTreeSet<u32> = ranges.iter().flat_map(|(a, b)| *a.min(b)..=*a.max(b)).collect();
+            let set = NumberSet::from_ranges(ranges);
             prop_assert!(set.iter().eq(plain.iter().copied()));
             prop_assert!(set.ranges().windows(2).all(|w| w[0].1 + 1 < w[1].0));
             prop_assert_eq!(set.len(), plain.len() as u64);
             prop_assert_eq!((set.first(), set.last()), (plain.first().copied(), plain.last().copied()));
-            prop_assert!((0..60).all(|n| set.contains(n) == plain.contains(&n)));
         }
     }
 }

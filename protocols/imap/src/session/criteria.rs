@@ -225,16 +225,6 @@ impl Criterion {
         }
     }
 
-    /// A superset of the UIDs that can match, if one is known. It lets a backend skip rows.
-    pub fn bound(&self) -> Option<UidSet> {
-        match self {
-            Criterion::Uids(uids) => Some(uids.clone()),
-            Criterion::Never => Some(UidSet::new()),
-            Criterion::And(all) => all.iter().filter_map(Criterion::bound).reduce(|a, b| a.intersection(&b)),
-            _ => None,
-        }
-    }
-
     /// Whether the message matches. The parser's nesting limit bounds the recursion.
     ///
     /// # Errors
@@ -426,13 +416,5 @@ mod tests {
         assert_eq!(both.matches(&mut subject), Ok(false));
         assert_eq!(subject.body_reads, 0);
         assert_eq!(both.depth(), SearchDepth::Body);
-    }
-
-    #[test]
-    fn bounds_narrow() {
-        let of = |a, b| Criterion::Uids(UidSet::range(Uid::new(a).unwrap(), Uid::new(b).unwrap()));
-        let and = Criterion::all_of(vec![of(1, 5), Criterion::Anything, of(4, 9)]);
-        assert_eq!(and.bound().unwrap().to_string(), "4:5");
-        assert_eq!(Criterion::any_of(vec![of(1, 2), of(4, 4)]).bound(), None);
     }
 }

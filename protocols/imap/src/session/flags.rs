@@ -47,12 +47,7 @@ impl SystemFlags {
         SystemFlags(self.0 & !other.0)
     }
 
-    /// The set as bits: 1 answered, 2 flagged, 4 deleted, 8 seen, 16 draft.
-    pub fn bits(self) -> u8 {
-        self.0
-    }
-
-    /// From bits; those without a meaning are dropped.
+    /// From bits: 1 answered, 2 flagged, 4 deleted, 8 seen, 16 draft. Other bits are dropped.
     pub fn from_bits(bits: u8) -> SystemFlags {
         SystemFlags(bits & SystemFlags::ALL.0)
     }

@@ -10,7 +10,7 @@ mod read;
 mod tests;
 
 pub use pack::{BATCH_BYTES, Event, KEYWORDS_MAX, Limits, Loss, Stopped};
-pub use read::{Format, Source, SourceError, TRUNCATED, obstacle, read, read_stream};
+pub use read::{Format, Source, SourceError, TRUNCATED, UNNAMED_KEYWORDS, obstacle, read, read_stream};
 
 use crate::header;
 use estafette_types::MailboxName;

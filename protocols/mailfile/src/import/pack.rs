@@ -32,7 +32,7 @@ pub enum Loss {
     TooLarge,
     /// The end of a message.
     Truncated,
-    /// A keyword or a label, but no message.
+    /// A flag, a keyword or a label, but no message.
     Label,
     /// A file, a folder, or the rest of one.
     Unread,

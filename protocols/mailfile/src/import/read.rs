@@ -5,13 +5,13 @@
 
 use super::pack::{Event, Events, Limits, Loss, Packer, Stopped};
 use super::{Ids, Message};
-use crate::compression;
 use crate::gmail::{ARCHIVE, Labels};
 use crate::header::{self, State, Writer};
 use crate::maildir::{self, Content};
 use crate::mbox::{self, Entry, Mbox, Quoting};
 use crate::names::Naming;
 use crate::tree::{Folder, Tree};
+use crate::{compression, courier};
 use estafette_types::{MailboxName, Size};
 use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
@@ -32,6 +32,10 @@ const ENCRYPTED: &str =
 const EXPUNGED: &str = "left out, because it is marked as deleted";
 /// The explanation for a message whose end is missing.
 pub const TRUNCATED: &str = "the end of the message is missing in the source; its start was imported";
+/// The explanation for keyword letters that stand for no keyword.
+pub const UNNAMED_KEYWORDS: &str =
+    "some keywords are not imported, because dovecot-keywords is missing or has no valid name for them";
+const COURIER_KEYWORDS: &str = "Courier's keywords are not imported; use `import dovecot`";
 
 /// The source of an import.
 pub struct Source {
@@ -184,7 +188,8 @@ impl<'a> Reader<'a> {
         self.packer.emit(Event::Total { amount: tree.folders.iter().map(amount).sum(), bytes })?;
         for (path, remark) in &tree.remarks {
             if remark.is_loss() {
-                self.packer.skip(Loss::Unread, path.display(), remark)?;
+                let loss = if remark.is_about_flags() { Loss::Label } else { Loss::Unread };
+                self.packer.skip(loss, path.display(), remark)?;
             } else {
                 self.packer.note(path.display(), remark)?;
             }
@@ -232,6 +237,13 @@ impl<'a> Reader<'a> {
             Err(error) => return self.packer.skip(Loss::Unread, folder.path.display(), error),
         };
         self.create(folder)?;
+        let keywords = maildir::keywords(&folder.path).unwrap_or_default();
+        if entries.iter().any(|entry| keywords.lacks_letter_of(&entry.path)) {
+            self.packer.skip(Loss::Label, folder.path.display(), UNNAMED_KEYWORDS)?;
+        }
+        if courier::has_keywords(&folder.path, &entries) {
+            self.packer.skip(Loss::Label, folder.path.display(), COURIER_KEYWORDS)?;
+        }
         for entry in entries {
             let place = entry.path.display().to_string();
             match maildir::content(&entry.path, self.limits.message_bytes) {

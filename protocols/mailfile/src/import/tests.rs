@@ -1,7 +1,7 @@
 //! Tests of import IDs and of the packing of messages into batches.
 
 use super::Ids;
-use super::pack::{Event, Limits};
+use super::pack::{Event, Limits, Loss};
 use super::read::{self, Format, Source};
 use crate::mbox::Quoting;
 use crate::names::Naming;
@@ -49,6 +49,37 @@ fn events(source: Source, limits: Limits) -> Vec<Event> {
     };
     read::read(&source, limits, &mut collect).unwrap();
     events
+}
+
+#[test]
+fn flags_that_a_maildir_keeps_elsewhere_are_reported() {
+    for (message, file, content, wanted) in [
+        ("1.a:2,Sa", "dovecot-keywords", "0 work\n", None),
+        ("1.a:2,Sb", "dovecot-keywords", "0 work\n", Some("no valid name")),
+        ("1.a:2,Sz", "dovecot-keywords", "25 last\n", Some("26 keyword letters")),
+        ("1.a:2,", "dovecot.index.pvt.log", "", Some("private index")),
+        ("1.a:2,", "courierimapkeywords/:list", "work\n\n1.a:0\n", Some("Courier")),
+        ("1.a:2,", "courierimapkeywords/:list", "work\n\n2.gone:0\n", None),
+    ] {
+        let root = tempfile::tempdir().unwrap();
+        for (name, text) in [(format!("cur/{message}"), "Subject: 1\n\n"), (file.to_owned(), content)] {
+            let path = root.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        let source =
+            Source { path: root.path().to_owned(), format: Format::Maildir, naming: Naming::default() };
+        let limits = Limits { message_bytes: 1000, batch_messages: 10, batch_bytes: 10_000 };
+        let mut reasons = Vec::new();
+        for event in events(source, limits) {
+            if let Event::Skipped { loss, reason, .. } = event {
+                assert_eq!(loss, Loss::Label, "{reason}");
+                reasons.push(reason);
+            }
+        }
+        assert_eq!(reasons.len(), usize::from(wanted.is_some()), "{message} {file}: {reasons:?}");
+        assert!(wanted.is_none_or(|text| reasons[0].contains(text)), "{reasons:?}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Compares the matcher of LIST patterns and their prefixes with a reference implementation.
+//! Compares the matcher of LIST patterns with a reference implementation.
 
 use crate::head;
 use estafette_imap::codec::pattern::Pattern;
@@ -45,7 +45,4 @@ pub(super) fn run(data: &[u8]) {
     let ours = Pattern::new(reference, pattern, '/');
     let found = ours.matches(name);
     assert_eq!(found, matches(&chars, &name.chars().collect::<Vec<_>>()), "{chars:?} {name:?}");
-    assert!(!found || name.starts_with(&ours.prefix()));
-    let plain = chars.iter().position(|c| matches!(c, '*' | '%')).unwrap_or(chars.len());
-    assert_eq!(ours.prefix(), chars[..plain].iter().collect::<String>());
 }

@@ -37,7 +37,8 @@ impl Results {
         }
         let has_reports =
             status.state != ColdTierState::Starting && status.shards.iter().all(|shard| shard.node.is_some());
-        let has_counts = status.shards.iter().all(|shard| shard.finished_ms.is_some());
+        // A pass with a problem may have skipped accounts.
+        let has_counts = problem.is_none() && status.shards.iter().all(|shard| shard.finished_ms.is_some());
         Some(Results {
             working: Outcome::fails_if(problem.is_some()).because(problem).if_complete(has_reports),
             readable: Outcome::counting(status.unreadable_messages)

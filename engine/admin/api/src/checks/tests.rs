@@ -72,6 +72,9 @@ fn the_cold_tier_is_judged_by_the_reports_of_its_shards() {
     assert_eq!(judged(&status, HealthStatus::Unknown), ["cold-tier", "cold-mail"]);
     status.shards = vec![wire::ColdShard { node: Some(1), finished_ms: Some(NOW_MS), ..Default::default() }];
     assert_eq!(judged(&status, HealthStatus::Passed), ["cold-tier", "cold-mail"]);
+    status.problems.push("the bucket is unreachable".to_owned());
+    assert_eq!(judged(&status, HealthStatus::Unknown), ["cold-mail"]);
+    status.problems.clear();
     status.state = wire::ColdTierState::Starting;
     assert_eq!(judged(&status, HealthStatus::Unknown), ["cold-tier"]);
     (status.unreadable_messages, status.problems) = (2, vec!["a pack is missing".to_owned()]);

@@ -20,6 +20,7 @@ pub(crate) mod signing;
 use crate::accounts::{self, deleted};
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
+use crate::http::error::Coded;
 use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::{Names, NewPassword};
@@ -247,6 +248,20 @@ pub(super) async fn change(
     details(&api.directory(), domain).map(Json)
 }
 
+/// The refusal to remove the name in which forwarded mail leaves. No restore would bring that role back.
+fn srs_domain_in_use(name: &Domain) -> ApiError {
+    let message = format!(
+        "{name} is the SRS domain; an operator must first choose another with `estafette srs change --domain`"
+    );
+    Coded::new(StatusCode::CONFLICT, "srs-domain-in-use", message).value("name", name.as_str()).into()
+}
+
+/// Refuses if the domain or one of its aliases is the SRS domain.
+fn require_no_srs_domain(directory: &Directory, id: DomainId) -> Result<(), ApiError> {
+    let is_own = |name: &&Domain| directory.domain_named(name).is_some_and(|found| found.id == id);
+    directory.srs().domain.as_ref().filter(is_own).map_or(Ok(()), |name| Err(srs_domain_in_use(name)))
+}
+
 /// Deletes a domain with its accounts. Unless `purge` is given, all is kept for a restore.
 #[utoipa::path(
     delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
@@ -262,6 +277,7 @@ pub(super) async fn delete(
     let domain = caller.domain(&api.directory(), &name)?;
     let change = Change::DeleteDomain { domain: domain.id };
     caller.require_permission(&api.directory(), &change)?;
+    require_no_srs_domain(&api.directory(), domain.id)?;
     extract::confirm(&wire::ConfirmQuery { confirm }, domain.name.as_str())?;
     let accounts = api.directory().domain_summary(domain.id).map_or(0, |summary| summary.accounts);
     let undoable = Change::Hosting(HostingChange::DeleteDomain(domain.id));
@@ -308,6 +324,9 @@ pub(super) async fn remove_alias(
         let domain = caller.domain(&directory, &domain)?.id;
         if directory.domain_named(&name).is_none_or(|found| found.id != domain) {
             return Err(Refusal::UnknownDomain.into());
+        }
+        if directory.srs().domain.as_ref() == Some(&name) {
+            return Err(srs_domain_in_use(&name));
         }
         domain
     };

@@ -289,7 +289,7 @@ fn cluster_status(error: &ClusterError) -> (StatusCode, &'static str) {
         ClusterError::Raft(error) => raft_status(error),
         ClusterError::FailedCommand(_) => (StatusCode::CONFLICT, "command-unresolved"),
         ClusterError::Joined => (StatusCode::CONFLICT, "already-clustered"),
-        ClusterError::NotAdmitted(_) => (StatusCode::CONFLICT, "not-clustered"),
+        ClusterError::Standalone => (StatusCode::CONFLICT, "not-clustered"),
         ClusterError::Advertised(_) => (StatusCode::CONFLICT, "invalid-advertise-address"),
         _ => INTERNAL,
     }

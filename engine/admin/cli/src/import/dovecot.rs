@@ -8,7 +8,7 @@ use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 use estafette_mailfile::dovecot::{ListedFile, Listing, UidlFormat, UidlistHeader, control_directory};
-use estafette_mailfile::import::{BATCH_BYTES, KEYWORDS_MAX, Limits, TRUNCATED, obstacle};
+use estafette_mailfile::import::{BATCH_BYTES, KEYWORDS_MAX, Limits, TRUNCATED, UNNAMED_KEYWORDS, obstacle};
 use estafette_mailfile::maildir::{self, Content};
 use estafette_mailfile::names::{Naming, special_name};
 use estafette_mailfile::tree::{Folder, Tree};
@@ -324,8 +324,11 @@ impl Pass<'_> {
         Ok(())
     }
 
-    /// Reports the keywords of Courier that cannot be kept.
+    /// Reports the keywords that cannot be kept: Dovecot's without a name, and too many of Courier's.
     fn count_keywords(&mut self, folder: &Folder, listing: &Listing) {
+        if listing.files.iter().any(|file| listing.keywords.lacks_letter_of(&file.file)) {
+            self.summary.problems.push(remark(&folder.path, UNNAMED_KEYWORDS));
+        }
         let keywords: HashSet<&String> = listing.files.iter().flat_map(|file| &file.keywords).collect();
         if keywords.len() > KEYWORDS_MAX {
             let reason =
@@ -369,7 +372,9 @@ impl Pass<'_> {
         self.request.source = derive_key(&[key]);
         // An earlier pass may have seen INBOX before Dovecot had opened it for the first time.
         let unopened = inbox.map(|(folder, ..)| derive_key(&[folder_key(folder, None).as_bytes()]));
-        let removes = !self.arguments.keep_deleted && self.summary.problems.is_empty();
+        // Any problem but a loss of flags may hide a folder.
+        let about_flags = tree.remarks.iter().filter(|(_, found)| found.is_about_flags()).count();
+        let removes = !self.arguments.keep_deleted && self.summary.problems.len() == about_flags;
         for source in unopened.into_iter().chain([self.request.source.clone()]).filter(|_| removes) {
             let list = wire::MirrorRequest { source, ..self.request(MirrorStep::List) };
             for folder in self.step(list)?.folders {

@@ -61,15 +61,17 @@ fn provider_of_token<'a>(
     let claims = Jwt::parse(token).ok()?.claims;
     let mut found = directory.token_providers(claims.text("iss"));
     found.retain(|one| claims.has_audience(&one.settings.audience));
-    // Any customer can copy these settings, and bind any subject. It can forge neither of the higher ranks.
+    // Any customer can copy these settings, and bind any subject. It can forge none of the ranks.
     let rank = |one: &OpenIdProvider| {
-        let is_bound = directory.openid_account(one, claims.text("sub")).is_some();
-        let by_address =
-            claims.address(&one.settings).and_then(|to| directory.openid_provider_by_domain(&to));
+        let account = directory.openid_account(one, claims.text("sub"));
+        let binding = account.and_then(|account| directory.openid_binding(account.id));
+        // The customer chooses the claim, and a word without `@` could pass for one of its usernames.
+        let address = claims.address(&one.settings).filter(|to| to.contains('@'));
+        let by_address = address.and_then(|to| directory.openid_provider_by_domain(&to));
         (
-            is_bound && one.customer.is_none(),
+            binding.is_some() && one.customer.is_none(),
             by_address.is_some_and(|own| own.customer == one.customer),
-            is_bound,
+            binding.is_some_and(|binding| binding.by_address),
         )
     };
     let best = found.iter().map(|one| rank(one)).max()?;

@@ -5,12 +5,61 @@ use super::Restorer;
 use crate::Error;
 use estafette_directory::{Change, Directory, HostingChange, InstallStep, Owner, RestoreRequest};
 use estafette_types::{AccountId, Address, Domain};
+use std::fmt;
 
-fn unknown(kind: &str, name: &str) -> Error {
-    Error::NotFound(format!("this backup has no {kind} '{name}'"))
+/// The owner that a request names.
+#[derive(Clone, Copy)]
+pub(super) enum Subject<'a> {
+    Account(&'a str),
+    Domain(&'a str),
+    Customer(&'a str),
+}
+
+impl Subject<'_> {
+    pub(super) fn exists_in(self, directory: &Directory) -> bool {
+        match self {
+            Subject::Account(name) => directory.login(name).is_some(),
+            Subject::Domain(name) => {
+                Domain::parse(name).is_ok_and(|name| directory.domain_named(&name).is_some())
+            }
+            Subject::Customer(name) => directory.customer_named(name).is_some(),
+        }
+    }
+}
+
+impl fmt::Display for Subject<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Subject::Account(name) => write!(f, "account '{name}'"),
+            Subject::Domain(name) => write!(f, "domain '{name}'"),
+            Subject::Customer(name) => write!(f, "customer '{name}'"),
+        }
+    }
 }
 
 impl Restorer<'_> {
+    fn unknown(&self, subject: Subject<'_>) -> Error {
+        let id = &self.manifest.id;
+        Error::NotFound(format!(
+            "the backup {id} has no {subject}; choose another with --backup ID, or --backup latest"
+        ))
+    }
+
+    /// Whether the directory of the backup has `subject`.
+    pub(super) fn contains(&self, subject: Subject<'_>) -> Result<bool, Error> {
+        let old = self.stage_directory()?;
+        let found = match subject {
+            Subject::Account(name) => self.find_account(&old, name).map(Owner::Account),
+            Subject::Domain(name) => self.find_domain(&old, name),
+            Subject::Customer(name) => self.find_customer(&old, name),
+        };
+        match found {
+            Ok(_) => Ok(true),
+            Err(Error::NotFound(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
     pub(super) fn change(&self, change: HostingChange) -> Result<(), Error> {
         let (peers, change) = (self.live.mail.peers(), Change::Hosting(change));
         self.live.wait(peers.change(self.by.actor, self.by.origin, change))?;
@@ -29,8 +78,9 @@ impl Restorer<'_> {
             old.account_at(&Address { local, domain })
         };
         let found = present.or_else(in_renamed_domain).map(|account| account.id);
-        let id =
-            found.or_else(|| Some(old.login(name)?.account.id)).ok_or_else(|| unknown("account", name))?;
+        let id = found
+            .or_else(|| Some(old.login(name)?.account.id))
+            .ok_or_else(|| self.unknown(Subject::Account(name)))?;
         match old.was_erased_in(&now, Owner::Account(id)) {
             true => Err(Error::Invalid(format!("{name} was erased, and cannot be restored"))),
             false => Ok(id),
@@ -40,7 +90,7 @@ impl Restorer<'_> {
     pub(super) fn find_domain(&self, old: &Directory, name: &str) -> Result<Owner, Error> {
         let now = self.live.mail.directory().read();
         let found = Domain::parse(name).ok().and_then(|name| now.domain_in_backup(old, &name));
-        found.map(Owner::Domain).ok_or_else(|| unknown("domain", name))
+        found.map(Owner::Domain).ok_or_else(|| self.unknown(Subject::Domain(name)))
     }
 
     pub(super) fn find_customer(&self, old: &Directory, name: &str) -> Result<Owner, Error> {
@@ -49,7 +99,9 @@ impl Restorer<'_> {
         let same =
             present.and_then(|live| old.customer(live.id).filter(|one| one.created_ms == live.created_ms));
         let found = same.or_else(|| old.customer_named(name));
-        found.map(|customer| Owner::Customer(customer.id)).ok_or_else(|| unknown("customer", name))
+        found
+            .map(|customer| Owner::Customer(customer.id))
+            .ok_or_else(|| self.unknown(Subject::Customer(name)))
     }
 
     /// Creates the missing objects, and pairs the accounts of the backup with the live ones.

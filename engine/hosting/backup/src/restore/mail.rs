@@ -124,7 +124,7 @@ impl Restorer<'_> {
         let matching = Matching::new(store, &now, is_own && selection.beside.is_none())?;
         let folders = matching.folders(&old, selection)?;
         if let Some(name) = selection.folder.as_ref().filter(|_| folders.is_empty()) {
-            return Err(no_folder(name));
+            return Err(no_folder(name, &self.manifest));
         }
         let uids = UidSet::from_runs(selection.uids.iter().copied());
         let plans = folders.iter().map(|folder| self.select(&old, &matching, folder, &uids, &mut walk));
@@ -203,7 +203,10 @@ impl Restorer<'_> {
             }
         }
         if let Some(uid) = unknown.first() {
-            return Err(Error::NotFound(format!("'{}' has no UID {uid} in this backup", folder.listed.name)));
+            return Err(Error::NotFound(format!(
+                "'{}' has no UID {uid} in the backup {}",
+                folder.listed.name, self.manifest.id
+            )));
         }
         self.run.progress.lock().present += plan.present;
         buffer.flush().map(|()| plan)

@@ -19,11 +19,12 @@ use crate::format::{Manifest, Part};
 use crate::run::{Run, require_format};
 use crate::source::Live;
 use crate::{Error, Requester};
+use directory::Subject;
 use estafette_api_types as wire;
 use estafette_directory::{Account, Directory, HostingChange, Owner, RestoreRequest};
 use estafette_mailbox::{MailboxName, read};
 use estafette_types::{AccountId, Uid};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of messages in a page.
 const PAGE_MESSAGES: usize = 100;
@@ -52,8 +53,8 @@ fn folder_name(text: Option<&String>) -> Result<Option<MailboxName>, Error> {
     text.map(parse).transpose()
 }
 
-fn no_folder(name: &MailboxName) -> Error {
-    Error::NotFound(format!("the account has no folder '{name}' in this backup"))
+fn no_folder(name: &MailboxName, backup: &Manifest) -> Error {
+    Error::NotFound(format!("the account has no folder '{name}' in the backup {}", backup.id))
 }
 
 pub(crate) fn restore(
@@ -72,8 +73,15 @@ pub(crate) fn restore(
         return invalid("messages are named by their folder and their UIDs, which start at 1");
     }
     run.progress.lock().dry_run = request.dry_run;
-    let restorer =
-        Restorer { dry_run: request.dry_run, ..Restorer::new(run, live, by, request.backup.as_deref())? };
+    let names_mail = request.account.is_some() || request.into.is_some() || request.folder.is_some();
+    let subject = match (request.customer.as_deref(), request.domain.as_deref()) {
+        (Some(name), None) if !names_mail => Some(Subject::Customer(name)),
+        (None, Some(name)) if !names_mail => Some(Subject::Domain(name)),
+        (None, None) => request.account.as_deref().map(Subject::Account),
+        _ => None,
+    };
+    let chosen = Restorer::choose(run, live, by, request.backup.as_deref(), subject)?;
+    let restorer = Restorer { dry_run: request.dry_run, ..chosen };
     let source = restorer.manifest.source;
     let whole = |old: &Directory, owner| {
         restorer.owner(
@@ -88,7 +96,6 @@ pub(crate) fn restore(
             &selection,
         )
     };
-    let names_mail = request.account.is_some() || request.into.is_some() || request.folder.is_some();
     match (&request.customer, &request.domain, &request.into) {
         (Some(name), None, _) if !names_mail => {
             let old = restorer.stage_directory()?;
@@ -146,6 +153,40 @@ impl<'a> Restorer<'a> {
         Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false })
     }
 
+    /// Like [`Restorer::new`], but the default for a subject that the server lacks is the newest backup
+    /// that has it. Any older one would leave out mail.
+    fn choose(
+        run: &'a mut Run,
+        live: &'a Live,
+        by: &'a Requester,
+        backup: Option<&str>,
+        subject: Option<Subject<'_>>,
+    ) -> Result<Restorer<'a>, Error> {
+        let Some(subject) = subject.filter(|_| backup.is_none() && by.only.is_none()) else {
+            return Restorer::new(run, live, by, backup);
+        };
+        live.wait(live.mail.peers().directory_barrier())?;
+        let exists = subject.exists_in(&live.mail.directory().read());
+        if exists {
+            return Restorer::new(run, live, by, None);
+        }
+        let all = run.repository.backups()?;
+        run.cache.sync(&run.repository)?;
+        let run: &'a Run = run;
+        let mut searched = BTreeSet::new();
+        for found in all {
+            let manifest = found.manifest?;
+            require_format(&manifest)?;
+            let restorer = Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false };
+            let is_other_directory = searched.insert(restorer.parts.first().map(|part| part.root));
+            if is_other_directory && restorer.contains(subject)? {
+                run.progress.lock().backup = Some(restorer.manifest.id.clone());
+                return Ok(restorer);
+            }
+        }
+        Err(Error::NotFound(format!("the repository has no backup with the {subject}")))
+    }
+
     fn part(&self, account: AccountId) -> Option<&Part> {
         self.parts.iter().find(|part| part.account.is_some_and(|(id, _)| id == account.0))
     }
@@ -165,7 +206,10 @@ impl<'a> Restorer<'a> {
             return Ok((account.id, None));
         }
         let Some(name) = name.filter(|_| self.by.only.is_none()) else {
-            return Err(Error::NotFound("this backup holds nothing of the account".to_owned()));
+            return Err(Error::NotFound(format!(
+                "the backup {} holds nothing of the account",
+                self.manifest.id
+            )));
         };
         let directory = self.stage_directory()?;
         Ok((self.find_account(&directory, name)?, Some(Box::new(directory))))
@@ -236,7 +280,8 @@ pub(crate) fn browse(
     request: &wire::BackupBrowse,
 ) -> Result<(), Error> {
     let wanted = folder_name(request.folder.as_ref())?;
-    let restorer = Restorer::new(run, live, by, request.backup.as_deref())?;
+    let subject = request.account.as_deref().map(Subject::Account);
+    let restorer = Restorer::choose(run, live, by, request.backup.as_deref(), subject)?;
     let Some(part) = restorer.part(restorer.account(request.account.as_deref())?.0) else { return Ok(()) };
     let (run, staged) = (restorer.run, restorer.stage_part(part)?);
     let visible =
@@ -251,8 +296,10 @@ pub(crate) fn browse(
         })
         .collect();
     let Some(wanted) = wanted else { return Ok(()) };
-    let (_, (mailbox, _)) =
-        folders.iter().find(|(name, _)| *name == wanted).ok_or_else(|| no_folder(&wanted))?;
+    let (_, (mailbox, _)) = folders
+        .iter()
+        .find(|(name, _)| *name == wanted)
+        .ok_or_else(|| no_folder(&wanted, &restorer.manifest))?;
     let Some(last) = request.before.map_or(Some(Uid::MAX), |uid| Uid::new(uid.saturating_sub(1))) else {
         return Ok(());
     };

@@ -105,11 +105,18 @@ impl Restorer<'_> {
         walk.report(std::slice::from_ref(part));
         match walk.broken.is_empty() {
             true => buffer.flush(),
-            false => Err(Error::Problems(format!("the backup of {} is damaged; choose another", part.name))),
+            false => Err(Error::Problems(format!(
+                "the backup {} of {} is damaged; choose another",
+                self.manifest.id, part.name
+            ))),
         }
     }
 
     pub(super) fn stage_directory(&self) -> Result<Directory, Error> {
+        // The rows of another backup may have been staged before.
+        let mut batch = Batch::new();
+        batch.delete_range(Family::Directory, Vec::new()..Vec::new());
+        self.run.cache.store.apply_batch(batch)?;
         if let Some(part) = self.parts.first() {
             self.stage_rows(part, Family::Directory, &[])?;
         }

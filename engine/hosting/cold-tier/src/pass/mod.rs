@@ -133,9 +133,7 @@ impl Pass<'_> {
     fn require_ready(&self, at: AccountRef) -> Result<(), Error> {
         self.require_current()?;
         self.tier.objects()?;
-        if self.tier.problem.lock().is_some() {
-            return Err(Error::Down);
-        }
+        self.tier.require_no_problem()?;
         let is_here = self.is_here(at);
         let directory = self.tier.mail.directory().read();
         let is_busy = directory.shard_move_of(at.account).is_some() || directory.awaits_data(at.account);

@@ -22,6 +22,8 @@ const NAMESPACES_MAX: usize = 64;
 const PIPELINED_MAX: usize = 32;
 /// The namespaces by which Courier is recognized.
 const COURIER_PREFIXES: [&str; 2] = ["#shared.", "shared."];
+/// The identifiers that Dovecot and Courier put into the ACL of a folder that is not shared.
+const DEFAULT_IDENTIFIERS: [&str; 2] = ["owner", "administrators"];
 
 /// A folder of the old server.
 #[derive(Debug)]
@@ -98,6 +100,21 @@ fn path_of(name: &str, separator: Option<char>, prefix: &str) -> String {
         None => level.replace('/', "_"),
     };
     name.split(|c| Some(c) == separator).map(stored).collect::<Vec<_>>().join("/")
+}
+
+/// Whether the identifiers and rights of an `ACL` response (RFC 4314 §3.6) let anybody but `login` read.
+fn is_shared(entries: &[Value], login: &str) -> bool {
+    let is_short_for = |name: &str, address: &str| {
+        address.split_once('@').is_some_and(|(local, _)| local.eq_ignore_ascii_case(name))
+    };
+    entries.chunks(2).any(|entry| {
+        let [identifier, rights] = entry else { return false };
+        let name = identifier.text().unwrap_or_default();
+        let is_owner =
+            name.eq_ignore_ascii_case(login) || is_short_for(name, login) || is_short_for(login, name);
+        let is_guest = !is_owner && !name.starts_with('-') && !DEFAULT_IDENTIFIERS.contains(&name);
+        is_guest && rights.text().is_some_and(|rights| rights.contains('r'))
+    })
 }
 
 impl Name {
@@ -244,6 +261,37 @@ impl Client {
         Ok(survey)
     }
 
+    /// Returns the shown names of the folders that users other than `login` may read, as far as the
+    /// server tells.
+    pub(super) async fn shared(&mut self, folders: &[Folder], login: &str) -> Result<Vec<String>, Error> {
+        // A server may end the connection after many unknown commands.
+        let mut has_acl = false;
+        let mut receive = |response| {
+            has_acl |= data(&response, "CAPABILITY").is_some_and(|all| all.iter().any(|one| one.is("ACL")));
+            Ok(())
+        };
+        self.send(&[b"CAPABILITY".to_vec()]).await?;
+        self.finish(&mut receive).await?;
+        let asked: Vec<&Folder> = folders.iter().filter(|folder| has_acl && folder.state().is_ok()).collect();
+        let mut shared = BTreeSet::new();
+        for group in asked.chunks(PIPELINED_MAX) {
+            let commands: Vec<Vec<u8>> =
+                group.iter().map(|folder| [b"GETACL ", &quote(&folder.raw)[..]].concat()).collect();
+            self.send(&commands).await?;
+            let mut receive = |response| {
+                if let Some([name, entries @ ..]) = data(&response, "ACL")
+                    && let Some(folder) = group.iter().find(|folder| name.bytes() == Some(&folder.raw))
+                    && is_shared(entries, login)
+                {
+                    shared.insert(folder.shown.clone());
+                }
+                Ok(())
+            };
+            self.finish(&mut receive).await?;
+        }
+        Ok(shared.into_iter().collect())
+    }
+
     /// Reads the counters of folders.
     pub(super) async fn count(&mut self, mut folders: Vec<&mut Folder>) -> Result<(), Error> {
         folders.retain(|folder| !folder.raw.iter().any(u8::is_ascii_control));
@@ -286,6 +334,20 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_folder_is_shared_if_another_user_may_read_it() {
+        let check = |acl: &'static str| {
+            let entries: Vec<Value> = acl.split(' ').map(|word| Value::Atom(word.into())).collect();
+            is_shared(&entries, "jane@example.org")
+        };
+        for acl in ["jane lra", "Jane@example.org lra anyone p -joe r", "owner lra administrators lra"] {
+            assert!(!check(acl), "{acl}");
+        }
+        for acl in ["jane lra joe lr", "anyone lr", "jane@example.net lr"] {
+            assert!(check(acl), "{acl}");
+        }
+    }
 
     #[test]
     fn an_asterisk_stands_for_any_text() {

@@ -86,6 +86,14 @@ impl<'a> Session<'a> {
         self.client().await?.count(folders.iter_mut().collect()).await
     }
 
+    /// Returns the shown names of the folders that other users may read.
+    #[crate::boxed]
+    pub(crate) async fn shared(&mut self, folders: &[Folder]) -> Result<Vec<String>, Error> {
+        let source = self.transfer.source;
+        self.position = Position::Nowhere;
+        self.client().await?.shared(folders, &source.login).await
+    }
+
     /// Asks for the folder that will be opened next, so that the server works while mail is stored.
     pub(crate) async fn prepare(&mut self, folder: Option<&Folder>) {
         if let Some(cursor) = folder.and_then(|folder| Cursor::new(folder, 1).ok())

@@ -8,7 +8,7 @@
 //!   an account may be merging several others, so only equal UIDs and messages count as evidence.
 //! - The earlier import is found by its INBOX, which comes last, so that an interrupted pass is continued.
 
-use super::{COPIES_MAX, Mode, Pass};
+use super::{COPIES_MAX, Mode, Pass, account_part};
 use crate::imap::{Folder, Session, Survey, message_key};
 use crate::{Error, steps};
 use estafette_mailbox::{MirrorKey, MirrorStep, MirroredMessage, SourceFolder};
@@ -16,7 +16,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether `earlier` has the UIDVALIDITY of a folder, and no UIDs that the folder has never had.
-fn has_uids_of(earlier: &SourceFolder, folder: &Folder) -> bool {
+pub(super) fn has_uids_of(earlier: &SourceFolder, folder: &Folder) -> bool {
     folder.status.as_ref().is_ok_and(|status| {
         earlier.uid_validity == Some(status.uid_validity) && earlier.source_next <= Some(status.uid_next)
     })
@@ -34,13 +34,13 @@ impl Pass<'_> {
     pub(super) async fn inherit(
         &self,
         session: &mut Session<'_>,
+        all: &[SourceFolder],
         survey: &mut Survey,
     ) -> Result<bool, Error> {
-        let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
         let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(false) };
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
         let (mut sources, is_moving, mut is_found) = (BTreeMap::new(), self.is_moving(), false);
-        for one in all.iter().filter(|one| one.source != self.source && is_inbox(one)) {
+        for one in all.iter().filter(|one| !self.is_own(one) && is_inbox(one)) {
             if has_uids_of(one, inbox) || (is_moving && one.uid_validity.is_none()) {
                 sources.insert(one.source, one.uid_validity.is_some());
             }
@@ -72,6 +72,11 @@ impl Pass<'_> {
         Ok(is_found)
     }
 
+    /// Whether a folder was copied from this account of the old server, under any host name.
+    fn is_own(&self, earlier: &SourceFolder) -> bool {
+        account_part(&earlier.source) == account_part(&self.source)
+    }
+
     /// The key under which a folder was copied, if it seems to have been renamed on the old server since.
     pub(super) async fn former_key(
         &self,
@@ -80,7 +85,7 @@ impl Pass<'_> {
     ) -> Result<Option<MirrorKey>, Error> {
         let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
         let present: BTreeSet<_> = folders.iter().filter_map(|one| self.transfer.key_of(one)).collect();
-        let mut gone = all.iter().filter(|one| one.source == self.source && !present.contains(&one.key));
+        let mut gone = all.iter().filter(|one| self.is_own(one) && !present.contains(&one.key));
         Ok(gone.find(|one| has_uids_of(one, folder)).map(|one| one.key))
     }
 

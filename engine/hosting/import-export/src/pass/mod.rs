@@ -5,6 +5,7 @@
 
 mod folder;
 mod inherit;
+mod recognize;
 
 use crate::imap::{Folder, Session, Status, Survey, WINDOW_MAX, message_key};
 use crate::pop3::Pop3;
@@ -24,6 +25,8 @@ use std::time::Duration;
 const KEY_CONTEXT: &str = "estafette import over IMAP, 1";
 /// The start of the key of every source that is read by IMAP. The keys of Maildirs are plain hashes.
 pub const IMAP_SOURCE_PREFIX: &[u8] = b"imap";
+/// The position in the key of a source from which it depends on the host and the port alone.
+const HOST_AT: usize = 12;
 /// The waits before the retries of something that has failed without any progress.
 const RETRY_DELAYS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(30)];
 /// The wait while this cluster cannot store mail.
@@ -82,6 +85,16 @@ pub(crate) fn derive_key(parts: &[&[u8]]) -> MirrorKey {
     key
 }
 
+/// The part of a source's key that stays when the old server gets another name.
+fn account_part(source: &MirrorKey) -> &[u8] {
+    source.split_at(HOST_AT).0
+}
+
+/// The part of a source's key that stands for the host and the port.
+fn host_part(source: &MirrorKey) -> &[u8] {
+    source.split_at(HOST_AT).1
+}
+
 fn naming_error(error: estafette_node::Error) -> Error {
     match error {
         estafette_node::Error::Raft(error) => Error::Store(error.into()),
@@ -118,7 +131,7 @@ impl Transfer<'_> {
         Pass { transfer: *self, mode, progress, source: MirrorKey::default() }.run().await
     }
 
-    /// The host is no part of any key, because the old server often gets another name during a migration.
+    /// The host is no part of this key, because the old server often gets another name during a migration.
     pub(crate) fn folder_key(&self, folder: &Folder, status: &Status) -> MirrorKey {
         let login = self.source.login.to_lowercase();
         derive_key(&[login.as_bytes(), &folder.raw, &status.uid_validity.0.get().to_le_bytes()])
@@ -129,11 +142,14 @@ impl Transfer<'_> {
     }
 
     /// INBOX is part of this key, so that another account under the same login removes no folders.
+    /// Its [`host_part`] lets a later pass see that it is talking to another host.
     fn source_key(&self, survey: &Survey) -> MirrorKey {
         let inbox = survey.folders.iter().chain(&survey.omitted).find(|folder| folder.is_inbox());
         let inbox = inbox.and_then(|folder| self.key_of(folder)).unwrap_or_default();
         let mut key = derive_key(&[self.source.login.to_lowercase().as_bytes(), &inbox]);
         key.iter_mut().zip(IMAP_SOURCE_PREFIX).for_each(|(byte, mark)| *byte = *mark);
+        let host = derive_key(&[self.source.host.to_lowercase().as_bytes(), &self.source.port.to_le_bytes()]);
+        key.iter_mut().zip(host).skip(HOST_AT).for_each(|(byte, mark)| *byte = mark);
         key
     }
 
@@ -149,7 +165,12 @@ impl Transfer<'_> {
         };
         let source = self.source_key(survey);
         let list = Mirror { folder: source, pass: 0, step: MirrorStep::List(source) };
-        let known = steps::apply(&self.importer.mail, self.account, list).await?.folders;
+        let mut known = steps::apply(&self.importer.mail, self.account, list).await?.folders;
+        // Some folders may have been copied last under another host name.
+        let all = steps::source_folders(&self.importer.mail, self.account).await?;
+        known.extend(
+            all.iter().filter(|one| account_part(&one.source) == account_part(&source)).map(|one| one.key),
+        );
         let gone = &BTreeSet::from_iter(known) - &keys(&survey.folders);
         if gone.is_empty() || survey.folders.iter().any(|folder| folder.state().is_err()) {
             return Ok(BTreeSet::new());
@@ -293,7 +314,10 @@ impl Pass<'_> {
         if self.mode == Mode::AddOnly {
             return Ok(survey.folders);
         }
-        let has_inherited = self.inherit(session, &mut survey).await?;
+        let all = steps::source_folders(&self.transfer.importer.mail, self.transfer.account).await?;
+        self.recognize(session, &all, &survey.folders).await?;
+        let has_inherited = self.inherit(session, &all, &mut survey).await?;
+        let shared = session.shared(&survey.folders).await?;
         session.prepare(survey.folders.first()).await;
         let gone = self.transfer.gone_folders(session, &mut survey).await?;
         if self.mode == Mode::Mirror {
@@ -306,6 +330,7 @@ impl Pass<'_> {
         let notes = [
             note_of("these folders are excluded or in another namespace, and were left out", &names),
             note_of("no folder matches", &unused),
+            note_of("these folders are shared on the old server, and their rights were not copied", &shared),
             self.adopt(naming, has_inherited).await?,
         ];
         self.progress.lock().notes = notes.into_iter().flatten().collect();

@@ -2,7 +2,7 @@
 
 use crate::world::{CLUSTER, cluster, patient};
 use bytes::Bytes;
-use estafette_mesh::{Class, ClusterId, Error, Settings, request_join};
+use estafette_mesh::{ClusterId, Error, Settings, request_join};
 use std::time::Duration;
 
 const SOON: Duration = Duration::from_secs(30);
@@ -18,7 +18,6 @@ async fn a_join_with_the_right_fingerprint_and_secret_succeeds() {
         };
         assert_eq!(ask("secret").await.unwrap(), "welcome");
         let error = ask("guess").await.unwrap_err();
-        assert_eq!(error.class(), Class::Caller);
         assert!(
             matches!(&error, Error::Refused { reason, .. } if &**reason == "peer reported: the token is not known"),
             "{error}"

@@ -84,8 +84,6 @@ async fn an_expired_certificate_is_replaced_without_a_restart() {
     let one = &nodes[0];
     let two = Node::start(&authority, 2, patient()).await;
     let short = identity(&authority, 2, Duration::from_secs(5)).unwrap();
-    let now = std::time::SystemTime::now();
-    assert!(short.is_valid_at(now) && !short.is_valid_at(now + HOUR));
     two.mesh.renew(short).unwrap();
     tokio::time::sleep(Duration::from_millis(6100)).await;
     one.knows(&[(&two, &two.address())]);

@@ -286,17 +286,17 @@ impl Job<'_> {
         let (message, reader) = MessageReader::open(body, envelope(self.order, indexes))?;
         let recipient_index = indexes.first().copied().unwrap_or(0);
         let keyring = context.settings.keyring.as_deref();
-        let origin = Origin { entry, recipient_index, keyring, keeps_sender: self.to_old_server };
+        let (keeps_sender, client_name) = (self.to_old_server, connection.client_name());
+        let origin = Origin { entry, recipient_index, keyring, keeps_sender, client_name };
         let prepared =
             prepare(message, &reader, connection.extensions(), (&context.converting, claimant), origin).await;
         let Prepared { mut message, memory: _memory } = match prepared {
             Ok(prepared) => prepared,
             Err(reply) => {
                 transcript.note(&reply);
-                return Ok(Sent {
-                    outcomes: vec![Outcome::Transient(reply); indexes.len()],
-                    ..Sent::unreadable(0)
-                });
+                let outcome =
+                    if reply.code >= 500 { Outcome::Permanent(reply) } else { Outcome::Transient(reply) };
+                return Ok(Sent { outcomes: vec![outcome; indexes.len()], ..Sent::unreadable(0) });
             }
         };
         if let Some(token) =

@@ -76,7 +76,7 @@ impl TlsFailure {
     }
 }
 
-/// The result types of RFC 8460 §4.3.
+/// The result types of RFC 8460 §4.3 that this sender reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ResultType {
     /// The server did not offer STARTTLS, or refused it.
@@ -93,8 +93,6 @@ pub enum ResultType {
     TlsaInvalid,
     /// The TLSA look-up failed.
     DnssecInvalid,
-    /// DANE is mandatory, but the host has no TLSA records. This sender never demands that.
-    DaneRequired,
     /// The MTA-STS policy could not be fetched.
     StsPolicyFetchError,
     /// The MTA-STS policy is malformed.
@@ -114,7 +112,6 @@ impl ResultType {
             ResultType::ValidationFailure => "validation-failure",
             ResultType::TlsaInvalid => "tlsa-invalid",
             ResultType::DnssecInvalid => "dnssec-invalid",
-            ResultType::DaneRequired => "dane-required",
             ResultType::StsPolicyFetchError => "sts-policy-fetch-error",
             ResultType::StsPolicyInvalid => "sts-policy-invalid",
             ResultType::StsWebpkiInvalid => "sts-webpki-invalid",

@@ -132,6 +132,5 @@ fn invalid_settings_fail_at_startup() {
     for path in [file, folder.path().join("missing.pem")] {
         let (text, error) = start(&|relay| relay.authorities = Some(path.clone())).unwrap();
         assert!(matches!(error, Error::Authorities { .. }) && text.contains(".pem"), "{text}");
-        assert!(error.is_fatal());
     }
 }

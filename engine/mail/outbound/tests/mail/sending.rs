@@ -3,7 +3,7 @@
 use crate::node::*;
 use crate::relay::{Relay, Script};
 use estafette_outbound::RelayTls;
-use estafette_queue::EntryKey;
+use estafette_queue::{Command, EntryKey};
 use estafette_storage::{Batch, Direction, Family, Read};
 use estafette_types::BodyType;
 use std::time::Duration;
@@ -206,9 +206,10 @@ async fn operators_list_retry_and_cancel() {
     let mut all: Vec<_> = node.entries().into_iter().map(|entry| entry.id).collect();
     assert_eq!(seen, all);
     let keys: Vec<EntryKey> = all.drain(..).map(|id| id.parse().unwrap()).collect();
-    assert_eq!(node.queue.entry(&node.store, keys[1]).unwrap().unwrap().id, keys[1].to_string());
     assert!(node.queue.cancel(keys[0], false).await.unwrap());
-    assert!(!node.queue.cancel(keys[0], false).await.unwrap() && !node.queue.retry(keys[0]).await.unwrap());
+    let retry = |key: EntryKey| node.queue.execute(key.shard, vec![Command::RetryNow { id: key.id }]);
+    assert!(!node.queue.cancel(keys[0], false).await.unwrap());
+    assert_eq!(retry(keys[0]).await.unwrap(), 0);
     assert!(node.queue.cancel(keys[1], true).await.unwrap());
 
     // Entries with a long backoff are retried manually.
@@ -223,7 +224,7 @@ async fn operators_list_retry_and_cancel() {
     assert_eq!(node.inbox("a").len(), 1, "the sender of the second was told");
     assert!(node.inbox("a")[0].contains("removed from the queue by an operator"));
     for key in &keys[2..] {
-        assert!(node.queue.retry(*key).await.unwrap());
+        assert_eq!(retry(*key).await.unwrap(), 1);
     }
     node.sent().await;
     assert_eq!(relay.bodies().len(), 3);

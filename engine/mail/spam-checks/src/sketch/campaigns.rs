@@ -67,16 +67,6 @@ pub struct Campaigns {
 }
 
 impl Campaigns {
-    /// Returns the number of campaigns.
-    pub fn len(&self) -> usize {
-        self.kept.len()
-    }
-
-    /// Returns whether the index is empty.
-    pub fn is_empty(&self) -> bool {
-        self.kept.is_empty()
-    }
-
     /// Returns the checksums of a campaign's first copy.
     pub fn checksums(&self, campaign: u32) -> Option<&Checksums> {
         self.kept.get(&campaign)

@@ -220,6 +220,22 @@ fn cold_blob(context: &Context, record: &Record) -> Result<Vec<NewBlob>, Error> 
     Ok(if is_cold { vec![NewBlob::with_hash(hash, blob.all().or_fail()?)] } else { Vec::new() })
 }
 
+/// Refuses a delayed message if the unsent ones would then exceed the quota. They outlast their emails, and
+/// have a quota of their own, as uploads do.
+fn check_quota(context: &Context, view: &AccountView, record: &Record) -> Result<(), Error> {
+    let quota = context.mail().quota(context.at.account);
+    let Some(quota) = quota.filter(|_| record.stage == Stage::Pending) else { return Ok(()) };
+    let stored = view.objects(ObjectKind::Submission).or_fail()?;
+    let blobs = stored.iter().filter_map(|(_, one)| one.blob).chain(record.blob);
+    if blobs.map(|blob| blob.size).fold(0, u64::saturating_add) > quota {
+        return Err(Error::new(
+            "overQuota",
+            "the scheduled messages would exceed the quota; cancel some first",
+        ));
+    }
+    Ok(())
+}
+
 /// Stores a new submission, or returns the one that a concurrent request with the same key has stored.
 fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Record>, Error> {
     for _ in 0..ATTEMPTS_MAX {
@@ -227,6 +243,7 @@ fn insert(context: &mut Context, id: u64, record: &Record) -> Result<Option<Reco
         if let Some(first) = earlier(&view, id)? {
             return Ok(Some(first));
         }
+        check_quota(context, &view, record)?;
         let is_guarded = context.writes.is_guarded();
         match context.edit_with(
             Some(view.states().of(SUBMISSIONS)),
@@ -259,7 +276,7 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
     {
         return Err(set_error(&rejected, context));
     }
-    if keyed.is_none() {
+    if keyed.is_none() && record.stage != Stage::Pending {
         context.edit_with(None, record.put(id), cold_blob(context, &record)?)?;
     } else if let Some(first) = insert(context, id, &record)? {
         return Ok((id, first));

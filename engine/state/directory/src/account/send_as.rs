@@ -2,7 +2,8 @@
 //!
 //! Invariants:
 //! - A grant is bound to the owner that its domain had when it was made, which is a hosted domain's
-//!   ID or nobody here. If the name is later given to another customer, the grant lapses.
+//!   ID or nobody here. If the name is later given to another customer, the grant lapses, but not
+//!   while that customer's domain is unproven.
 //! - A grant for the address of an account or alias lapses with it, and never passes to a later
 //!   holder. Within one customer it follows a rename or a move.
 
@@ -110,10 +111,19 @@ impl Directory {
     /// Whether an account may use an address in MAIL FROM and in From: it owns the address (see
     /// [`Directory::owners`]), has a grant for it, or has the right `p` on the whole mailbox of its owner,
     /// or is a member of its alias or group, which allows that. No grant covers a suspended domain, and
-    /// only an operator's grant of all addresses covers an [unproven](Directory::is_unproven) one.
+    /// an [unproven](Directory::is_unproven) one is covered only by an operator's grant of all addresses,
+    /// or by one that an account of another customer got while the domain was outside.
     pub fn may_send_as(&self, account: AccountId, address: &Address) -> bool {
         if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven(domain)) {
-            return self.send_as.get(&account).is_some_and(|grants| grants.contains_key(&SenderPattern::Any));
+            let Some(grants) = self.send_as.get(&account) else { return false };
+            let named = [
+                SenderPattern::Domain(address.domain.clone()),
+                SenderPattern::Address(address.clone()).folded(None),
+            ];
+            let is_kept = |pattern: &SenderPattern| {
+                grants.get(pattern).is_some_and(|grant| self.outlasts_claim(account, pattern, grant))
+            };
+            return grants.contains_key(&SenderPattern::Any) || named.iter().any(is_kept);
         }
         self.is_granted(account, address)
             || self.owns(account, address)
@@ -137,9 +147,17 @@ impl Directory {
     /// or the holder of its address, has since been created, deleted or replaced.
     pub fn send_as_grants(&self, account: AccountId) -> impl Iterator<Item = (SenderPattern, bool)> {
         let grants = self.send_as.get(&account).into_iter().flatten();
-        grants.map(move |(pattern, grant)| {
-            self.in_force(account, pattern, grant).map_or_else(|| (pattern.clone(), false), |now| (now, true))
+        grants.map(move |(pattern, grant)| match self.in_force(account, pattern, grant) {
+            Some(now) => (now, true),
+            None => (pattern.clone(), self.outlasts_claim(account, pattern, grant)),
         })
+    }
+
+    /// Whether a grant for an outside domain still applies, because a stranger has only claimed its name.
+    /// [`Directory::in_force`] must not count it, or the next change would bind it to that domain.
+    fn outlasts_claim(&self, account: AccountId, pattern: &SenderPattern, grant: &Grant) -> bool {
+        grant.domain.is_none()
+            && pattern.domain().is_some_and(|name| self.is_claimed_by_stranger(account, name))
     }
 
     /// Binds a pattern to the objects that it names now.

@@ -3,6 +3,8 @@
 //! Invariants:
 //! - Every step of a plan is valid on its own. An entry that cannot be synced therefore causes no
 //!   proposal, however often it is listed.
+//! - No step takes a name of a closed account, or moves an account away from an operator's restriction.
+//!   The state machine does not check this, because replicas with an older program would decide otherwise.
 //! - The directory's lock is held for one entry at a time, because an entry can have many addresses.
 //!
 //! A step can enable another, such as a new account that joins a group. The caller applies a plan and
@@ -15,6 +17,7 @@ use crate::decide::limits::check_usage;
 use crate::destinations::names::LocalName;
 use crate::lists::check_literal;
 use crate::model::{Account, Destination};
+use crate::policy::permissions::Denial;
 use crate::refusal::Refusal;
 use crate::store::indexes::Usage;
 use crate::store::tables::Directory;
@@ -208,18 +211,55 @@ impl<'a> Planner<'a> {
     /// Adds a step if it is valid now, and otherwise its refusal.
     pub(super) fn propose(&mut self, directory: &Directory, change: LdapItem, step: LdapStep) -> bool {
         let alone = Change::Ldap(self.customer, LdapChange::Step(self.revision, Box::new(step.clone())));
-        let result =
-            directory.validate(&Command { actor: Actor::System, origin: Origin::Internal, change: alone });
+        let command = Command { actor: Actor::System, origin: Origin::Internal, change: alone };
+        let result = self.check_rights(directory, &step).and_then(|()| directory.validate(&command));
         match &result {
             Ok(()) => self.plan.changes.push((change, Some(step))),
-            Err(Refusal::NameTaken { .. }) => self.skip(&change.name, LdapSkip::AddressTaken),
-            Err(Refusal::PlanLimit { .. }) => self.skip(&change.name, LdapSkip::PlanLimit),
-            Err(refusal) => {
-                let refused = item(LdapAction::Skip, &change.name, refusal.to_string());
+            Err(refusal) => self.refuse(&change.name, refusal),
+        }
+        result.is_ok()
+    }
+
+    fn refuse(&mut self, name: &str, refusal: &Refusal) {
+        match refusal {
+            Refusal::NameTaken { .. } | Refusal::Denied(Denial::Closed) => {
+                self.skip(name, LdapSkip::AddressTaken);
+            }
+            Refusal::PlanLimit { .. } => self.skip(name, LdapSkip::PlanLimit),
+            _ => {
+                let refused = item(LdapAction::Skip, name, refusal.to_string());
                 self.plan.skipped.push(LdapItem { reason: Some(LdapSkip::Refused), ..refused });
             }
         }
-        result.is_ok()
+    }
+
+    /// Refuses a step that goes beyond the rights of the customer.
+    fn check_rights(&self, directory: &Directory, step: &LdapStep) -> Result<(), Refusal> {
+        let is_closed = |domain: DomainId, local: &LocalPart| {
+            directory.is_closed_to_customer(self.customer, domain, &local.folded())
+        };
+        let diverts = match step {
+            LdapStep::Create(user) => user.locals.iter().any(|local| is_closed(user.domain, local)),
+            LdapStep::Update(id, _, user) => user.locals.iter().any(|local| {
+                is_closed(user.domain, local)
+                    && directory.holder(user.domain, &local.folded()).account != Some(*id)
+            }),
+            LdapStep::Move(_, to, local) => {
+                if directory
+                    .domain_of_ldap_step(step)
+                    .is_some_and(|from| directory.escapes_by_move(from, *to))
+                {
+                    return Err(Denial::Imposed.into());
+                }
+                is_closed(*to, local)
+            }
+            LdapStep::CreateAlias(domain, local, ..) => is_closed(*domain, local),
+            LdapStep::UpdateAlias(id, ..) => {
+                directory.alias(*id).is_some_and(|alias| is_closed(alias.domain, &alias.local))
+            }
+            LdapStep::Leave(_) | LdapStep::RemoveAlias(_) => false,
+        };
+        if diverts { Err(Denial::Closed.into()) } else { Ok(()) }
     }
 
     /// Whether the customer's plan has room for `more`, beside all that is planned. If so, it is reserved.
@@ -324,8 +364,11 @@ impl<'a> Planner<'a> {
             }
             let is_held =
                 account.is_some_and(|own| own.addresses.iter().any(|own| own.local.folded() == name.1));
-            let is_free =
-                || directory.domains.get(&domain).is_some_and(|home| directory.is_free(home, &one.local));
+            let customer = self.customer;
+            let is_free = || {
+                directory.domains.get(&domain).is_some_and(|home| directory.is_free(home, &one.local))
+                    && !directory.is_closed_to_customer(customer, domain, &name.1)
+            };
             if one.domain != domain {
                 elsewhere.push(one);
             } else if is_held || (is_free() && self.claimed.insert(name.clone())) || locals.is_empty() {
@@ -391,6 +434,9 @@ impl<'a> Planner<'a> {
         match own_alias {
             // A further address becomes the primary one. The move is valid as soon as its alias has gone.
             Some(alias) => {
+                if let Err(refusal) = self.check_rights(directory, &step) {
+                    return self.refuse(to.text, &refusal);
+                }
                 let removal = item(LdapAction::RemoveAlias, to.text, String::new());
                 if self.propose(directory, removal, LdapStep::RemoveAlias(alias)) {
                     self.plan.changes.push((change, Some(step)));

@@ -162,11 +162,6 @@ impl Directory {
         self.sign_ins.get(&account)
     }
 
-    /// All accounts that have sign-in state, by ID.
-    pub fn sign_in_records(&self) -> impl Iterator<Item = (AccountId, &SignInRecord)> {
-        self.sign_ins.iter().map(|(id, record)| (*id, &**record))
-    }
-
     /// The accounts that hold a link to this one, with that link, by ID.
     pub fn links_to(&self, to: AccountId) -> impl Iterator<Item = (AccountId, &AccountLink)> {
         let [first, last] = [0, u64::MAX].map(|id| (to, RecordName::SignIn(AccountId(id))));

@@ -4,13 +4,27 @@
 use crate::model::{Account, CatchAll, Destination, is_default_name};
 use crate::policy::permissions::Right;
 use crate::resolve::{Node, Overlay};
-use crate::store::indexes::destinations_of;
+use crate::store::indexes::{LocalPartEntry, destinations_of};
 use crate::store::tables::Directory;
-use estafette_types::{AccountId, Address, DomainId, LocalPart};
+use estafette_types::{AccountId, Address, CustomerId, DomainId, LocalPart};
 
 impl Directory {
     fn is_closed_id(&self, actor: AccountId, id: AccountId) -> bool {
         self.account(id).is_some_and(|account| self.is_closed(actor, account))
+    }
+
+    /// The holders of a lower-case name and, if it is a subaddress, of its base.
+    fn holders_with_base(&self, domain: DomainId, folded: &str) -> impl Iterator<Item = LocalPartEntry> {
+        let base = self.settings.detail_separator.and_then(|separator| folded.split_once(separator));
+        let names = [Some(folded), base.map(|(user, _)| user)];
+        names.into_iter().flatten().map(move |name| self.holder(domain, name))
+    }
+
+    /// [`Directory::is_closed_name`] for a customer's LDAP server, which has no power beyond the customer.
+    pub(crate) fn is_closed_to_customer(&self, customer: CustomerId, domain: DomainId, folded: &str) -> bool {
+        self.holders_with_base(domain, folded)
+            .filter_map(|holder| self.account(holder.account?))
+            .any(|account| !self.is_confined_to(account, customer))
     }
 
     /// Whether an actor must leave a name alone, because giving it to an account or an alias, or
@@ -20,11 +34,11 @@ impl Directory {
     /// kept from the default addresses, from aliases that list a closed account, and from names to
     /// which a closed account passes its mail on.
     pub(crate) fn is_closed_name(&self, actor: AccountId, domain: DomainId, local: &LocalPart) -> bool {
-        let Some(entry) = self.domains.get(&domain) else { return false };
+        if !self.domains.contains_key(&domain) {
+            return false;
+        }
         let folded = local.folded();
-        let base = self.settings.detail_separator.and_then(|separator| folded.split_once(separator));
-        let names = || [Some(folded.as_str()), base.map(|(user, _)| user)].into_iter().flatten();
-        let holders = || names().map(|name| self.holder(entry.record.id, name));
+        let holders = || self.holders_with_base(domain, &folded);
         if holders().filter_map(|holder| holder.account).any(|id| self.is_closed_id(actor, id)) {
             return true;
         }
@@ -66,6 +80,10 @@ impl Directory {
     /// account that is closed to them.
     pub fn may_recover_through(&self, account: &Account, address: &Address) -> bool {
         let Some(domain) = self.names.get(&address.domain).copied() else { return true };
+        // The mail follows the MX records, and this check is repeated for each link.
+        if self.is_claimed_by_stranger(account.id, &address.domain) {
+            return true;
+        }
         let holder = self.account_at(address).filter(|_| self.alias_at(address).is_none());
         // A billing token can set the password of any mailbox but an operator's.
         if account.role.is_provider() && holder.is_none_or(|holder| !holder.role.is_provider()) {

@@ -13,6 +13,7 @@ use crate::policy::permissions::{
     Denial, Permission, PermissionChoices, PermissionScope, Permissions, PermissionsChange, all_permissions,
     overridden,
 };
+use crate::policy::sending::UNLIMITED;
 use crate::refusal::Refusal;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
@@ -132,6 +133,23 @@ impl Directory {
             || self.restrictions.contains_key(&Owner::Domain(id))
             || self.has_withheld_permission(Owner::Domain(id))
             || !self.domain_sending(id).limits.operator.is_empty()
+    }
+
+    /// Whether a move to another domain of the customer would rid an account of something that an
+    /// operator has imposed on its domain.
+    pub(crate) fn escapes_by_move(&self, from: DomainId, to: DomainId) -> bool {
+        let [before, after] = [from, to].map(|id| self.permission_ceiling(PermissionScope::Domain(id)));
+        let [old_pool, new_pool] = [from, to].map(|id| self.domain_sending(id).pool.as_deref());
+        // The limits of a domain cover its subdomains.
+        let limits =
+            |id: DomainId| self.lineage(id).flat_map(move |id| &self.domain_sending(id).limits.operator);
+        self.is_suspended(from)
+            || Permission::ALL.into_iter().any(|one| one.is_in(after) && !one.is_in(before))
+            || after.aliases > before.aliases
+            || (old_pool.is_some() && old_pool != new_pool)
+            || limits(from).any(|(limit, max)| {
+                *max != UNLIMITED && !limits(to).any(|(other, new)| other == limit && new <= max)
+            })
     }
 }
 

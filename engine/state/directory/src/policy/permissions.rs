@@ -253,7 +253,7 @@ impl Directory {
     }
 
     /// A domain and, if it is a subdomain, its parent.
-    fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
+    pub(super) fn lineage(&self, domain: DomainId) -> impl DoubleEndedIterator<Item = DomainId> {
         let parent = self.domain(domain).map(|record| self.root_of(record)).filter(|root| *root != domain);
         [Some(domain), parent].into_iter().flatten()
     }

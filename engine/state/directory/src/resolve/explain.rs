@@ -54,12 +54,8 @@ struct Explanation<'a> {
 
 impl Directory {
     /// The steps by which mail to an address reaches its recipients, and whether some are left out.
-    pub fn explain(&self, address: &Address) -> (Vec<RouteStep>, bool) {
-        self.explain_for(address, true, None)
-    }
-
-    /// Like [`Directory::explain`], for the mail of `poster` if that is given. `by_state` is false for an
-    /// address that no other server takes.
+    /// The mail is that of `poster`, if that is given. `by_state` is false for an address that no
+    /// other server takes.
     pub fn explain_for(
         &self,
         address: &Address,

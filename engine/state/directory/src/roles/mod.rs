@@ -17,7 +17,7 @@ use crate::model::{Account, PlanId, Role};
 use crate::store::table::{Indexing, Owner};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, CustomerId, DomainId, Username};
+use estafette_types::{AccountId, CustomerId, Domain, DomainId, Username};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -161,6 +161,14 @@ impl Directory {
         domain.state == crate::DomainState::Preparing && allowance().is_some_and(|one| !one.any_domain)
     }
 
+    /// Whether a name is that of an [unproven](Directory::is_unproven) domain of another customer than the
+    /// account's. For that account it is still an outside domain.
+    pub(crate) fn is_claimed_by_stranger(&self, account: AccountId, name: &Domain) -> bool {
+        self.domain_named(name).is_some_and(|domain| {
+            self.is_unproven(domain) && self.customer_of_account(account) != Some(domain.customer)
+        })
+    }
+
     /// The customers of a reseller, oldest first. Any other account has none.
     pub fn customers_of_reseller(&self, reseller: AccountId) -> impl Iterator<Item = CustomerId> {
         self.resold.range((reseller, CustomerId(0))..=(reseller, CustomerId(u64::MAX))).map(|(_, id)| *id)
@@ -195,14 +203,19 @@ impl Directory {
             && self.domains_naming(account.id).all(|domain| is_own(domain) || is_own_deleted(domain))
     }
 
-    /// Whether an account may know of a plan. A reseller and its customers know only the plans that it
-    /// may assign or that its customers hold.
+    /// Whether an account may know of a plan. A reseller knows only the plans that it may assign or
+    /// that its customers hold, and a customer's account only those of the domains that it administers.
     pub fn knows_plan(&self, actor: AccountId, plan: PlanId) -> bool {
-        let reseller = self.customer_of_account(actor).and_then(|id| self.reseller_of(id)).unwrap_or(actor);
-        let holds = |id| self.customer(id).is_some_and(|customer| customer.plan == plan);
-        self.allowance(reseller).is_none_or(|allowance| {
-            allowance.plans.contains(&plan) || self.customers_of_reseller(reseller).any(holds)
-        })
+        let holds = |id: CustomerId| self.customer(id).is_some_and(|customer| customer.plan == plan);
+        if let Some(allowance) = self.allowance(actor) {
+            return allowance.plans.contains(&plan) || self.customers_of_reseller(actor).any(holds);
+        }
+        self.account(actor).is_some_and(|account| account.role.is_provider())
+            || self
+                .administered_domains(actor)
+                .into_iter()
+                .filter_map(|id| self.customer_of_domain(id))
+                .any(holds)
     }
 
     /// Whether the reseller of `customer` made the present suspension of `owner`, which is the customer

@@ -244,7 +244,7 @@ proptest! {
                 Resolution::Deliver(targets) => targets,
                 _ => crate::Targets::default(),
             };
-            let (steps, _) = directory.explain(&address);
+            let (steps, _) = directory.explain_for(&address, true, None);
             let ending = |outcome| steps.iter().filter(move |step| step.outcome == outcome);
             let stored: BTreeSet<_> = ending(RouteOutcome::Mailbox).filter_map(|step| step.account).collect();
             prop_assert_eq!(stored, targets.mailboxes.iter().map(|target| target.account).collect::<BTreeSet<_>>());

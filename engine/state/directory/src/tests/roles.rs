@@ -1,6 +1,7 @@
 //! Resellers and support accounts: their reach, and the allowance.
 
-use super::{Bench, new_account, new_domain};
+use super::{Bench, address, local, new_account, new_domain};
+use crate::account::send_as::SenderPattern;
 use crate::{
     AccountChange, Actor, Allowance, Change, CustomerChange, CustomerFields, Delegation, DomainChange,
     HostingChange, NewAccount, PermissionsChange, Plan, PlanFields, PlanId, PlanSource, Reply, Right, Role,
@@ -223,7 +224,7 @@ fn an_unproven_domain_gives_no_sender_and_holds_no_recovery_address() {
     new.state = crate::DomainState::Preparing;
     let created = bench.run(Actor::Account(reseller), Change::CreateDomain(new));
     let Ok(Reply::Domain { administrator, .. }) = created else { panic!("{created:?}") };
-    let address = estafette_types::Address::parse("postmaster@bank.test").unwrap();
+    let address = address("postmaster@bank.test");
     let counts = |bench: &Bench| {
         let is_held = !bench.directory.recovery_holders(&address).is_empty();
         (bench.directory.may_send_as(administrator, &address), is_held)
@@ -232,4 +233,65 @@ fn an_unproven_domain_gives_no_sender_and_holds_no_recovery_address() {
     let allowance = Allowance { any_domain: true, ..allowance(25) };
     bench.done(Change::Role(RoleChange::SetAllowance { reseller, allowance }));
     assert_eq!(counts(&bench), (true, true));
+}
+
+#[test]
+fn an_unproven_domain_is_outside_for_other_customers() {
+    let (mut bench, reseller, ..) = start();
+    let (_, bob) = bench.domain("direct.test");
+    let grant = |text: &str| Change::SetSendAs {
+        account: bob,
+        sender: SenderPattern::parse(text).unwrap(),
+        granted: true,
+    };
+    bench.done(grant("bob@bank.test"));
+    let mut new = new_domain("bank.test", PlanSource::Plan(SMALL));
+    new.state = crate::DomainState::Preparing;
+    let created = bench.run(Actor::Account(reseller), Change::CreateDomain(new));
+    let Ok(Reply::Domain { id, .. }) = created else { panic!("{created:?}") };
+    // A later change must not bind the grant to the claimed domain.
+    bench.done(grant("bob@elsewhere.test"));
+    let allowed = |bench: &Bench| {
+        let (all, to) = (&bench.directory, address("Bob@bank.test"));
+        let are_active = all.send_as_grants(bob).all(|(_, is_active)| is_active);
+        [all.may_send_as(bob, &to), are_active, all.may_recover_through(all.account(bob).unwrap(), &to)]
+    };
+    assert_eq!(allowed(&bench), [true; 3]);
+    assert!(!bench.directory.may_send_as(bob, &address("ceo@bank.test")));
+    let change = DomainChange { state: Some(crate::DomainState::Live), ..Default::default() };
+    bench.done(Change::ChangeDomain { domain: id, change });
+    assert_eq!(allowed(&bench), [false; 3]);
+}
+
+#[test]
+fn an_administrator_knows_only_its_own_plan() {
+    let (mut bench, reseller, _, own) = start();
+    let (resold, direct) =
+        (bench.directory.domain(own).unwrap().administrator, bench.domain("direct.test").1);
+    let support = create(&mut bench, "desk", None);
+    let known = |actor| [UNLIMITED, SMALL].map(|plan| bench.directory.knows_plan(actor, plan));
+    assert_eq!(
+        [direct, resold, reseller, support].map(known),
+        [[true, false], [false, true], [false, true], [true, true]]
+    );
+}
+
+#[test]
+fn a_move_to_another_customer_ends_the_assignments_at_the_former_one() {
+    for (format, stays) in [(crate::FORMAT_REBALANCING, true), (crate::FORMAT_COLD_TIER, false)] {
+        let mut bench = Bench::new();
+        bench.done(Change::ActivateFormat { format });
+        let [old, new, third] = ["old.test", "new.test", "third.test"].map(|name| bench.domain(name).0);
+        let account = bench.account(old, "ann");
+        for domain in [old, third] {
+            bench.done(Change::Permissions(PermissionsChange::AssignAdministrator {
+                domain,
+                account,
+                assigned: true,
+            }));
+        }
+        let change = Change::MoveAccount { account, domain: new, local: local("ann") };
+        assert_eq!(code(&mut bench, CONSOLE, change), "done");
+        assert_eq!([old, third].map(|domain| bench.directory.administers(account, domain)), [stays, true]);
+    }
 }

@@ -46,7 +46,7 @@ fn a_link_ends_with_a_password_a_promotion_or_an_account() {
     link(&mut bench, ann, bob);
     assert_eq!(bench.reloaded(), bench.directory);
     bench.done(Change::DeleteAccount { account: bob });
-    assert_eq!(bench.directory.sign_in_records().count(), 0);
+    assert!(bench.directory.sign_ins.is_empty());
 }
 
 #[test]

@@ -270,8 +270,6 @@ fn same_account(view: &View, maps: &(UidMaps, Maildrops), at: AccountRef, plain:
         assert_eq!(listed.name.as_str(), name);
         assert_eq!(listed.special_use, *special_use);
         assert_eq!(listed.subscribed, plain.subscribed.contains(name));
-        let below = format!("{name}/");
-        assert_eq!(listed.has_children, plain.names.keys().any(|other| other.starts_with(&below)));
         match (&listed.mailbox, mailbox) {
             (None, None) => {}
             (Some((found, _)), Some(expected)) => {

@@ -37,7 +37,7 @@ const CALENDAR_TYPE = 'text/calendar; charset=utf-8';
 /** The server fetches an outside calendar before it confirms the subscription. */
 const SUBSCRIBE_MAX_MS = 120_000;
 
-export type Kind = 'addressbooks' | 'calendars';
+type Kind = 'addressbooks' | 'calendars';
 
 export interface Collection {
   href: string;
@@ -61,7 +61,7 @@ export interface Collection {
 }
 
 /** The outside calendar that the server copies into a collection. */
-export interface Subscription {
+interface Subscription {
   url: string;
   /** In seconds since 1970. */
   refreshed: number;
@@ -219,8 +219,6 @@ export async function readPrincipal(options?: Options) {
   return { name: content(answer, 'displayname'), addresses: addressSet(answer) };
 }
 
-export type Principal = Awaited<ReturnType<typeof readPrincipal>>;
-
 const idOf = (collection: string) => collection.split('/').at(-2) ?? '';
 
 function toCollection(response: Element): Collection {
@@ -351,7 +349,7 @@ export async function read(href: string): Promise<Stored> {
 
 export const collectionOf = (href: string) => href.slice(0, href.lastIndexOf('/') + 1);
 const isCard = (href: string) => href.startsWith('/dav/addressbooks/');
-export const newHref = (collection: string) =>
+const newHref = (collection: string) =>
   `${collection}${randomUuid()}.${isCard(collection) ? 'vcf' : 'ics'}`;
 
 /** Whether two collections belong to one person. */

@@ -12,19 +12,19 @@ const UPLOADS_MAX = 3;
 const UPLOAD_SILENCE_MAX_MS = 60_000;
 const OCTET_STREAM = 'application/octet-stream';
 
-export interface BlobRef {
+interface BlobRef {
   blobId: string;
   name?: string | null;
   type?: string | null;
 }
 
-export interface Uploaded {
+interface Uploaded {
   blobId: string;
   type: string;
   size: number;
 }
 
-export interface UploadOptions {
+interface UploadOptions {
   /** The shared account that is to hold the blob. */
   account?: string;
   /** Receives the share that has been sent, from 0 to 1. */

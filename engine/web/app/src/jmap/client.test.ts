@@ -1,5 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
-import { fetchOrFail } from './client';
+import { errorOf, fetchOrFail, JmapError } from './client';
 
 const BUSY = { type: 'urn:ietf:params:jmap:error:limit', limit: 'maxConcurrentRequests' };
 
@@ -50,4 +51,18 @@ test.each([
   expect(fetch.mock.calls.filter(([url]) => url === '/api')).toHaveLength(changes);
   expect([result, replace.mock.calls]).toEqual([outcome, restarts]);
   expect(client.knownSession()?.accountId).toBe('A1');
+});
+
+test('an unavailable message is told from an unavailable mailbox', () => {
+  const source = new URL('../../../../servers/jmap/src/error.rs', import.meta.url);
+  const pattern = /fn message_unavailable.*\s*unavailable\("(.*)"\)/;
+  const description = `${pattern.exec(readFileSync(source, 'utf8'))?.[1]}; try again later`;
+  const type = 'serverUnavailable';
+  expect(
+    [
+      new JmapError({ type, description }),
+      errorOf(503, { type: 'about:blank', detail: description }),
+      new JmapError({ type, description: 'the mailboxes are unavailable; try again later' }),
+    ].map(({ code }) => code),
+  ).toEqual(['jmap-messageUnavailable', 'jmap-messageUnavailable', 'jmap-serverUnavailable']);
 });

@@ -31,6 +31,14 @@ const EXPLAINED = [
   'unsupportedFilter',
   'unsupportedSort',
 ];
+/** The start of the description of a `serverUnavailable` that concerns only a message's content. */
+const MESSAGE_UNAVAILABLE = 'a message is unavailable';
+
+function codeOf(type: string, description: string) {
+  if (type === 'serverUnavailable' && description.startsWith(MESSAGE_UNAVAILABLE))
+    return 'jmap-messageUnavailable';
+  return `jmap-${EXPLAINED.includes(type) ? type : 'other'}`;
+}
 
 /** An error of a request, a method or one object. `type` lacks the prefix of a URN. */
 export class JmapError extends ApiError {
@@ -41,7 +49,7 @@ export class JmapError extends ApiError {
   constructor(details: SetError, status = 200) {
     const type = details.type.replace(/.*:/, '');
     const message = String(details.description ?? details.detail ?? type);
-    super(status, { code: `jmap-${EXPLAINED.includes(type) ? type : 'other'}`, message });
+    super(status, { code: codeOf(type, message), message });
     [this.type, this.description, this.details] = [type, message, details];
   }
 }
@@ -118,7 +126,7 @@ export interface Session {
 }
 
 /** Another account of which the user may open some or all folders. */
-export interface SharedAccount {
+interface SharedAccount {
   /** The primary address. */
   name: string;
   maySend: boolean;

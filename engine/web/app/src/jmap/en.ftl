@@ -2,6 +2,7 @@ error-jmap-accountNotFound = This mailbox is no longer shared with you.
 error-jmap-accountReadOnly = You may only read this mailbox.
 error-jmap-alreadyExists = A folder of this name exists already. Choose another name.
 error-jmap-mailboxHasChild = This folder contains other folders. Move or delete them first.
+error-jmap-messageUnavailable = This message is temporarily unavailable. Try again later.
 error-jmap-notFound = This no longer exists. It may have been deleted elsewhere.
 error-jmap-overQuota = There is no room for this in the mailbox. Delete some mail, and empty the Trash.
 error-jmap-serverUnavailable = The server cannot reach your mail at the moment. Try again shortly.

@@ -2,6 +2,7 @@ error-jmap-accountNotFound = Cette boîte n’est plus partagée avec vous.
 error-jmap-accountReadOnly = Vous ne pouvez que lire cette boîte.
 error-jmap-alreadyExists = Un dossier porte déjà ce nom. Choisissez-en un autre.
 error-jmap-mailboxHasChild = Ce dossier en contient d’autres. Déplacez-les ou supprimez-les d’abord.
+error-jmap-messageUnavailable = Ce message est temporairement indisponible. Réessayez plus tard.
 error-jmap-notFound = Cet élément n’existe plus. Il a peut-être été supprimé ailleurs.
 error-jmap-overQuota = La boîte n’a plus assez de place. Supprimez des messages et videz la corbeille.
 error-jmap-serverUnavailable = Le serveur n’a pas accès à votre courrier pour l’instant. Réessayez sous peu.

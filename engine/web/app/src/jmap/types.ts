@@ -37,7 +37,7 @@ export interface BodyPart {
   location?: string | null;
 }
 
-export interface BodyValue {
+interface BodyValue {
   value: string;
   isEncodingProblem: boolean;
   isTruncated: boolean;

@@ -88,6 +88,7 @@ error-unknown-dkim-key = This DKIM key does not exist.
 error-name-taken = { $name } is already in use. Choose another name.
 error-prefix-taken = Another domain has the prefix { $prefix }. Choose another.
 error-plan-in-use = Domains use this plan. Give them another plan first.
+error-srs-domain-in-use = { $name } is the SRS domain of forwarded mail. An operator must choose another one first.
 error-has-subdomains = This domain has subdomains. Delete them first.
 error-not-a-subdomain = The name must end in .{ $parent }, which must not be a subdomain itself.
 error-subdomain-plan = A subdomain shares the plan of its parent. Change the parent’s plan instead.

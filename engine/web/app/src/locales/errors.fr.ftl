@@ -88,6 +88,7 @@ error-unknown-dkim-key = Cette clé DKIM n’existe pas.
 error-name-taken = { $name } est déjà utilisé. Choisissez un autre nom.
 error-prefix-taken = Un autre domaine utilise le préfixe { $prefix }. Choisissez-en un autre.
 error-plan-in-use = Des domaines utilisent cette offre. Attribuez-leur d’abord une autre offre.
+error-srs-domain-in-use = { $name } est le domaine SRS du courrier transféré. Un opérateur doit d’abord en choisir un autre.
 error-has-subdomains = Ce domaine a des sous-domaines. Supprimez-les d’abord.
 error-not-a-subdomain = Le nom doit se terminer par .{ $parent }, qui ne doit pas être lui-même un sous-domaine.
 error-subdomain-plan = Un sous-domaine partage l’offre de son domaine parent. Modifiez plutôt l’offre de celui-ci.

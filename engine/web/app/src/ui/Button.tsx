@@ -4,7 +4,7 @@ import { Link } from './Link';
 import { attempt } from './overlays';
 import { useIsClosed, useReadOnly } from './readOnly';
 
-export interface ButtonProps {
+interface ButtonProps {
   variant?: 'primary' | 'secondary' | 'ghost' | 'danger';
   icon?: LucideIcon;
   small?: boolean;

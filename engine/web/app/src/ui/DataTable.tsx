@@ -39,7 +39,7 @@ export interface BulkAction<R> {
   all?: (rows: R[]) => unknown;
 }
 
-export interface DataTableProps<R> extends Omit<TableProps<R>, 'rows'> {
+interface DataTableProps<R> extends Omit<TableProps<R>, 'rows'> {
   /** With `deps`, identifies what `load` reads. */
   id?: string;
   deps?: unknown[];

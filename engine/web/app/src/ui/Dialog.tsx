@@ -6,7 +6,7 @@ import { confirmDiscard, Drafts } from './Form';
 import { HeadingLevel } from './layout';
 import { useAria } from './useAria';
 
-export interface DialogProps {
+interface DialogProps {
   title: string;
   /** Without it, the dialog cannot be dismissed. */
   onClose?: () => void;

@@ -10,7 +10,7 @@ import { Alert } from './states';
 
 type Errors<V> = Partial<Record<keyof V, string | undefined | false>>;
 
-export interface FormOptions<V, R> {
+interface FormOptions<V, R> {
   /** The stored values. A field follows them until the user changes it. */
   initial: V;
   validate?: (values: V) => Errors<V>;
@@ -27,7 +27,7 @@ export interface FormOptions<V, R> {
 }
 
 /** What `Form` needs of a form, whatever its values. */
-export interface FormControl {
+interface FormControl {
   busy: boolean;
   /** An error that belongs to no field. */
   error?: string;
@@ -162,7 +162,7 @@ export function useForm<V extends object, R = unknown>(options: FormOptions<V, R
   };
 }
 
-export interface FormProps {
+interface FormProps {
   form: FormControl;
   /** The label of the button that submits. */
   submit?: string;

@@ -2,7 +2,7 @@ import { useSearchParam } from '@/app/url';
 import { useId, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { confirmDiscard, Drafts } from './Form';
 
-export interface Tab {
+interface Tab {
   id: string;
   label: ReactNode;
   content: ReactNode;

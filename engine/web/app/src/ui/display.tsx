@@ -11,7 +11,7 @@ export function Badge({ tone = 'neutral', children }: { tone?: Tone; children: R
   return <span className={`badge tone-${tone}`}>{children}</span>;
 }
 
-export interface MeterProps {
+interface MeterProps {
   label: string;
   value: number;
   /** Null if there is no limit. */

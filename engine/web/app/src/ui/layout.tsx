@@ -55,7 +55,7 @@ export function PublicPage(props: Children & { title: string; help?: ReactNode; 
   );
 }
 
-export interface CardProps extends Children {
+interface CardProps extends Children {
   title?: ReactNode;
   description?: ReactNode;
   actions?: ReactNode;

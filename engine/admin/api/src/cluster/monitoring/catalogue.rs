@@ -280,6 +280,11 @@ const SESSIONS: &[Metric] = &[
         &[("method", &[])],
         "The duration of JMAP method calls.",
     ),
+    counter(
+        "estafette_dav_requests_total",
+        &[("result", &["success", "rejected", "failure"])],
+        "Authenticated CardDAV and CalDAV requests. A failure has the status 500 or 503.",
+    ),
     gauge("estafette_mailbox_watches", &[], "Subscriptions of sessions to mailbox changes."),
     counter("estafette_search_indexed_messages_total", &[], "Messages that were added to the search index."),
     counter("estafette_search_scanned_messages_total", &[], "Messages whose content an IMAP search read."),

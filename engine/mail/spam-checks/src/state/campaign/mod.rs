@@ -217,7 +217,7 @@ impl CampaignTable {
         now_ms: u64,
         limits: &Limits,
     ) -> Option<(u64, Bulk)> {
-        let Found { campaign, how } = self.index.find(checksums)?;
+        let Found { campaign, .. } = self.index.find(checksums)?;
         let campaign = *self.places.get(&campaign)?;
         let Kept { count, .. } = self.kept.get(&campaign)?;
         let since_ms = now_ms.saturating_sub(limits.bulk_window_ms);
@@ -227,7 +227,6 @@ impl CampaignTable {
             recipients: count.recipients_since(since_ms) + new,
             threshold: count.threshold(limits),
             marks: count.spam_reporters.len(),
-            similarity: how.similarity(),
             is_reported_ham: count.is_reported_ham(),
             is_spam_campaign: count.is_spam_campaign,
             is_complained_of: count.is_complained_of(),

@@ -132,7 +132,7 @@ impl Draft<'_> {
         self.put_user_rules(id, rules)
     }
 
-    /// Ends the grants and the delegations that an account has at the customer of `from`.
+    /// Ends the grants and the appointments that an account has at the customer of `from`.
     fn leave_customer(&mut self, id: AccountId, from: &DomainEntry) {
         let directory = self.directory;
         let is_left = |domain: DomainId| {
@@ -149,6 +149,10 @@ impl Draft<'_> {
         for domain in directory.domains_naming(id).filter(|domain| is_left(*domain)) {
             let mut access = self.domain_access(domain);
             access.delegates.remove(&id);
+            // A program that lacks this format keeps the assignment, and all replicas must agree.
+            if directory.format() >= crate::FORMAT_COLD_TIER {
+                access.administrators.remove(&id);
+            }
             self.put_domain_access(domain, access);
         }
     }

@@ -139,7 +139,7 @@ export function State({ account, warnings }: { account: Account; warnings?: Warn
   );
 }
 
-export interface QuotaValues {
+interface QuotaValues {
   quota_kind: 'default' | 'size' | 'unlimited';
   quota: number | null;
 }

@@ -17,7 +17,7 @@ export interface Period {
 }
 
 /** The periods by address. A person whose times are unknown is missing. */
-export type BusyTimes = Map<string, Period[]>;
+type BusyTimes = Map<string, Period[]>;
 
 /** Reads the FREEBUSY properties of an iCalendar text (RFC 5545 §3.8.2.6). */
 export function parsePeriods(text: string): Period[] {

@@ -16,7 +16,7 @@ import { Zones } from './zones';
 const POLL_MS = 20_000;
 /** How far ahead a search looks for the next occurrence of a series. */
 const SEARCH_AHEAD = 366 * DAY;
-export const RESULTS_MAX = 200;
+const RESULTS_MAX = 200;
 
 export interface Occurrence extends Details {
   key: string;

@@ -9,7 +9,7 @@ export const FREQUENCIES = ['DAILY', 'WEEKLY', 'MONTHLY', 'YEARLY'] as const;
 const SEARCH_DAYS = 8 * 366;
 const GENERAL_PARTS = ['FREQ', 'INTERVAL', 'COUNT', 'UNTIL', 'WKST'];
 
-export type Rule = Partial<Record<string, string>>;
+type Rule = Partial<Record<string, string>>;
 
 /** What a pattern leaves open follows from the event's start. */
 export interface Repeat {
@@ -90,7 +90,7 @@ export function readRepeat(value: string, start: Time, zones: Zones): Repeat {
 }
 
 /** The UNTIL that ends a series with a local day. It is in UTC if the event has a zone. */
-export function untilDay(day: number, start: Time, zones: Zones) {
+function untilDay(day: number, start: Time, zones: Zones) {
   if (start.isDate) return T.formatTime(T.dateAt(day));
   return untilBefore(T.timeAt(T.midnight(day) + DAY, start.zone), zones);
 }

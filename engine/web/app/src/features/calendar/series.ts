@@ -58,7 +58,7 @@ export function occurrenceOf(target: Target): Component | undefined {
 }
 
 /** The override of an occurrence, which is added to the calendar if need be. */
-export function ensureOverride(target: Target) {
+function ensureOverride(target: Target) {
   const event = occurrenceOf(target);
   if (event && !target.calendar.children.includes(event)) target.calendar.children.push(event);
   return event;

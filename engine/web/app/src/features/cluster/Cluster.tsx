@@ -3,6 +3,7 @@ import { useFormat, useT } from '@/i18n';
 import { Badge, Button, Card, DataTable, Loaded, Muted, Page, Row, Table, Time, toast } from '@/ui';
 import { GitCompareArrows, MoveRight, Plus, Scale, X } from 'lucide-react';
 import { useState } from 'react';
+import { ColdTier } from './ColdTier';
 import { CompareDialog, JoinDialog, MoveDialog, RebalanceDialog } from './dialogs';
 import { FailedCommands } from './FailedCommands';
 import { Nodes } from './Nodes';
@@ -148,6 +149,7 @@ export default function Cluster() {
               <FailedCommands commands={data.failed_commands} />
             ) : null}
             <Nodes cluster={data} />
+            <ColdTier />
             {data.migrations.length > 0 && <Moves moves={data.migrations} />}
             <Card
               title={t('cluster-shards')}

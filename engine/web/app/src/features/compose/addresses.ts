@@ -63,7 +63,7 @@ export function parseAddresses(text: string): Address[] {
   });
 }
 
-export function decoded(text: string) {
+function decoded(text: string) {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -7,7 +7,7 @@ import type { Identity } from './draft';
 export const LIST_POST = 'header:List-Post:asURLs';
 export const FOLLOWUP_TO = 'header:Mail-Followup-To:asAddresses';
 
-export type Addressed = Pick<Email, 'from' | 'to' | 'cc' | 'replyTo'> & {
+type Addressed = Pick<Email, 'from' | 'to' | 'cc' | 'replyTo'> & {
   [LIST_POST]?: string[] | null;
   [FOLLOWUP_TO]?: Address[] | null;
 };

@@ -66,6 +66,14 @@ export function recipientsError(draft: Draft, f: Format) {
   return translate('compose-invalid-recipients', { list: f.list(invalid), count: invalid.length });
 }
 
+/** The images of the signature, and those that a reply quotes, do not count as attachments. */
+function hasAttachment({ attachments, answers }: Draft) {
+  const isForward = answers?.mode === 'forward';
+  return attachments.some(
+    ({ cid, isQuoted }) => !cid || (!isSignatureImage({ cid }) && (isForward || !isQuoted)),
+  );
+}
+
 /** Asks about an empty subject and a forgotten attachment. Returns the one that the user will fix. */
 export async function omission(view: Window, draft: Draft) {
   const ask = (title: string, body: string) =>
@@ -75,8 +83,7 @@ export async function omission(view: Window, draft: Draft) {
       cancel: translate('compose-go-back'),
     });
   const text = draft.isHtml ? htmlToText(view, draft.body) : draft.body;
-  const isForgotten =
-    draft.attachments.every(isSignatureImage) && mentionsAttachment(draft.subject, text);
+  const isForgotten = !hasAttachment(draft) && mentionsAttachment(draft.subject, text);
   if (!draft.subject.trim()) {
     const [title, body] = [translate('compose-no-subject'), translate('compose-no-subject-body')];
     if (!(await ask(title, body))) return 'subject';

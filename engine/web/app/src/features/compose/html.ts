@@ -49,7 +49,7 @@ export function cleanHtml(view: Window, html: string, embedded: SanitizeOptions[
   return toOutgoing(holder.innerHTML);
 }
 
-export const escapeHtml = (text: string) =>
+const escapeHtml = (text: string) =>
   text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;');
 
 const QUOTE_STYLE = 'margin: 0 0 0 2px; padding-left: 10px; border-left: 2px solid #b4bac8';

@@ -46,7 +46,7 @@ type Original = Email & {
   [QUOTED_HEADER]: string | null;
 } & Record<(typeof PRIVATE)[number], string | null>;
 
-export interface Surroundings {
+interface Surroundings {
   view: Window;
   /** Those of the account in which the draft is kept. */
   identities: Identity[];

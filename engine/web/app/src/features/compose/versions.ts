@@ -32,7 +32,7 @@ export interface History {
   attempts: number[];
 }
 
-export interface Survey {
+interface Survey {
   own: Version[];
   /** The versions of others in Drafts and in Sent, the newest first. */
   others: Version[];

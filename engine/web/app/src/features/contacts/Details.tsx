@@ -20,7 +20,7 @@ const ADDRESSES_SEARCHED = 4;
 async function recentMail(emails: string[]) {
   const conditions = emails
     .slice(0, ADDRESSES_SEARCHED)
-    .flatMap((one) => [{ from: one }, { to: one }]);
+    .flatMap((one) => [{ from: one }, { to: one }, { cc: one }, { bcc: one }]);
   const sort = [{ property: 'receivedAt', isAscending: false }];
   const results = await request([
     ['Email/query', { filter: { operator: 'OR', conditions }, sort, limit: RECENT_MAX }],

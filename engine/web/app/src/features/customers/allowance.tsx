@@ -18,7 +18,7 @@ import { useQuery } from '@tanstack/react-query';
 import { ofCustomer, type Customer } from './shared';
 
 export type Reseller = Schemas['Reseller'];
-export type AllowanceValues = ReturnType<typeof allowanceValues>;
+type AllowanceValues = ReturnType<typeof allowanceValues>;
 
 const COUNTS = ['customers', 'domains', 'mailboxes'] as const;
 export const TOTALS = [...COUNTS, 'storage_bytes'] as const;

@@ -51,7 +51,7 @@ export function Explain() {
             tone={found.verdict === 'ham' ? 'success' : 'danger'}
             title={t(`filter-verdict-${found.verdict}`)}
           >
-            {t('filter-score-of', { score: found.score, threshold: found.threshold })}
+            {t('filter-score-of', { score: found.score || 0, threshold: found.threshold })}
             <p className="filter-reason">
               <Phrase of={found.phrase} />
             </p>

@@ -4,7 +4,7 @@ import { useFormat, useT } from '@/i18n';
 import { Muted, Table } from '@/ui';
 import { useCheckName } from './scope';
 
-export interface Result {
+interface Result {
   stage: string;
   effect: string;
   score?: number;

@@ -142,7 +142,7 @@ export function Outcome({ recipient, scope }: { recipient: Recipient; scope: Sco
             {t(`filter-verdict-${verdict.class}`)}{' '}
             {verdict.decided_by
               ? t('log-decided-by', { check: nameOf(verdict.decided_by) })
-              : t('filter-score-of', { score: verdict.score, threshold: verdict.threshold })}
+              : t('filter-score-of', { score: verdict.score || 0, threshold: verdict.threshold })}
           </>
         )}
       </Alert>

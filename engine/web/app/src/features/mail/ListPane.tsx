@@ -1,6 +1,6 @@
 // The list of a folder or of a search, with the bars above it.
 
-import { painted } from '@/api';
+import { ApiError, painted } from '@/api';
 import { compose, Scheduled } from '@/features/compose';
 import { useFormat, useT } from '@/i18n';
 import { maySendFrom } from '@/jmap';
@@ -295,6 +295,12 @@ export function Owner() {
   );
 }
 
+/** A search fails as a whole if one message that it must read is unavailable. */
+const explained = (error: unknown) =>
+  error instanceof ApiError && error.code === 'jmap-messageUnavailable'
+    ? new ApiError(error.status, { code: 'search-unavailable' })
+    : error;
+
 function Nothing() {
   const [t, { folder }] = [useT(), useView()];
   return folder ? (
@@ -305,7 +311,7 @@ function Nothing() {
     </Empty>
   ) : (
     <Empty icon={Search} title={t('no-match')}>
-      {t('no-match-help')}
+      {t('wm-no-match-help')}
     </Empty>
   );
 }
@@ -335,7 +341,9 @@ export function ListPane({ isWide, onFolders }: Props) {
       {(folder?.role === 'sent' || folder?.role === 'trash') && maySendFrom(account) && (
         <Scheduled key={account} account={account} />
       )}
-      {Boolean(list.error) && <LoadError error={list.error} retry={() => list.update()} />}
+      {Boolean(list.error) && (
+        <LoadError error={explained(list.error)} retry={() => list.update()} />
+      )}
       {!list.isLoaded && !list.error && <Skeleton />}
       {list.isLoaded && list.count === 0 && <Nothing />}
       {list.count > 0 && <Rows key={JSON.stringify([list.query, isWide])} isWide={isWide} />}

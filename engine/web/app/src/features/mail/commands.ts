@@ -11,7 +11,7 @@ import { purposeOf } from './folders';
 import { may, mayFileIn } from './rights';
 import { dialog, type Target, type View } from './view';
 
-export type Command = MenuAction & Required<Pick<MenuAction, 'icon'>>;
+type Command = MenuAction & Required<Pick<MenuAction, 'icon'>>;
 
 export function commandsFor(view: View, target: Target) {
   const [{ known }, isShared] = [target, Boolean(view.account)];

@@ -25,7 +25,7 @@ const ICONS = {
   junk: ShieldAlert,
   trash: Trash2,
 };
-export type Purpose = keyof typeof ICONS;
+type Purpose = keyof typeof ICONS;
 const PURPOSES = Object.keys(ICONS);
 
 export const purposeOf = (folder?: Mailbox): Purpose | undefined =>

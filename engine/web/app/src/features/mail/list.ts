@@ -25,7 +25,7 @@ export interface Query {
 }
 
 /** The subject and a passage, as HTML in which `mark` is the only element (RFC 8621 §5). */
-export interface Snippet {
+interface Snippet {
   emailId: string;
   subject: string | null;
   preview: string | null;

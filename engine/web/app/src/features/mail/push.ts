@@ -13,7 +13,7 @@ const SERVICE_MAX_MS = 30_000;
 /** The channel on which the worker passes the verification code on. */
 const CHANNEL = 'push-verification';
 
-export type PushState = 'off' | 'unsupported' | 'starting' | 'on' | 'failed';
+type PushState = 'off' | 'unsupported' | 'starting' | 'on' | 'failed';
 export const pushState = createStore<PushState>('off');
 
 interface Subscription {

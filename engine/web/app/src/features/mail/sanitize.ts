@@ -32,7 +32,7 @@ export interface SanitizeOptions {
   keepCid?: boolean;
 }
 
-export interface Sanitized {
+interface Sanitized {
   /** The `html` element, in a document that loads nothing. */
   root: HTMLElement;
   /** The references to embedded parts that were resolved or kept. */

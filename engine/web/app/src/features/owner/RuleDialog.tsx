@@ -105,7 +105,9 @@ export function RuleDialog(props: {
   onClose: () => void;
 }) {
   const { stored, onClose } = props;
-  const [t, may, folders] = [useT(), useMay(), useFolderOptions()];
+  const [t, may] = [useT(), useMay()];
+  // Mail that a rule puts among the snoozed has no time to return.
+  const folders = useFolderOptions().filter(({ value }) => value !== 'Snoozed');
   const [previewed, setPreviewed] = useState<Rule>();
   const fields: Record<string, keyof Values> = {
     'forward-outside': 'forward_to',

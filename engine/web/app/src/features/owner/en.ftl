@@ -17,6 +17,8 @@ own-folder-sent = Sent
 own-folder-archive = Archive
 own-folder-junk = Junk
 own-folder-trash = Trash
+own-folder-snoozed = Snoozed
+own-folder-templates = Templates
 own-folder-files = Attachments of automatic replies
 
 ## Home
@@ -186,7 +188,7 @@ own-action-discard-help = Discarded mail is gone for good, and its sender is not
 own-action-read = Mark as read
 own-action-flag = Flag
 own-action-labels = Add labels
-own-action-labels-help = Single words without accents.
+own-action-labels-help = Single words without accents. The webmail shows only the labels of its settings. Write its label “To do” as to_do.
 own-action-forward = Forward a copy to
 own-action-stop = Skip the rules below
 own-action-stop-help = Otherwise a later rule may put a second copy in another folder.

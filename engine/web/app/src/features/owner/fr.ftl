@@ -17,6 +17,8 @@ own-folder-sent = Envoyés
 own-folder-archive = Archives
 own-folder-junk = Indésirables
 own-folder-trash = Corbeille
+own-folder-snoozed = En attente
+own-folder-templates = Modèles
 own-folder-files = Pièces jointes des réponses automatiques
 
 ## Home
@@ -184,9 +186,9 @@ own-action-new-name = Nom du nouveau dossier
 own-action-discard = Supprimer définitivement
 own-action-discard-help = Le courrier supprimé ainsi est perdu, et son expéditeur n’en sait rien. Il est plus sûr de le déplacer vers la corbeille.
 own-action-read = Marquer comme lu
-own-action-flag = Marquer comme important
+own-action-flag = Marquer pour suivi
 own-action-labels = Ajouter des étiquettes
-own-action-labels-help = Des mots simples, sans accents.
+own-action-labels-help = Des mots simples, sans accents. Le webmail n’affiche que les étiquettes de ses réglages. Son étiquette « À faire » s’écrit a_faire.
 own-action-forward = Transférer une copie à
 own-action-stop = Ignorer les règles suivantes
 own-action-stop-help = Sinon, une autre règle peut ranger une seconde copie dans un autre dossier.

@@ -85,17 +85,20 @@ export function StorageMeter({
 }
 
 const STANDARD_FOLDERS = ['INBOX', 'Drafts', 'Sent', 'Archive', 'Junk', 'Trash'];
+/** The folders that the webmail creates, and shows under a translated name. */
+const WEBMAIL_FOLDERS = ['Snoozed', 'Templates'];
 /** The server's own mailboxes and their labels. They take up space, but rules cannot use them. */
 const HIDDEN_FOLDERS = new Map([
   ['#quarantine', 'quarantine-title'],
   ['#files', 'own-folder-files'],
 ]);
 
-/** A folder's name, translated if it is one that the server creates. */
+/** A folder's name, translated if it is one that the server or the webmail creates. */
 export function folderName(name: string) {
   const label = HIDDEN_FOLDERS.get(name);
   if (label) return translate(label);
-  return STANDARD_FOLDERS.includes(name) ? translate(`own-folder-${name.toLowerCase()}`) : name;
+  const isKnown = STANDARD_FOLDERS.includes(name) || WEBMAIL_FOLDERS.includes(name);
+  return isKnown ? translate(`own-folder-${name.toLowerCase()}`) : name;
 }
 
 /** The folders that can hold messages, the standard ones first. */

@@ -28,7 +28,7 @@ const RequiredSecondFactor = lazy(() => import('@/features/creds/RequiredSecondF
 /** Nothing on the screen can be read again before the sign-in is complete. */
 const quiet = { refresh: false };
 
-export const chooseAccount = (account: string, code?: string) =>
+const chooseAccount = (account: string, code?: string) =>
   call(api.POST('/session/account', { body: { account, code } }), quiet);
 
 /** The browser's session, or null. A failure shows when the user tries to sign in. */
@@ -147,7 +147,7 @@ function ChoiceStep({ status, wanted, onStatus }: StepProps & { status: Status; 
   );
 }
 
-export interface Step {
+interface Step {
   /** The state of the session, or `password` if there is none. */
   name: string;
   content: ReactNode;

@@ -2,7 +2,7 @@
 
 export type Subject =
   { kind: 'mail' } | { kind: 'folder' | 'calendar' | 'address-book'; name: string };
-export type Kind = Subject['kind'];
+type Kind = Subject['kind'];
 
 export const LEVELS = { read: 'lr', write: 'lrswikxte', send: 'lrswipkxte' };
 export type Level = keyof typeof LEVELS;

@@ -92,7 +92,7 @@ function onKeyDown(event: KeyboardEvent) {
   if (!document.body.dispatchEvent(copy)) event.preventDefault();
 }
 
-export interface HtmlProps {
+interface HtmlProps {
   html: string;
   embedded: (cid: string) => string | undefined;
   loadsRemote: boolean;
