@@ -556,3 +556,140 @@ tests:
             exp_annotations:
               summary: The antivirus stage of the spam filter fails for more than 25% of the scanned messages.
               runbook_url: docs/guides/monitoring.md#estafettefilterstagefailing
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_jmap_calls_total{job="estafette", instance="a", method="Email/get", result="success"}'
+        values: 0+100x60
+      - series: 'estafette_jmap_calls_total{job="estafette", instance="a", method="Email/get", result="rejected"}'
+        values: 0+50x60
+      - series: 'estafette_jmap_calls_total{job="estafette", instance="a", method="Email/get", result="failure"}'
+        values: 0+3x30 140+50x29
+      # A few failures on an idle node do not count.
+      - series: 'estafette_jmap_calls_total{job="estafette", instance="b", method="Email/get", result="failure"}'
+        values: 0+1x60
+    alert_rule_test:
+      - {alertname: EstafetteJmapFailing, eval_time: 30m, exp_alerts: []}
+      - {alertname: EstafetteJmapFailing, eval_time: 44m, exp_alerts: []}
+      - alertname: EstafetteJmapFailing
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: More than 5% of the JMAP calls fail on a.
+              runbook_url: docs/guides/monitoring.md#estafettejmapfailing
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_dav_requests_total{job="estafette", instance="a", result="success"}'
+        values: 0+100x60
+      - series: 'estafette_dav_requests_total{job="estafette", instance="a", result="rejected"}'
+        values: 0+50x60
+      - series: 'estafette_dav_requests_total{job="estafette", instance="a", result="failure"}'
+        values: 0+3x30 140+50x29
+      # A few failures on an idle node do not count.
+      - series: 'estafette_dav_requests_total{job="estafette", instance="b", result="failure"}'
+        values: 0+1x60
+    alert_rule_test:
+      - {alertname: EstafetteDavFailing, eval_time: 30m, exp_alerts: []}
+      - {alertname: EstafetteDavFailing, eval_time: 44m, exp_alerts: []}
+      - alertname: EstafetteDavFailing
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: More than 5% of the CardDAV and CalDAV requests fail on a.
+              runbook_url: docs/guides/monitoring.md#estafettedavfailing
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_admission_used_ratio{job="estafette", instance="a", pool="jmap"}'
+        values: 0.25x20 1x40
+      # A short peak does not count, nor does a pool of background work.
+      - series: 'estafette_admission_used_ratio{job="estafette", instance="a", pool="dav"}'
+        values: 0x20 1x12 0x30
+      - series: 'estafette_admission_used_ratio{job="estafette", instance="a", pool="imap-imports"}'
+        values: 1x60
+    alert_rule_test:
+      - {alertname: EstafettePoolFull, eval_time: 20m, exp_alerts: []}
+      - {alertname: EstafettePoolFull, eval_time: 40m, exp_alerts: []}
+      - alertname: EstafettePoolFull
+        eval_time: 47m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, pool: jmap}
+            exp_annotations:
+              summary: The pool jmap on a is more than 90% full.
+              runbook_url: docs/guides/monitoring.md#estafettepoolfull
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_admission_used_ratio{job="estafette", instance="a", pool="imap-imports"}'
+        values: 0.125x300
+      - series: 'estafette_imported_messages_total{job="estafette", instance="a"}'
+        values: 0+10x140 1400x160
+      # This node runs no import.
+      - series: 'estafette_admission_used_ratio{job="estafette", instance="b", pool="imap-imports"}'
+        values: 0x300
+      - series: 'estafette_imported_messages_total{job="estafette", instance="b"}'
+        values: 0x300
+    alert_rule_test:
+      - {alertname: EstafetteImportStalled, eval_time: 140m, exp_alerts: []}
+      - {alertname: EstafetteImportStalled, eval_time: 265m, exp_alerts: []}
+      - alertname: EstafetteImportStalled
+        eval_time: 275m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: The IMAP imports on a have added no message for two hours.
+              runbook_url: docs/guides/monitoring.md#estafetteimportstalled
+
+  - interval: 1m
+    input_series:
+      # The size is 0 until a restarted node has listed the repository.
+      - series: 'estafette_backup_last_size_bytes{job="estafette", instance="a"}'
+        values: 10e9x10 0x40 6e9x40 4e9x60
+      # A server with little mail does not count.
+      - series: 'estafette_backup_last_size_bytes{job="estafette-small", instance="b"}'
+        values: 1e6x10 1e3x150
+    alert_rule_test:
+      - {alertname: EstafetteBackupShrunk, eval_time: 50m, exp_alerts: []}
+      - {alertname: EstafetteBackupShrunk, eval_time: 90m, exp_alerts: []}
+      - {alertname: EstafetteBackupShrunk, eval_time: 120m, exp_alerts: []}
+      - alertname: EstafetteBackupShrunk
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette}
+            exp_annotations:
+              summary: The newest backup is less than half as large as one of the last two days.
+              runbook_url: docs/guides/monitoring.md#estafettebackupshrunk
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_cold_requests_total{job="estafette", instance="a", operation="get", result="ok"}'
+        values: 0+100x60
+      - series: 'estafette_cold_requests_total{job="estafette", instance="a", operation="get", result="error"}'
+        values: 0+1x30 80+50x29
+      - series: 'estafette_cold_store_up{job="estafette", instance="a"}'
+        values: 1x60
+      # EstafetteColdMailUnreadable reports this cluster.
+      - series: 'estafette_cold_requests_total{job="estafette-2", instance="c", operation="get", result="error"}'
+        values: 0+50x60
+      - series: 'estafette_cold_store_up{job="estafette-2", instance="c"}'
+        values: 1x60
+      - series: 'estafette_cold_unreadable_messages{job="estafette-2", instance="d"}'
+        values: 7x60
+      # EstafetteColdStoreUnreachable reports this node.
+      - series: 'estafette_cold_requests_total{job="estafette", instance="b", operation="get", result="error"}'
+        values: 0+50x60
+      - series: 'estafette_cold_store_up{job="estafette", instance="b"}'
+        values: 0x60
+    alert_rule_test:
+      - {alertname: EstafetteColdReadsFailing, eval_time: 30m, exp_alerts: []}
+      - {alertname: EstafetteColdReadsFailing, eval_time: 44m, exp_alerts: []}
+      - alertname: EstafetteColdReadsFailing
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: More than 5% of the reads from the cold tier fail on a.
+              runbook_url: docs/guides/monitoring.md#estafettecoldreadsfailing

@@ -332,3 +332,72 @@ groups:
         annotations:
           summary: 'The {{ $labels.stage }} stage of the spam filter fails for more than 25% of the scanned messages.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettefilterstagefailing'
+
+      - alert: EstafetteJmapFailing
+        expr: |
+          sum by (job, instance) (increase(estafette_jmap_calls_total{result="failure"}[10m])) > 20
+            > 0.05 * sum by (job, instance) (increase(estafette_jmap_calls_total[10m]))
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 5% of the JMAP calls fail on {{ $labels.instance }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettejmapfailing'
+
+      - alert: EstafetteDavFailing
+        expr: |
+          sum by (job, instance) (increase(estafette_dav_requests_total{result="failure"}[10m])) > 20
+            > 0.05 * sum by (job, instance) (increase(estafette_dav_requests_total[10m]))
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 5% of the CardDAV and CalDAV requests fail on {{ $labels.instance }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettedavfailing'
+
+      - alert: EstafettePoolFull
+        expr: |
+          avg_over_time(estafette_admission_used_ratio{
+            pool=~"hashes|ldap-logins|openid-requests|old-server-logins|search|cold-reads|jmap|jmap-requests|jmap-events|jmap-bodies|jmap-responses|dav|dav-requests|dav-bodies|dav-responses"
+          }[10m]) > 0.9
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The pool {{ $labels.pool }} on {{ $labels.instance }} is more than 90% full.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettepoolfull'
+
+      - alert: EstafetteImportStalled
+        expr: |
+          max by (job, instance) (estafette_admission_used_ratio{pool="imap-imports"}) > 0
+          and on (job, instance) increase(estafette_imported_messages_total[10m]) == 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The IMAP imports on {{ $labels.instance }} have added no message for two hours.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteimportstalled'
+
+      - alert: EstafetteBackupShrunk
+        expr: |
+          max by (job) (estafette_backup_last_size_bytes) > 0
+            < 0.5 * (max by (job) (max_over_time(estafette_backup_last_size_bytes[2d])) > 1e9)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The newest backup is less than half as large as one of the last two days.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettebackupshrunk'
+
+      - alert: EstafetteColdReadsFailing
+        expr: |
+          sum by (job, instance) (increase(estafette_cold_requests_total{operation="get", result="error"}[10m])) > 5
+            > 0.05 * sum by (job, instance) (increase(estafette_cold_requests_total{operation="get"}[10m]))
+          and on (job, instance) estafette_cold_store_up == 1
+          unless on (job) estafette_cold_unreadable_messages > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 5% of the reads from the cold tier fail on {{ $labels.instance }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettecoldreadsfailing'

@@ -70,6 +70,17 @@ def mean(histogram, by):
     return f"{values} / {counts}", legend
 
 
+def nonzero(query):
+    """Leaves out the idle series, of which jobs and pools have dozens."""
+    expression, legend = query
+    return f"{expression} > 0", legend
+
+
+def age(timestamp):
+    """Returns the time since the latest timestamp of any node. A timestamp of 0 means never."""
+    return f"time() - max({timestamp} > 0)", "age"
+
+
 # --- panels ---
 
 
@@ -303,6 +314,88 @@ def storage():
     ]
 
 
+def jmap_and_dav():
+    return [
+        [graph("JMAP calls", "Method calls by result. A failure is one of the server.", "cps",
+               rate("@jmap_calls_total", "result")),
+         graph("JMAP methods", "Method calls by name.", "cps", nonzero(rate("@jmap_calls_total", "method"))),
+         graph("JMAP latency (p99)", "The duration of a call, without its wait for a worker.", "s",
+               quantile(0.99, "@jmap_call_duration_seconds", "method"))],
+        [graph("JMAP rows read", "The load that each method puts on the store.", "cps",
+               nonzero(rate("@jmap_rows_read_total", "method"))),
+         graph("JMAP push", "Messages to the URLs of push subscriptions.", "cps", rate("@jmap_pushes_total", "result")),
+         graph("JMAP pools", "The part of each pool that is in use, on the busiest node.", "percentunit",
+               highest('@admission_used_ratio{pool=~"jmap|jmap-requests|jmap-events|jmap-responses"}', "pool"))],
+        [graph("DAV requests", "CardDAV and CalDAV requests by result. A failure has the status 500 or 503.", "cps",
+               rate("@dav_requests_total", "result")),
+         graph("DAV pools", "The part of each pool that is in use, on the busiest node.", "percentunit",
+               highest('@admission_used_ratio{pool=~"dav|dav-requests|dav-senders|dav-responses"}', "pool"))],
+    ]
+
+
+def jobs_and_imports():
+    pools = '{pool=~"imap-imports|late-arrivals|file-imports|dav-imports"}'
+    return [
+        [number("Failing jobs", "Background jobs that have failed three times in a row, on all nodes.", "short",
+                total("@job_consecutive_failures >= bool 3"), red_from=1),
+         number("Panics", "Runs that ended with a panic since the nodes started. Each is a bug.", "short",
+                total("@job_panics_total"), red_from=1)],
+        [graph("Job runs", "Runs that have ended.", "cps", nonzero(rate("@job_runs_total", "name"))),
+         graph("Failed runs", "The panel is empty while no job fails.", "cps",
+               nonzero(rate("@job_failures_total", "name"))),
+         graph("Failures in a row", "Failed runs since the last successful one.", "short",
+               nonzero(highest("@job_consecutive_failures", "name, instance")))],
+        [graph("Imported messages", "Messages added by imports and migrations, without duplicates.", "cps",
+               rate("@imported_messages_total", "instance")),
+         graph("Running imports", "The part of the places for imports that is taken, on the busiest node.",
+               "percentunit", highest(f"@admission_used_ratio{pools}", "pool")),
+         graph("Waiting imports", "Imports that wait for a place.", "short",
+               total(f"@admission_waiting{pools}", "pool"))],
+    ]
+
+
+def backups():
+    return [
+        [number("Newest verified backup", "Its age. There is no value until a backup has been verified.", "s",
+                age("@backup_last_verified_timestamp_seconds"), red_from=36 * 3600),
+         number("Continuous backup lag", "A disaster would lose the changes of this period.", "s",
+                age("@backup_continuous_timestamp_seconds"), red_from=300),
+         number("Cold tier reachable", "Whether every running node reaches the bucket.", "bool_yes_no",
+                lowest("@cold_store_up"), red_below=1),
+         number("Unreadable cold messages", "Messages in missing or damaged packs.", "short",
+                total("@cold_unreadable_messages"), red_from=1)],
+        [graph("Backup size", "The messages and documents in the newest backup, before compression.", "bytes",
+               highest("@backup_last_size_bytes", legend="size")),
+         graph("Backup throughput", "Bytes of rows that were read, and bytes written to repositories.", "Bps",
+               rate("@backup_scanned_bytes_total", legend="read"), rate("@backup_written_bytes_total", legend="written")),
+         graph("Continuous backup passes", "The duration of the last pass.", "s",
+               highest("@backup_continuous_duration_seconds", "instance")),
+         graph("Backup jobs", "Backups, verifications, prunes and restores since the nodes started.", "short",
+               total("@backup_jobs_total", "kind, result"))],
+        [graph("Cold messages", "Messages in the bucket, as of the last pass.", "short",
+               total("@cold_messages", legend="messages")),
+         graph("Cold tier size", "The size of the packs in the bucket.", "bytes",
+               total("@cold_bucket_bytes", legend="size")),
+         graph("Bucket requests", "Requests to the bucket of the cold tier.", "cps",
+               rate("@cold_requests_total", "operation, result")),
+         graph("Bucket traffic", "Bytes written to the bucket (up), and read from it (down).", "Bps",
+               rate("@cold_transferred_bytes_total", "direction"))],
+    ]
+
+
+def fair_shares():
+    return [
+        [graph("Pool use", "The part of each pool that is in use, on the busiest node. Idle pools are left out.",
+               "percentunit", nonzero(highest("@admission_used_ratio", "pool"))),
+         graph("Waiting claims", "If the pool is not full, a customer or an account has reached its share.", "short",
+               nonzero(total("@admission_waiting", "pool")))],
+        [graph("Delayed claims", "Claims that had to wait for their turn.", "cps",
+               nonzero(rate("@admission_delayed_total", "pool"))),
+         graph("Refused claims", "Claims that a share or a rate limit refused.", "cps",
+               nonzero(rate("@admission_refused_total", "pool")))],
+    ]
+
+
 DASHBOARDS = {
     "overview": ("Overview", overview),
     "mail-flow": ("Mail flow and queue", mail_flow),
@@ -310,6 +403,10 @@ DASHBOARDS = {
     "spam": ("Spam", spam),
     "cluster": ("Cluster and Raft", cluster),
     "storage": ("Storage", storage),
+    "jmap-dav": ("JMAP and DAV", jmap_and_dav),
+    "jobs": ("Jobs and imports", jobs_and_imports),
+    "backups": ("Backups and cold tier", backups),
+    "fair-shares": ("Fair shares", fair_shares),
 }
 
 
