@@ -10,7 +10,8 @@ import select
 import socket
 import time
 
-SILENCE_SECONDS_MAX = 300
+# With flatcurve, Dovecot can take many minutes to expunge a large folder.
+SILENCE_SECONDS_MAX = 3600
 READ_BYTES = 2**18
 # No message contains this tag, so a line that starts with it ends a response.
 TAG = b"q7Zx9"

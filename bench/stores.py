@@ -1,5 +1,6 @@
 """The parts that the benchmarks of storage share: real mail, Dovecot, and the size of a store."""
 
+import collections
 import contextlib
 import os
 import pathlib
@@ -12,7 +13,7 @@ import sys
 import time
 import types
 
-from drivers import wait_until
+from drivers import progress, run, wait_until
 
 # `drivers` has put tests/clients on the path.
 from api import local, metrics
@@ -31,23 +32,10 @@ log_path = {folder}/log
 protocols = imap lmtp
 listen = 127.0.0.1
 ssl = no
-disable_plaintext_auth = no
-mail_location = mdbox:~/mdbox
 mail_fsync = {fsync}
-mail_plugins = {plugins}
+mail_temp_dir = {folder}/mail
 default_vsz_limit = 8G
 first_valid_uid = 1
-plugin {{
-  zlib_save = zstd
-}}
-passdb {{
-  driver = static
-  args = password=secret
-}}
-userdb {{
-  driver = static
-  args = uid=mail gid=mail home={folder}/mail/%n allow_all_users=yes
-}}
 service imap-login {{
   inet_listener imap {{
     port = {imap}
@@ -59,6 +47,52 @@ service lmtp {{
   }}
 }}
 """
+DOVECOT_2_3 = DOVECOT + """
+disable_plaintext_auth = no
+mail_location = mdbox:~/mdbox
+mail_plugins = {compression}
+plugin {{
+  zlib_save = zstd
+}}
+passdb {{
+  driver = static
+  args = password=secret
+}}
+userdb {{
+  driver = static
+  args = uid=mail gid=mail home={folder}/mail/%n allow_all_users=yes
+}}
+"""
+# Like Estafette, it indexes mail on arrival, and has no stop words. Unlike Estafette, it finds only
+# the beginnings of words, which is flatcurve's default and keeps its index small.
+DOVECOT_2_4 = "dovecot_config_version = 2.4.0\ndovecot_storage_version = 2.4.0" + DOVECOT + """
+auth_allow_cleartext = yes
+lmtp_user_concurrency_limit = unlimited
+mail_driver = mdbox
+mail_home = {folder}/mail/%{{user | username}}
+mail_path = ~/mdbox
+mail_uid = mail
+mail_gid = mail
+mail_plugins = fts fts_flatcurve {compression}
+mail_compress_write_method = zstd
+fts_autoindex = yes
+fts flatcurve {{
+}}
+language_tokenizers = generic email-address
+language_filters = normalizer-icu
+language en {{
+  default = yes
+}}
+passdb static {{
+  password = secret
+}}
+userdb static {{
+  allow_all_users = yes
+}}
+"""
+# `root` is the directory in which it runs, or None for the one that is installed on this machine.
+Dovecot = collections.namedtuple("Dovecot", "config compression_plugin root")
+INSTALLED_DOVECOT = Dovecot(DOVECOT_2_3, "zlib", None)
 
 
 def read_mail(sources, count):
@@ -100,8 +134,28 @@ def usage(node):
     return parts | {"other": totals(sizes)["total"] - sum(parts.values())} | totals(sizes)
 
 
+def flatcurve_dovecot():
+    """Returns Dovecot 2.4 with its full-text index, from a Debian 13 that is kept in the cache."""
+    cache = os.environ.get("ESTAFETTE_CACHE") or f"{os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache'}/estafette"
+    root = pathlib.Path(cache, "tools/dovecot-2.4")
+    if not root.exists():
+        progress(f"installing Debian 13 with Dovecot in {root}")
+        shutil.rmtree(partial := f"{root}.part", ignore_errors=True)
+        root.parent.mkdir(parents=True, exist_ok=True)
+        run("/usr/sbin/debootstrap", "--variant=minbase", "--include=dovecot-imapd,dovecot-lmtpd,dovecot-flatcurve", "trixie", partial)
+        os.rename(partial, root)
+    return Dovecot(DOVECOT_2_4, "mail_compress", root)
+
+
+def within(root, folder):
+    """Returns the start of a command that runs in `root` and sees `folder`. The mounts end with it."""
+    script = """for path in /dev /proc "$1"; do mount --rbind --mkdir "$path" "$0$path"; done
+                shift; exec /usr/sbin/chroot "$0" "$@" """
+    return ["unshare", "--mount", "sh", "-ec", script, root, folder] if root else []
+
+
 @contextlib.contextmanager
-def dovecot(folder, accounts, fsync, zstd=True):
+def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
     """Runs a private Dovecot with mdbox, and yields it with the members of a `Node` that loads use."""
     def address(name):
         return "127.0.0.1", ports[name]
@@ -113,8 +167,9 @@ def dovecot(folder, accounts, fsync, zstd=True):
     ports = {name: free_port("127.0.0.1") for name in ("imap", "lmtp")}
     (folder / "mail").mkdir(parents=True)
     shutil.chown(folder / "mail", "mail", "mail")
-    (folder / "conf").write_text(DOVECOT.format(folder=folder, fsync=fsync, plugins="zlib" if zstd else "", **ports))
-    process = subprocess.Popen(["/usr/sbin/dovecot", "-F", "-c", folder / "conf"])
+    compression = version.compression_plugin if zstd else ""
+    (folder / "conf").write_text(version.config.format(folder=folder, fsync=fsync, compression=compression, **ports))
+    process = subprocess.Popen([*within(version.root, folder), "/usr/sbin/dovecot", "-F", "-c", folder / "conf"])
     try:
         if wait_until(listens, 20) is None:
             sys.exit("Dovecot has not started")
@@ -123,6 +178,9 @@ def dovecot(folder, accounts, fsync, zstd=True):
     finally:
         process.terminate()
         process.wait(30)
+    # A failing indexer would look like a fast one.
+    if errors := re.findall(r".*(?:Error|Fatal|Panic):.*", (folder / "log").read_text(errors="replace")):
+        progress(f"  Dovecot has logged {len(errors)} errors, the first being: {errors[0]}")
 
 
 def wait_for_index(node):
