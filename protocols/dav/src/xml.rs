@@ -1,7 +1,7 @@
 //! A small tree of XML elements with namespaces.
 //!
-//! Invariant: what is written is well-formed, whatever was parsed. Document types are rejected, so no
-//! entity is ever defined or fetched.
+//! Invariant: whatever was parsed is written well-formed and can be parsed again, which stored
+//! properties rely on. Document types are rejected, so no entity is ever defined or fetched.
 
 use crate::Error;
 use quick_xml::events::{BytesStart, Event};
@@ -27,8 +27,10 @@ pub(crate) const DECLARATIONS: &str =
 const DEPTH_MAX: usize = 32;
 /// The maximum number of elements in a document.
 const ELEMENTS_MAX: usize = 50_000;
-/// The maximum number of attributes of an element.
+/// The maximum number of attributes that an element keeps.
 const ATTRIBUTES_MAX: usize = 64;
+/// The maximum number of its other attributes. Writing adds namespace declarations, so they count apart.
+const IGNORED_ATTRIBUTES_MAX: usize = 64;
 /// The maximum length of a name or a namespace.
 const NAME_MAX_BYTES: usize = 200;
 
@@ -70,14 +72,18 @@ fn open(reader: &NsReader<&[u8]>, start: &BytesStart<'_>) -> Result<Element, Err
         ResolveResult::Unknown(_) => return Err(malformed("a prefix is not declared")),
     };
     let mut element = Element::named(&namespace, name.into_inner())?;
-    for (count, attribute) in start.attributes().enumerate() {
+    let mut ignored = 0;
+    for attribute in start.attributes() {
         let attribute = attribute.map_err(malformed)?;
         let key = attribute.key.0;
-        if count == ATTRIBUTES_MAX {
-            return Err(malformed("an element has too many attributes"));
-        } else if key == "xml:lang" || (is_name(key) && key != "xmlns") {
+        if key == "xml:lang" || (is_name(key) && key != "xmlns") {
             let value = attribute.normalized_value(XmlVersion::Explicit1_0).map_err(malformed)?;
             element.attributes.push((key.to_owned(), value.into_owned()));
+        } else {
+            ignored += 1;
+        }
+        if element.attributes.len() > ATTRIBUTES_MAX || ignored > IGNORED_ATTRIBUTES_MAX {
+            return Err(malformed("an element has too many attributes"));
         }
     }
     Ok(element)
@@ -145,7 +151,8 @@ impl Element {
     /// Makes an empty element whose name a client has chosen.
     pub(crate) fn named(namespace: &str, name: &str) -> Result<Element, Error> {
         let reserved = ["http://www.w3.org/XML/1998/namespace", "http://www.w3.org/2000/xmlns/"];
-        if namespace.len() > NAME_MAX_BYTES || reserved.contains(&namespace) || !is_name(name) {
+        let is_writable = namespace.len() <= NAME_MAX_BYTES && namespace.chars().all(is_allowed);
+        if !is_writable || reserved.contains(&namespace) || !is_name(name) {
             return Err(malformed("the name of an element is invalid"));
         }
         Ok(Element::new(namespace, name))
@@ -247,5 +254,29 @@ fn write_text(out: &mut String, text: &str, is_attribute: bool) {
             _ if is_allowed(character) => out.push(character),
             _ => out.push(char::REPLACEMENT_CHARACTER),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_namespace_that_cannot_be_written_is_rejected() {
+        for namespace in ["urn:\u{e}", "urn:&#14;"] {
+            assert!(Element::parse(format!("<a xmlns='{namespace}'/>").as_bytes()).is_err());
+        }
+    }
+
+    #[test]
+    fn the_most_attributes_survive_being_written() {
+        let parse = |prefix: &str, count: usize| {
+            let attributes: String = (0..count).map(|number| format!(" {prefix}n{number}='u'")).collect();
+            Element::parse(format!("<a{attributes}/>").as_bytes())
+        };
+        let element = parse("", ATTRIBUTES_MAX).unwrap();
+        assert_eq!(Element::parse(element.to_document().as_bytes()).unwrap(), element);
+        assert!(parse("", ATTRIBUTES_MAX + 1).is_err());
+        assert!(parse("xmlns:", IGNORED_ATTRIBUTES_MAX + 1).is_err());
     }
 }
