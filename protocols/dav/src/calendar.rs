@@ -129,6 +129,16 @@ impl Calendar {
         &self.root
     }
 
+    /// Writes an edited object for storing.
+    ///
+    /// # Errors
+    /// As [`Calendar::parse`], if the text could not be read again. Edits can exceed its limits.
+    pub fn to_text(&self) -> Result<String, Error> {
+        let text = self.root.to_string();
+        Calendar::parse(&text)?;
+        Ok(text)
+    }
+
     /// The master and its overrides.
     pub(crate) fn items(&self) -> impl Iterator<Item = &Component> {
         self.root.children.iter().filter(|component| is_item(component))

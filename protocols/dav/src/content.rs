@@ -8,7 +8,7 @@ use std::fmt;
 /// The maximum nesting of components.
 const DEPTH_MAX: usize = 8;
 /// The maximum number of content lines, plus that of their parameters.
-const ITEMS_MAX: usize = 100_000;
+pub(crate) const ITEMS_MAX: usize = 100_000;
 /// The most memory for the copies that one request makes of an object's components, in bytes.
 pub(crate) const COPIES_MAX_BYTES: usize = 64 << 20;
 /// The length at which new lines are folded.
@@ -218,6 +218,11 @@ fn unfold(text: &str) -> Result<Vec<(String, String)>, &'static str> {
         }
         let is_full = lines.len() == ITEMS_MAX;
         match (lines.last_mut(), line.strip_prefix([' ', '\t'])) {
+            // Without this line, the `=` would join the next property once the text is written again.
+            (Some((joined, original)), _) if line.is_empty() && has_soft_breaks && joined.ends_with('=') => {
+                original.push_str("\r\n");
+                has_soft_breaks = false;
+            }
             _ if line.is_empty() => has_soft_breaks = false,
             (Some((joined, original)), _) if has_soft_breaks && joined.ends_with('=') => {
                 joined.pop();

@@ -1,5 +1,6 @@
 //! Tests of rules, zones, extents and files.
 
+use crate::content::{ITEMS_MAX, Property};
 use crate::rule::Budget;
 use crate::time::{DAY, Time};
 use crate::{Calendar, CalendarFile, Condition, Error, Extent, TimeRange, Zone};
@@ -117,4 +118,12 @@ fn a_file_tells_different_zones_of_one_name_apart() {
     };
     assert_eq!(root.children.iter().map(zone).collect::<Vec<_>>(), ["Own", "Own 2", "Own", "Own 2", "Own"]);
     assert_eq!(root.value("X-WR-CALNAME"), Some("a\\, b"));
+}
+
+#[test]
+fn only_an_object_that_can_be_read_again_is_written() {
+    let mut calendar = parse("DTSTART:20270101T090000Z\nX-A;ENCODING=QUOTED-PRINTABLE:b=\n").unwrap();
+    assert_eq!(Calendar::parse(&calendar.to_text().unwrap()).unwrap().root(), calendar.root());
+    calendar.root.properties.resize(ITEMS_MAX, Property::new("X-A", "b"));
+    assert!(calendar.to_text().is_err());
 }

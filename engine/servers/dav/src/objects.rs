@@ -171,7 +171,7 @@ fn answer_unseen(context: &mut Context, call: &Call, target: &Target) -> Result<
         context.as_actor(context.account.id, None, |actor| itip::with_answer(&calendar, &given, actor));
     let Some(mut answered) = answered else { return Ok(None) };
     let mut plan = context.plan(call, &collection, Some((&old, calendar)), Some(&mut answered))?;
-    let text = answered.root().to_string();
+    let text = answered.to_text()?;
     if text.len() > context.dav.object_max_bytes() {
         return Err(context.dav.too_large(collection.home));
     }
@@ -207,7 +207,7 @@ fn store(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, 
         }
         plan = context.plan(call, &collection, stored, Some(calendar))?;
         if *calendar.root() != given {
-            text = calendar.root().to_string();
+            text = calendar.to_text()?;
         }
     }
     // The client must be able to store again what it reads.

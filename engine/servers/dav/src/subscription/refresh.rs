@@ -98,7 +98,8 @@ fn parse(bytes: &[u8], charset: Option<&str>, max_bytes: usize) -> Result<Vec<Ob
         }
         let Ok(mut calendar) = Calendar::parse(&piece.text()) else { continue };
         calendar.remove_alarms();
-        let mut object = Object::of_calendar(&calendar, calendar.root().to_string());
+        let Ok(text) = calendar.to_text() else { continue };
+        let mut object = Object::of_calendar(&calendar, text);
         if keys.contains(&object.document.key) {
             // Some feeds give all their events the same UID.
             calendar.replace_uid(&format!("{}-{}", object.uid, hex::encode(object.essence)));
