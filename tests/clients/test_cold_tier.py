@@ -775,6 +775,18 @@ def test_a_copy_without_a_heartbeat_fences_the_original_that_it_replaces(start, 
     assert "another copy" in str(tier(node.start(), "run", succeeds=False)["problems"])
 
 
+def test_a_copy_resumes_in_a_bucket_that_has_lost_its_marker(start, bucket):
+    node = start()
+    move_out(node)
+    node.stop()
+    (node.data / "store/cold-heartbeat").unlink()
+    [marker] = [key for key in bucket.objects() if "/owner/" in key and "/node-" not in key]
+    bucket.delete(marker)
+    time.sleep(GRACE_SECONDS)
+    assert "cold-tier resume" in node.start().command("cold-tier", "take-over", check=False).stderr
+    tier(node, "resume")
+
+
 def test_a_copy_replaces_only_a_stopped_original(start, bucket, tmp_path):
     node = start()
     tenant = filled(node)

@@ -82,9 +82,10 @@ impl ColdTier {
         INTERVAL_MAX.min(self.mail.store().settings().gc_grace / (2 * SILENT_INTERVALS))
     }
 
-    /// The time by which every node that started before this one has written a heartbeat.
+    /// The time by which every node that started its jobs before this one has written a heartbeat.
     pub(crate) fn startup_end(&self) -> Instant {
-        self.started + self.heartbeat_interval() * (SILENT_INTERVALS + 1)
+        let started = self.started.get().copied().unwrap_or_else(Instant::now);
+        started + self.heartbeat_interval() * (SILENT_INTERVALS + 1)
     }
 
     /// Fails if the writer of a heartbeat may still be running.

@@ -43,7 +43,7 @@ use estafette_types::{AccountId, ShardId};
 use objects::{Objects, PackName};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The interval at which the jobs look for work.
@@ -67,7 +67,8 @@ pub struct ColdTier {
     uploading: tokio::sync::Mutex<()>,
     /// Held during a heartbeat, so that its time in the data directory never goes back.
     beating: tokio::sync::Mutex<()>,
-    started: tokio::time::Instant,
+    /// The start of the jobs, which can be minutes after that of the process.
+    started: OnceLock<tokio::time::Instant>,
 }
 
 impl ColdTier {
@@ -86,7 +87,7 @@ impl ColdTier {
             reports: Mutex::default(),
             uploading: tokio::sync::Mutex::default(),
             beating: tokio::sync::Mutex::default(),
-            started: tokio::time::Instant::now(),
+            started: OnceLock::new(),
         });
         mail.read_cold_with(&tier);
         heartbeat::serve(&tier);
@@ -97,6 +98,7 @@ impl ColdTier {
 
     /// Starts the jobs.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+        self.started.get_or_init(tokio::time::Instant::now);
         let job = |name| Job::every(name, POLL_INTERVAL);
         jobs.add_per_shard(job("cold-tier"), self, |tier, shard, last| {
             Box::pin(pass::run(tier, shard, last))

@@ -77,7 +77,8 @@ impl ColdTier {
     /// Makes this cluster's marker the newest, if the present owner has stopped.
     pub(crate) async fn replace_owner(&self, record: ColdTierRecord) -> Result<(), Error> {
         let objects = self.objects()?;
-        if objects.probe(record.id).await?.ok_or(Error::NoMarker)? == record.owner_ms {
+        // Without any marker, a copy must first replace its original, and can then write one.
+        if objects.probe(record.id).await?.is_none_or(|newest| newest == record.owner_ms) {
             return Ok(());
         }
         // Only the nodes of the owner write heartbeats.
