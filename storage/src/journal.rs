@@ -106,6 +106,11 @@ impl Journal {
         result
     }
 
+    /// The memory of the recorded keys in bytes.
+    pub(crate) fn len_bytes(&self) -> u64 {
+        self.segments.lock().as_ref().map_or(0, |segments| segments.closed_bytes + segments.open.len()) as u64
+    }
+
     fn since(&self, (name, number): JournalPosition) -> Option<Vec<Arc<[u8]>>> {
         // A view may already show a write whose keys are not recorded yet.
         drop(self.writers.write());

@@ -11,6 +11,8 @@ use crate::wal;
 
 /// The count of missing blobs stops at this number, because counting needs a scan.
 const MISSING_MAX: usize = 1000;
+const MEMTABLE_BYTES: &str = "rocksdb.cur-size-all-mem-tables";
+const BLOCK_CACHE_BYTES: &str = "rocksdb.block-cache-usage";
 
 /// The work that the store gives to RocksDB. The budget tests assert on these counters.
 pub(crate) struct Counters {
@@ -56,6 +58,21 @@ impl SyncMetrics {
     }
 }
 
+impl Store {
+    /// Returns the memory of the memtables and the block cache in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> u64 {
+        let (database, db) = (self.database(), self.database().db());
+        let memtables =
+            Family::ALL.map(|family| db.property_int_value_cf(database.handle(family), MEMTABLE_BYTES));
+        memtables
+            .into_iter()
+            .chain([db.property_int_value(BLOCK_CACHE_BYTES)])
+            .filter_map(|bytes| bytes.ok()?)
+            .sum()
+    }
+}
+
 /// Updates the `estafette_storage_*` gauges. Call it before each metrics scrape. The call is cheap,
 /// and skips values that are unavailable.
 ///
@@ -69,7 +86,7 @@ pub fn record_metrics(store: &Store) {
         let handle = database.handle(family);
         let read = |property: &str| database.db().property_int_value_cf(handle, property).ok().flatten();
         for (name, value) in [
-            ("estafette_storage_memtable_bytes", read("rocksdb.cur-size-all-mem-tables")),
+            ("estafette_storage_memtable_bytes", read(MEMTABLE_BYTES)),
             ("estafette_storage_sst_bytes", read("rocksdb.total-sst-files-size")),
             ("estafette_storage_blob_bytes", read("rocksdb.total-blob-file-size")),
             ("estafette_storage_blob_garbage_bytes", read("rocksdb.live-blob-file-garbage-size")),
@@ -82,7 +99,8 @@ pub fn record_metrics(store: &Store) {
     }
     let read = |property: &str| database.db().property_int_value(property).ok().flatten();
     for (name, value) in [
-        ("estafette_storage_block_cache_bytes", read("rocksdb.block-cache-usage")),
+        ("estafette_storage_block_cache_bytes", read(BLOCK_CACHE_BYTES)),
+        ("estafette_storage_journal_bytes", Some(store.shared().journal.len_bytes())),
         ("estafette_storage_background_errors", read("rocksdb.background-errors")),
         ("estafette_storage_write_stopped", read("rocksdb.is-write-stopped")),
         ("estafette_storage_wal_bytes", wal_bytes(store)),

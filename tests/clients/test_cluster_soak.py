@@ -63,7 +63,14 @@ snapshot_after_entries = 1000
 row_cache_size = "64KiB"
 """
 
-Sample = collections.namedtuple("Sample", "memory memtables descriptors")
+# The buffers that take hours to fill and have no size setting: the gauge and the limit in MiB.
+BUFFERS = {
+    "memtables": ("estafette_storage_memtable_bytes", 64),
+    "journal": ("estafette_storage_journal_bytes", 33),
+    "backup": ("estafette_backup_cache_bytes", 50),
+}
+
+Sample = collections.namedtuple("Sample", ["memory", *BUFFERS, "descriptors"])
 
 
 class Load:
@@ -139,11 +146,12 @@ def descriptors(process):
 
 
 def sample(node):
-    """Memory is RssAnon in MiB, less the memtables, which fill slowly and have no size setting."""
+    """Memory is RssAnon in MiB, less the `BUFFERS`."""
     process = pathlib.Path(f"/proc/{node.process.pid}")
-    memtables = sum(value for name, value in metrics(node).items() if name.startswith("estafette_storage_memtable_bytes")) / MIB
+    found = metrics(node)
+    buffers = [sum(value for name, value in found.items() if name.startswith(gauge)) / MIB for gauge, _ in BUFFERS.values()]
     anonymous = int(re.search(r"RssAnon:\s*(\d+) kB", (process / "status").read_text())[1]) / 1024
-    return Sample(anonymous - memtables, memtables, descriptors(process))
+    return Sample(anonymous - sum(buffers), *buffers, descriptors(process))
 
 
 def soak(cluster, load):
@@ -182,10 +190,10 @@ def report(load, stores, samples):
     for name, completed in load.completed.items():
         counts = f"{len(stores[name].oracle.stored):8}{len(stores[name].oracle.deleted):9}" if name in stores else ""
         print(f"{name:12}{completed:9}{load.interrupted[name]:13}{counts}")
-    print("node  third  memory/MiB  memtables/MiB  descriptors")
+    print("node  third", *(f"{name:>12}" for name in Sample._fields))
     for node, series in samples.items():
         for part, median in enumerate(thirds(series), 1):
-            print(f"{node.number:4}{part:7}{median.memory:12.1f}{median.memtables:15.1f}{median.descriptors:13.0f}")
+            print(f"{node.number:4}{part:7}", *(f"{figure:12.1f}" for figure in median))
 
 
 def violations(node, stores):
@@ -252,4 +260,5 @@ def test_nothing_is_lost_and_nothing_leaks(tmp_path, started, difficult_mail):
 
     _, middle, last = thirds(samples[first])
     assert last.descriptors <= middle.descriptors + DESCRIPTORS_MARGIN
+    assert all(0 < getattr(last, name) <= limit for name, (_, limit) in BUFFERS.items()), last
     assert last.memory <= middle.memory + MEMORY_MARGIN_MIB or MINUTES < MEMORY_MINUTES_MIN

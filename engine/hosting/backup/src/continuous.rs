@@ -73,6 +73,12 @@ async fn run(backups: Arc<Backups>) -> JobResult {
 impl Passes {
     fn close(&mut self) {
         (self.run, self.base, self.stamp) = Default::default();
+        self.record_memory();
+    }
+
+    fn record_memory(&self) {
+        let bytes = self.run.as_ref().map_or(0, |run| run.cache.store.memory_bytes());
+        metrics::gauge!("estafette_backup_cache_bytes").set(bytes as f64);
     }
 
     fn pass(&mut self, backups: &Backups) -> Result<(), Error> {
@@ -87,6 +93,7 @@ impl Passes {
             }
         })?;
         metrics::gauge!("estafette_backup_continuous_duration_seconds").set(began.elapsed().as_secs_f64());
+        self.record_memory();
         if let Some((part, _)) = self.base.lost.first() {
             let advice = "`estafette backup create` names them";
             return Err(Error::Problems(format!(

@@ -655,11 +655,8 @@ const BACKUPS: &[Metric] = &[
         &[],
         "Unix time up to which the continuous backup has all changes; 0 until this node completes a pass.",
     ),
-    gauge(
-        "estafette_backup_continuous_duration_seconds",
-        &[],
-        "Duration of the last pass of the continuous backup.",
-    ),
+    gauge("estafette_backup_continuous_duration_seconds", &[], "Duration of the last continuous backup."),
+    gauge("estafette_backup_cache_bytes", &[], "Memory used by the continuous backup's index."),
     counter(
         "estafette_backup_scanned_bytes_total",
         &[],
@@ -742,6 +739,7 @@ const STORAGE: &[Metric] = &[
     ),
     gauge("estafette_storage_memtable_bytes", &[COLUMN_FAMILY], "Memory used by RocksDB's memtables."),
     gauge("estafette_storage_block_cache_bytes", &[], "Memory used by RocksDB's block cache."),
+    gauge("estafette_storage_journal_bytes", &[], "Memory used by the journal of changes for backups."),
     gauge(
         "estafette_storage_background_errors",
         &[],
