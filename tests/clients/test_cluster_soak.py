@@ -44,9 +44,9 @@ RECOVERY_SECONDS_MAX = 300
 OVERHEAD_SECONDS_MAX = 1800
 # The growth that is allowed from the middle third of the run to the last.
 DESCRIPTORS_MARGIN = 16
-MEMORY_MARGIN_MIB = 16
+MEMORY_MARGIN_MIB = 8
 # In a shorter run, the caches are still filling.
-MEMORY_MINUTES_MIN = 30
+MEMORY_MINUTES_MIN = 60
 MIB = 1 << 20
 # Caches that fill early, and logs and deleted mail that are dropped within the run.
 SETTINGS = """
