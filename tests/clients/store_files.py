@@ -131,12 +131,20 @@ def decoded(path):
     return b"\n".join([data, *(part for value in values for part in unpacked(value))])
 
 
-def find(folder, words):
-    """Maps each word that occurs to the files that hold it. Text matches in any case, and bytes match exactly."""
+def find(folder, words, skips_unfinished=False):
+    """Maps each word that occurs to the files that hold it. Text matches in any case, and bytes match exactly.
+
+    A killed node can leave unfinished files. Only a search that expects a hit may skip them.
+    """
     found = {}
     for path in sorted(pathlib.Path(folder).rglob("*")):
         if path.is_file() and path.parent.name != "reserve":
-            content = decoded(path)
+            try:
+                content = decoded(path)
+            except (struct.error, AssertionError):
+                if skips_unfinished:
+                    continue
+                raise
             lower = content.lower()
             for word in words:
                 if word in content if isinstance(word, bytes) else word.lower().encode() in lower:

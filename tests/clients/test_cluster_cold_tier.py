@@ -90,6 +90,8 @@ def test_delivery_continues_through_a_failover_while_the_store_stalls(cluster):
         cluster.settle()
     for node in cluster.nodes:
         wait_store(node, is_up=True)
+    # After a timeout, the reads of an account fail at once for five seconds.
+    wait_for(lambda: time.sleep(0.5) or is_readable(others[0], account), "a read of old mail")
     nothing_lost_or_doubled(cluster, recipient, senders)
     assert_intact(cluster, account, messages)
 

@@ -129,7 +129,7 @@ def test_an_erasure_continues_after_kills_while_it_clears_rows_and_files(three):
     old = tables()
     pause_when(other, lambda: tables() - old)
     cluster.kill()
-    assert store_files.find(other.data, WORDS), "the erasure was not interrupted"
+    assert store_files.find(other.data, WORDS, skips_unfinished=True), "the erasure was not interrupted"
     finish(cluster.start(), erasure)
     assert found(other, tenant.bob) == [text("zqshared")]
     cluster.kill()
