@@ -46,7 +46,7 @@ OVERHEAD_SECONDS_MAX = 1800
 DESCRIPTORS_MARGIN = 16
 MEMORY_MARGIN_MIB = 8
 # In a shorter run, the caches are still filling.
-MEMORY_MINUTES_MIN = 60
+MEMORY_MINUTES_MIN = 30
 MIB = 1 << 20
 # Caches that fill early, and logs and deleted mail that are dropped within the run.
 SETTINGS = """
