@@ -4,9 +4,9 @@ import concurrent.futures
 import contextlib
 import http.client
 import json
+import shutil
 import socket
 import subprocess
-import tarfile
 import time
 import types
 
@@ -134,8 +134,7 @@ def test_an_export_is_imported_as_it_was(server, tenant, ann, tmp_path):
     ann.put(ann.calendars + "work/w.ics", calendar("X-WR-CALNAME:Kept", *component("w")))
     ann.put(ann.calendar + "a.ics", event("a")), ann.put(ann.book + "z.vcf", card("z"))
     server.command("export", tenant.ann["address"], str(tmp_path / "ann.tar"))
-    with tarfile.open(tmp_path / "ann.tar") as archive:
-        archive.extractall(tmp_path / "export", filter="data")
+    shutil.unpack_archive(tmp_path / "ann.tar", tmp_path / "export")
     for account, outcome in (tenant.bob, "added"), (tenant.ann, "unchanged"):
         results = [cli(server, "import", kind, tmp_path / "export", "--account", account["address"]) for kind in ("calendar", "contacts")]
         assert list(map(counts, results)) == [{outcome: 2}, {outcome: 1}]

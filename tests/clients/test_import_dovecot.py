@@ -426,8 +426,7 @@ def test_an_export_can_be_read_back(old, new, difficult_mail, tmp_path):
     client.put(client.calendar + "lunch.ics", dav.event("lunch"), content_type="text/calendar")
     follow(new, "Export an account", tmp_path, [("jane@example.org", source["address"])])
     for name in ("jane", "jane-mbox", "jane-eml"):
-        with tarfile.open(tmp_path / f"{name}.tar") as archive:
-            archive.extractall(tmp_path / name, filter="data")
+        shutil.unpack_archive(tmp_path / f"{name}.tar", tmp_path / name)
         assert (tmp_path / name / "contacts/default/zoe.vcf").read_bytes() == dav.card("zoe").encode()
         assert len(list((tmp_path / name / "contacts/default").iterdir())) == 4
         assert (tmp_path / name / "calendars/default/lunch.ics").read_bytes() == dav.event("lunch").encode()
@@ -452,8 +451,7 @@ def test_exports_of_two_accounts_do_not_displace_each_other(new, tmp_path):
         write_maildir(tmp_path / name, name, "3 V77 N2\n1 :1.a\n")
         cli(new, "import", "dovecot", tmp_path / name, "--account", f"{name}@example.net")
         cli(new, "export", f"{name}@example.net", tmp_path / f"{name}.tar")
-        with tarfile.open(tmp_path / f"{name}.tar") as archive:
-            archive.extractall(tmp_path / name / "out", filter="data")
+        shutil.unpack_archive(tmp_path / f"{name}.tar", tmp_path / name / "out")
         cli(new, "import", "dovecot", tmp_path / name / "out/Maildir", "--account", "both@example.net")
     assert clustered.found(new, user("both", "example.net") | {"password": "a new password 1"}) == [text("one"), text("two")]
 
