@@ -1,7 +1,6 @@
 """Fixtures, sample mail and the clients' views that the tests of the cold tier share."""
 
 import contextlib
-import pathlib
 import re
 import shutil
 import signal
@@ -13,10 +12,11 @@ import mail
 from api import metrics
 from backups import DATE, message
 from cold import GRACE_SECONDS, S3, STORAGE, Bucket, tier
+from failpoints import require_failpoints
 from imap_talk import Talk
 from jmap import Jmap
 from mail import wait_for
-from nodes import PROGRAM, Node
+from nodes import Node
 from programs import fixture_needs
 from whole_account import cli
 
@@ -201,7 +201,6 @@ def sweep(server):
 
 def pause_at(node, step):
     """Makes the node's next start stop its pass at a failpoint. Returns a function that says whether it is there."""
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
+    require_failpoints()
     node.environment, start = {"FAILPOINTS": f"cold::{step}=pause"}, len(node.whole_log())
     return lambda: re.search(rf'cold tier step.* step="?(cold::)?{step}\b', node.whole_log()[start:])

@@ -14,11 +14,11 @@ import api
 import mail
 from backups import Repository
 from dav import Dav
+from failpoints import with_failpoints
 from jmap import USING, WEBMAIL, Jmap, basic
 from nodes import Node
 from tenants import Tenant, call, console, home
 from test_filter_senders import TEMPLATE, key, names, settings  # noqa: F401 (fixtures)
-from test_jobs import with_failpoints
 
 MIB = 2**20
 TEXT = b"Subject: small\r\n\r\nText\r\n"

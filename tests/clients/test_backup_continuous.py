@@ -9,10 +9,10 @@ import mail
 from api import metrics
 from backups import append, expunge, flip, folders, message, next_pass, program, scanned
 from clustered import deliver
+from failpoints import with_failpoints
 from mail import wait_for
 from tenants import Tenant, console
 from test_backup import NO_HISTORY, repository, start  # noqa: F401
-from test_jobs import with_failpoints
 from test_limits import reached
 from test_relay import Relay
 

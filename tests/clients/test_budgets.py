@@ -12,8 +12,9 @@ import pytest
 
 import mail
 from api import local, metrics
+from failpoints import with_failpoints
 from nodes import Node
-from test_jobs import jobs, with_failpoints
+from test_jobs import jobs
 
 Cost = collections.namedtuple("Cost", "rows_written written_bytes rows_read")
 

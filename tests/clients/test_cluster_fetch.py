@@ -1,10 +1,8 @@
 """Tests that a node serves requests while it is still fetching blobs from other nodes."""
 
 import contextlib
-import pathlib
 import poplib
 import secrets
-import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,9 +11,10 @@ import pytest
 import mail
 from api import local, metrics
 from clustered import CONFIG, configure, deliver, equal, found, text
+from failpoints import require_failpoints
 from imap_talk import Talk
 from jmap import Jmap
-from nodes import PROGRAM, Cluster, Node
+from nodes import Cluster, Node
 from tenants import Tenant, console, home
 from test_filter import CONFIG as FILTER, await_directory, send
 from test_filter_policies import SPAM
@@ -193,8 +192,7 @@ def read_without_fetches(node, reader, account):
 
 @pytest.mark.parametrize("fault", ["sleep(20000)", "return"])
 def test_a_stalled_or_failed_fetch_omits_no_message(tmp_path, fault):
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
+    require_failpoints()
     readers = [name for name in READERS if name not in ("past", "release", "report")]
     with after_snapshot(tmp_path, FAILPOINTS=f"storage::spool={fault}") as (node, _, accounts):
         # The readers run together, so that the repair does not overtake them.

@@ -12,6 +12,7 @@ import mail
 import store_files
 from backups import Repository, append, contents, folders, message, next_pass
 from clustered import CONFIG, equal, found, group_of, leader, text
+from failpoints import require_failpoints
 from mail import wait_for
 from nodes import COMMAND_SECONDS_MAX, PROGRAM, Cluster
 from tenants import Tenant
@@ -83,6 +84,7 @@ def interrupt_restore(cluster, repository, account, shard, kills_worker):
 
 
 def test_a_restore_is_repeated_after_the_death_of_its_node_or_leader(three, repository):
+    require_failpoints()
     cluster = three('[storage]\nhistory_retention = "0s"\n', environment={"FAILPOINTS": "install::step=sleep(100)"})
     ann, bulk = Tenant(cluster).ann, [f"Bulk{number}" for number in range(12)]
     for name in bulk:

@@ -3,8 +3,6 @@
 import base64
 import concurrent.futures
 import json
-import pathlib
-import shutil
 import subprocess
 import threading
 import time
@@ -15,8 +13,9 @@ import mail
 from backups import Repository
 from clustered import group_of, leader
 from dav import Dav, calendar, component, event
+from failpoints import require_failpoints
 from jmap import CONFIG
-from nodes import PROGRAM, Cluster, Node
+from nodes import Cluster, Node
 from programs import fixture_needs
 from tenants import Tenant, console, home
 from web_site import WebSite
@@ -26,11 +25,6 @@ STATE = SOURCE % "" + '<refreshed xmlns="urn:estafette:dav"/><refresh-error xmln
 EGRESS = '[egress]\nallow_networks = ["127.0.0.1/32"]\n'
 # A subscription is stale after a second.
 HURRIED = {"FAILPOINTS": "dav::short-refresh=return"}
-
-
-def require_failpoints():
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
 
 
 @pytest.fixture(scope="module")

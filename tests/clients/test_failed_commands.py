@@ -3,8 +3,6 @@
 import contextlib
 import imaplib
 import json
-import pathlib
-import shutil
 import smtplib
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,8 +12,9 @@ import mail
 from api import metrics
 from backups import Repository
 from clustered import CONFIG, deliver, equal, found, group_of, leader, text
+from failpoints import require_failpoints
 from mail import wait_for
-from nodes import PROGRAM, Cluster, Node
+from nodes import Cluster, Node
 from tenants import console
 from test_hijacking import told
 from test_relay import Relay, queued, send, settings
@@ -23,8 +22,7 @@ from test_relay import Relay, queued, send, settings
 
 @contextlib.contextmanager
 def running(server):
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
+    require_failpoints()
     try:
         yield server.start()
     finally:

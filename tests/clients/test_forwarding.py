@@ -5,14 +5,13 @@ import email.message
 import email.policy
 import email.utils
 import itertools
-import pathlib
-import shutil
 
 import dkim
 import pytest
 
 import mail
-from nodes import PROGRAM, Cluster, Server
+from failpoints import require_failpoints
+from nodes import Cluster, Server
 from signatures import arrival, keys, signers
 from tenants import Tenant, call, console, home
 from test_filter import await_directory
@@ -289,8 +288,7 @@ def test_failures_follow_a_renamed_account_and_not_its_old_address(node, tenant,
 
 def test_a_refused_copy_is_kept_once_across_a_failover(tmp_path, relay):
     """The leader dies after it has stored the message for the owner, and before it has recorded that."""
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
+    require_failpoints()
     cluster = Cluster(tmp_path, 3, accounts=1, shards=1, config=relay_settings(relay.port),
                       environment={"FAILPOINTS": "forward::after_return=return"})
     try:

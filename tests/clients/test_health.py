@@ -10,12 +10,12 @@ import urllib.request
 import pytest
 
 from conftest import needs
+from failpoints import with_failpoints
 from mail import wait_for
 from nodes import Cluster, Node
 from tenants import Tenant, call, console, home
 from test_filter_senders import Scanner
 from test_hostile_certificates import make
-from test_jobs import with_failpoints
 from zones import Zones
 
 HOST = "mx.provider.test"

@@ -9,10 +9,10 @@ import pytest
 import mail
 from api import metrics
 from conftest import Server
+from failpoints import with_failpoints
 from imap_talk import Talk
 from nodes import Node
 from tenants import console
-from test_jobs import with_failpoints
 
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 RECENT = b"\\Recent"

@@ -10,13 +10,13 @@ import threading
 
 import pytest
 
+from failpoints import with_failpoints
 from isolation_invariants import DELIVERY, ENFORCEMENT, POSTMASTER, SEPARATION, Violation
 from isolation_operations import Run
 from isolation_site import BACKOFF_SECONDS, Site
 from nodes import Node
 from test_filter import CONFIG
 from test_filter_senders import Scanner
-from test_jobs import with_failpoints
 from test_relay import Relay
 
 # Prefer a seed whose one round finds something to do for every operation.

@@ -2,38 +2,20 @@
 
 import contextlib
 import json
-import pathlib
-import shutil
 import signal
 import socket
 import time
 
-import pytest
 
 from api import metrics
+from failpoints import with_failpoints
 from mail import wait_for
-from nodes import PROGRAM, STOP_SECONDS_MAX, Cluster, Node
+from nodes import Cluster, Node
 from test_relay import Relay, queued, send, settings
 
 
 def jobs(node):
     return {job["name"]: job for job in json.loads(node.command("job", "list", "--json").stdout)}
-
-
-@contextlib.contextmanager
-def with_failpoints(node, actions, prefix="job", status=0):
-    """Runs a node with a failpoint action for each named job. Unlike `Node.stop`, it allows panics."""
-    if b"FAILPOINTS" not in pathlib.Path(shutil.which(PROGRAM)).read_bytes():
-        pytest.skip("the program was built without failpoints")
-    node.environment = {"FAILPOINTS": ";".join(f"{prefix}::{name}={action}" for name, action in actions.items()),
-                        "RUST_BACKTRACE": "0"}
-    try:
-        yield node.start()
-        node.terminate()
-        assert node.process.wait(STOP_SECONDS_MAX) == status, node.log()
-    finally:
-        if node.runs:
-            node.kill()
 
 
 def test_the_node_works_although_the_first_run_of_every_job_panics(tmp_path):

@@ -14,13 +14,13 @@ import mail
 from backups import Repository
 from clustered import text
 from conftest import needs
+from failpoints import with_failpoints
 from mail import wait_for
 from moving import DOMAIN, MOVE_SECONDS_MAX, Relay, ask, config, subject
 from nodes import Cluster, Node
 from old_provider import PROGRAMS, OldProvider
 from old_server import append, expunge, ok, state
 from test_import_dovecot import cli, create_domains
-from test_jobs import with_failpoints
 
 pytestmark = needs(*PROGRAMS)
 JANE = f"jane@{DOMAIN}"

@@ -10,12 +10,12 @@ import clustered
 import mail
 from backups import append, contents, expunge, flip, folders, message, outcome
 from dav import Dav, card, event
+from failpoints import with_failpoints
 from jmap import USING, WEBMAIL, Jmap, held
 from mail import wait_for
 from nodes import Cluster, Node
 from tenants import Tenant, call, console, home
 from test_backup import MIB, fill, repository, start  # noqa: F401
-from test_jobs import with_failpoints
 from test_search_index import settled
 
 

@@ -14,6 +14,7 @@ import mail
 from backups import Repository
 from clustered import equal, group_of, leader
 from dav import Dav, calendar, component, event, unfolded
+from failpoints import require_failpoints
 from jmap import CONFIG
 from nodes import Cluster, Node
 from tenants import Tenant, call, console, home
@@ -517,6 +518,7 @@ def test_a_restore_sends_no_invitation_again(tmp_path):
 
 @pytest.mark.parametrize("step", ["before_sending", "after_sending"])
 def test_a_colleague_in_another_shard_gets_an_invitation_once_over_a_failover(tmp_path, step):
+    require_failpoints()
     environment = {"FAILPOINTS": f"scheduling::{step}=1*sleep(6000)"}
     cluster = Cluster(tmp_path, nodes=3, accounts=6, shards=2, config=CONFIG, environment=environment).start()
     try:
