@@ -103,7 +103,7 @@ fn costs_by_size() {
         let threads = mean_us(|_| newest_threads(&store, inbox));
         println!(
             "{exists:8} | {delivering:7} | {cold:9} | {:19} | {last:7} | {changed:18} | {threads:7}",
-            after - delivering
+            after.saturating_sub(delivering)
         );
     }
 }
