@@ -160,6 +160,7 @@ def test_a_trusted_feedback_loop_needs_fewer_complaints_and_none_holds_again(ser
     to = people(80)
     message = shop.send(to)
     shop.receive(arf([], shop.send(people(1)), LOOP), signed=True)
+    wait_counted(server, shop.account, recipients=81, complaints=1)
     shop.receive(arf(to[:9], message, LOOP), signed=True)
     assert mail.wait_for(shop.hold, "the hold")["reason"].startswith("10 of 81 recipients complained")
     run(server, "sender", "release", shop.account["address"])
@@ -168,10 +169,11 @@ def test_a_trusted_feedback_loop_needs_fewer_complaints_and_none_holds_again(ser
     assert not shop.hold()
 
 
-def test_complaints_of_a_minority_lead_to_a_hold(shop):
+def test_complaints_of_a_minority_lead_to_a_hold(server, shop):
     to = people(190)
     message = shop.send(to[:95])
     shop.send(to[95:])
+    wait_counted(server, shop.account, recipients=190)
     shop.receive(arf(to[:40], message), signed=True)
     assert mail.wait_for(shop.hold, "the hold")["reason"].startswith("40 of 190 recipients complained")
 
