@@ -517,6 +517,7 @@ def test_a_new_leader_completes_a_sync(tmp_path):
             made = mail.wait_for(lambda: console(node, "GET", path)["accounts"], "the first batch", 60)
             first.kill()
             assert made < count
+            mail.wait_for(lambda: node.command("ldap", "show", name, check=False).returncode == 0, "a new leader", 60)
             run = mail.wait_for(lambda: (last := console(node, "GET", path)["last_sync"] or {}).get("finished_ms") and last, "the next sync", 120)
             assert (run["failure"], run["skipped"]) == (None, 0) and 1 < run["changes"] <= count + 1 - made
             assert console(node, "GET", path)["accounts"] == count and sync(node, name)["listed"] == set()
