@@ -6,7 +6,6 @@ import pathlib
 import pwd
 import re
 import shutil
-import socket
 import ssl
 import subprocess
 import tempfile
@@ -50,8 +49,9 @@ class Dovecot:
 
     def listens(self):
         assert self.process.poll() is None, "Dovecot has ended; see its standard error"
-        with socket.socket() as probe:
-            return probe.connect_ex(self.address("pop3s")) == 0
+        # The master opens its ports one by one, and writes this file after the last.
+        pid_file = self.folder / "run/master.pid"
+        return pid_file.exists() and pid_file.read_text().strip() == str(self.process.pid)
 
     def stop(self):
         self.process.terminate()
