@@ -7,6 +7,7 @@ import itertools
 import random
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -295,11 +296,15 @@ def test_a_mailbox_of_hostile_messages_is_served(node, account):
         assert deliver(node, account, message).startswith(b"250")
     assert sorted(maildrop(node, account)) == sorted(messages)
     clients = [mail.imap(node, account) for _ in range(4)]
-    for client in clients:
+
+    def fetch(client):
         client.select("INBOX", readonly=True)
         client.send(b"f FETCH 1:* (ENVELOPE BODYSTRUCTURE BODY.PEEK[])\r\n")
-    for client in clients:
-        assert read_to(client, b"f ").startswith(b"f OK")
+        return read_to(client, b"f ")[:4]
+
+    # A client that waited for the others would exceed the short `write_timeout`.
+    with ThreadPoolExecutor(len(clients)) as pool:
+        assert list(pool.map(fetch, clients)) == [b"f OK"] * len(clients)
 
 
 def test_hostile_messages_by_append(node, account):
