@@ -4,6 +4,7 @@ import os
 import pathlib
 import shutil
 import sys
+import tarfile
 
 import pytest
 
@@ -21,6 +22,9 @@ def pytest_configure(config):
         config.addinivalue_line("markers", f"{name}: {meaning}")
     config.addinivalue_line("markers", "needs(*programs): the programs that the test uses; see programs.py")
     sys.addaudithook(programs.audit)
+    # An export with an unsafe member must fail its test. The Python of Debian 12 lacks this filter.
+    if hasattr(tarfile, "data_filter"):
+        tarfile.TarFile.extraction_filter = staticmethod(tarfile.data_filter)
 
 
 def pytest_report_header():
