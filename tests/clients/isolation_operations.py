@@ -230,8 +230,9 @@ def delete(model, dice, site, with_successor):
     # DSNs are outside the model, and so is the queued mail of a deleted author who was not held.
     require(not any(one.to is purged or (author is account and not account.is_held) for _, author, one in model.waiting))
     account.exists, model.deleted, model.emptied = False, account, []
-    # A purge deletes the held mail of the account.
-    model.waiting = [entry for entry in model.waiting if not (purged and entry[1] is purged)]
+    # A purge deletes the held mail of the account. A copy that only waits for its mailbox is not held.
+    model.waiting = [(subject, author, one) for subject, author, one in model.waiting
+                     if not (purged and author is purged and (one.is_held or isinstance(one.to, str)))]
     successor = pick(dice, [one for one in model.active() if one.customer == account.customer]) if with_successor else None
     for holder, entries in model.editable_lists():
         heir = successor if successor is not holder else None
