@@ -117,7 +117,8 @@ def test_the_checksums_cover_all_files_of_the_release(release):
     assert sorted(checked.stdout.splitlines()) == sorted(f"{path.name}: OK" for path in release.iterdir() if path.name != "SHA256SUMS")
     [program] = release.glob("estafette-*-linux-*")
     assert subprocess.run([program, "--version"], capture_output=True, text=True).stdout.split()[1] in program.name
-    assert program.stat().st_size < os.stat(shutil.which(PROGRAM)).st_size
+    sections = subprocess.check_output(["readelf", "--sections", "--wide", program], text=True, env={"PATH": FULL_PATH})
+    assert ".text" in sections and ".symtab" not in sections and ".debug_info" not in sections
 
 
 def test_the_bill_of_materials_has_what_is_linked_and_nothing_of_the_tests(release):
