@@ -11,7 +11,6 @@ import json
 import os
 import pathlib
 import shlex
-import shutil
 import smtplib
 import socket
 import ssl
