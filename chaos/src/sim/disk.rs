@@ -9,7 +9,7 @@ use crate::error::ChaosError;
 use crate::random::Random;
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -45,6 +45,8 @@ impl std::ops::AddAssign for Losses {
 const SECTOR_BYTES: u64 = 512;
 /// The file that is written in place.
 const IN_PLACE: &str = "watermark";
+/// How often a directory is listed while its files keep disappearing.
+const LISTINGS_MAX: usize = 10;
 
 /// Name prefixes of files that are never read back. Their sizes differ between otherwise identical
 /// runs.
@@ -92,8 +94,7 @@ impl Disks {
 
     /// Starts tracking the files of a new directory that are written in place.
     pub(super) fn watch(&mut self, folder: &Path) -> Result<(), ChaosError> {
-        for path in files(folder)? {
-            let inode = fs::metadata(&path).map_err(ChaosError::file(&path))?.ino();
+        for (path, inode, _) in read_listed(|| files(folder))? {
             self.keep(&path, inode)?;
         }
         Ok(())
@@ -155,19 +156,17 @@ impl Disks {
         loss: Loss,
         random: &mut Random,
     ) -> Result<(), ChaosError> {
-        for path in files(from)? {
+        for (path, inode, mut content) in read_listed(|| files(from))? {
             let Ok(rest) = path.strip_prefix(from) else { continue };
             let target = to.join(rest);
             if let Some(folder) = target.parent() {
                 fs::create_dir_all(folder).map_err(ChaosError::file(folder))?;
             }
-            let about = fs::metadata(&path).map_err(ChaosError::file(&path))?;
-            let mut content = fs::read(&path).map_err(ChaosError::file(&path))?;
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let words = NOT_READ.iter().any(|begin| name.starts_with(begin));
             if loss == Loss::Power && !words {
                 let is_log = path.extension().is_some_and(|end| end == "log");
-                self.lose(&mut content, about.ino(), is_log, random);
+                self.lose(&mut content, inode, is_log, random);
             }
             fs::write(&target, content).map_err(ChaosError::file(&target))?;
         }
@@ -207,6 +206,25 @@ fn tear(content: &mut [u8], synced: u64, left: u64, random: &mut Random) {
     if let Some(sector) = content.get_mut(place(begin)..place(end)) {
         sector.fill(0);
     }
+}
+
+/// Returns the path, inode and content of each listed file. A thread of RocksDB deletes obsolete
+/// files outside simulated time, so a file that has disappeared causes a new listing.
+fn read_listed(
+    mut list: impl FnMut() -> Result<Vec<PathBuf>, ChaosError>,
+) -> Result<Vec<(PathBuf, u64, Vec<u8>)>, ChaosError> {
+    let read = |path: PathBuf| {
+        let inode = fs::metadata(&path).map_err(ChaosError::file(&path))?.ino();
+        let content = fs::read(&path).map_err(ChaosError::file(&path))?;
+        Ok((path, inode, content))
+    };
+    for _ in 1..LISTINGS_MAX {
+        match list()?.into_iter().map(read).collect() {
+            Err(ChaosError::File { source, .. }) if source.kind() == ErrorKind::NotFound => {}
+            result => return result,
+        }
+    }
+    list()?.into_iter().map(read).collect()
 }
 
 /// Lists the files under a directory recursively, sorted by path.
@@ -253,6 +271,18 @@ mod tests {
         let to = dir.path().join("process");
         disks.crash(&from, &to, Loss::Process, &mut random).unwrap();
         assert_eq!(fs::read(to.join("000001.log")).unwrap(), b"0123456789");
+    }
+
+    #[test]
+    fn a_file_that_is_deleted_after_the_listing_is_left_out() {
+        let dir = tempfile::tempdir().unwrap();
+        let (obsolete, current) = (dir.path().join("000001.log"), dir.path().join("000002.log"));
+        fs::write(&obsolete, "old").unwrap();
+        fs::write(&current, "new").unwrap();
+        let found = read_listed(|| files(dir.path()).inspect(|_| drop(fs::remove_file(&obsolete)))).unwrap();
+        let inode = fs::metadata(&current).unwrap().ino();
+        assert_eq!(found, [(current, inode, b"new".to_vec())]);
+        assert!(read_listed(|| Ok(vec![obsolete.clone()])).is_err());
     }
 
     /// A file written in place has its content of the last sync or of the crash, never a later one.
