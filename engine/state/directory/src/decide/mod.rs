@@ -138,6 +138,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) reseller: Option<AccountId>,
     /// Whether the actor has presented an API token.
     pub(crate) by_token: bool,
+    /// Whether the actor is the server itself.
+    pub(crate) by_system: bool,
     pub(crate) counters: Counters,
     pub(crate) writes: Vec<Write>,
     pub(crate) audit: AuditDraft,
@@ -306,6 +308,7 @@ impl Directory {
             actor,
             by_operator,
             reseller,
+            by_system: command.actor == Actor::System,
             by_token,
             counters,
             writes,

@@ -243,6 +243,21 @@ fn one_node_stays_active() {
 }
 
 #[test]
+fn only_an_operator_cancels_the_removal_of_a_node() {
+    for late in [NodeState::Dead, NodeState::Active] {
+        for (format, expected) in [(2, late), (3, NodeState::Leaving)] {
+            let mut bench = cluster(2);
+            bench.done(Change::ActivateFormat { format });
+            bench.done(state(1, NodeState::Leaving));
+            assert_eq!(bench.run(Actor::System, state(1, late)), Ok(Reply::Done));
+            assert_eq!(bench.directory.node(NodeId(1)).unwrap().state, expected);
+            bench.done(state(1, NodeState::Active));
+            assert_eq!(bench.directory.node(NodeId(1)).unwrap().state, NodeState::Active);
+        }
+    }
+}
+
+#[test]
 fn placements_are_validated() {
     let mut bench = cluster(4);
     bench.done(state(3, NodeState::Dead));

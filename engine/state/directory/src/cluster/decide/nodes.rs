@@ -230,6 +230,12 @@ impl Draft<'_> {
                 self.audit.changed("zone", Some(&node.zone), Some(zone));
                 node.zone.clone_from(zone);
             }
+            // The controller may have proposed this before it saw the operator's removal. A program that
+            // lacks this format applies the change, and all replicas must agree.
+            NodeChange::State(_)
+                if node.state == NodeState::Leaving
+                    && self.by_system
+                    && self.directory.format() >= crate::FORMAT_COLD_TIER => {}
             NodeChange::State(state) => {
                 if node.state == NodeState::Active && *state != NodeState::Active {
                     self.directory.need_active_beside(id)?;
