@@ -108,6 +108,8 @@ pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
             key_hash: dummy_hash(FIRST_NODE.0),
         };
         insist(cluster, Change::InitCluster(new)).await?;
+        // Real nodes negotiate this. In an existing cluster, it leaves automatic rebalancing off.
+        insist(cluster, Change::ActivateFormat { format: estafette_directory::FORMAT_NEWEST }).await?;
         let (replicas, replace_after_ms) = (plan.replicas, plan.replace_after_ms);
         insist(cluster, Change::SetClusterSettings { replicas, replace_after_ms }).await?;
     }
