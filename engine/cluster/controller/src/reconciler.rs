@@ -273,7 +273,7 @@ async fn remove_drained_nodes(
             };
         }
         if !has_any {
-            tracing::info!(node = %node.id, "node removed from the cluster");
+            tracing::info!(node = %node.id, "removing a drained node from the cluster");
             let removed = cluster.peers.system_change(Change::RemoveNode { node: node.id }).await;
             reconciler.record(Task::Node(node.id), removed.map(drop));
         }

@@ -258,6 +258,21 @@ fn only_an_operator_cancels_the_removal_of_a_node() {
 }
 
 #[test]
+fn the_controller_does_not_finish_a_cancelled_removal() {
+    for (format, stays) in [(2, false), (3, true)] {
+        let mut bench = cluster(2);
+        bench.done(Change::ActivateFormat { format });
+        bench.done(state(2, NodeState::Leaving));
+        bench.done(state(2, NodeState::Active));
+        assert_eq!(bench.run(Actor::System, remove(2)), Ok(Reply::Done));
+        assert_eq!(bench.directory.node(NodeId(2)).is_some(), stays);
+        bench.done(state(2, NodeState::Leaving));
+        assert_eq!(bench.run(Actor::System, remove(2)), Ok(Reply::Done));
+        assert!(bench.directory.node(NodeId(2)).is_none());
+    }
+}
+
+#[test]
 fn placements_are_validated() {
     let mut bench = cluster(4);
     bench.done(state(3, NodeState::Dead));

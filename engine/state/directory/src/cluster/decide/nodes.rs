@@ -211,6 +211,12 @@ impl Draft<'_> {
         self.put_new_node(id, key_hash, address, token.zone.as_deref().unwrap_or(zone))
     }
 
+    /// The controller may propose a change before it sees that the operator has begun or cancelled a
+    /// removal. A program that lacks this format applies such a change, and all replicas must agree.
+    fn yields_to_operator(&self) -> bool {
+        self.by_system && self.directory.format() >= crate::FORMAT_COLD_TIER
+    }
+
     pub(crate) fn change_node(&mut self, id: NodeId, change: &NodeChange) -> Result<Reply, Refusal> {
         self.audit.object = node_name(id);
         // A client that lost its connection while the node was leaving may retry.
@@ -230,12 +236,7 @@ impl Draft<'_> {
                 self.audit.changed("zone", Some(&node.zone), Some(zone));
                 node.zone.clone_from(zone);
             }
-            // The controller may have proposed this before it saw the operator's removal. A program that
-            // lacks this format applies the change, and all replicas must agree.
-            NodeChange::State(_)
-                if node.state == NodeState::Leaving
-                    && self.by_system
-                    && self.directory.format() >= crate::FORMAT_COLD_TIER => {}
+            NodeChange::State(_) if node.state == NodeState::Leaving && self.yields_to_operator() => {}
             NodeChange::State(state) => {
                 if node.state == NodeState::Active && *state != NodeState::Active {
                     self.directory.need_active_beside(id)?;
@@ -254,6 +255,10 @@ impl Draft<'_> {
             return Ok(Reply::Done);
         }
         let node = self.directory.need_node(id)?;
+        if node.state != NodeState::Leaving && self.yields_to_operator() {
+            self.audit.set("skipped", "the removal was cancelled");
+            return Ok(Reply::Done);
+        }
         let shards = self.directory.placements().values().filter(|replicas| replicas.contains(&id)).count();
         if shards > 0 {
             return Err(Refusal::NodeInUse { node: id.0, shards: shards as u64 });
