@@ -81,7 +81,8 @@ pub enum Reconfiguration {
     #[n(1)] SetVoters(#[n(0)] BTreeSet<NodeId>),
     /// Removes a learner.
     #[n(2)] RemoveLearner(#[n(0)] NodeId),
-    /// Starts a leadership transfer to another voter. Does not wait for it to complete.
+    /// Starts a leadership transfer to another voter. Does not wait for it to complete. It does nothing
+    /// if the node leads already, and fails if the node is not a voter.
     #[n(3)] TransferLeadership(#[n(0)] NodeId),
 }
 

@@ -344,6 +344,24 @@ async fn members_change_one_by_one_and_leadership_moves() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leadership_moves_only_to_another_voter() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_net, members) = cluster(folder.path(), 3).await;
+    let leading = &members[leader(&members).await];
+    let (group, term) = (&leading.group, leading.group.status().term);
+    group.reconfigure(Reconfiguration::AddLearner(NodeId(4))).await.unwrap();
+    for (node, is_accepted) in [(leading.id, true), (4, false), (5, false)] {
+        let result = group.reconfigure(Reconfiguration::TransferLeadership(NodeId(node))).await;
+        assert_eq!(result.is_ok(), is_accepted, "node {node}: {result:?}");
+        group.propose(command(node)).await.unwrap();
+    }
+    assert_eq!(group.status().term, term);
+    for member in members {
+        member.stop().await;
+    }
+}
+
 /// An erased replica must not vote for a candidate that lacks entries which it once acknowledged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_erased_replica_does_not_elect_a_lagging_candidate() {

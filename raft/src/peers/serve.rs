@@ -276,15 +276,28 @@ pub(crate) fn reconfigure_as_leader(group: &Group, change: Reconfiguration) -> B
             Reconfiguration::RemoveLearner(node) => {
                 raft.change_membership(ChangeMembers::RemoveNodes([node.0].into()), false).await.map(|_| ())
             }
-            Reconfiguration::TransferLeadership(node) => {
-                return raft.trigger().transfer_leader(node.0).await.map_err(|_| Refused::Stopped);
-            }
+            Reconfiguration::TransferLeadership(node) => return transfer_leadership(&group.0, node).await,
         };
         changed.map_err(|error| match error.forward_to_leader() {
             Some(to) => Refused::NotLeader(to.leader_id),
             None => Refused::Other(error.to_string()),
         })
     })
+}
+
+/// A leader accepts no writes from the start of a transfer until the next election, so the successor
+/// must be able to hold one.
+async fn transfer_leadership(inner: &Inner, to: NodeId) -> Result<(), Refused> {
+    if to == inner.client.id {
+        return Ok(());
+    }
+    let is_voter = inner.raft.with_raft_state(move |state| {
+        state.membership_state.effective().membership().voter_ids().any(|voter| voter == to.0)
+    });
+    if !is_voter.await.map_err(|_| Refused::Stopped)? {
+        return Err(Refused::Other(format!("node {to} is not a voter")));
+    }
+    inner.raft.trigger().transfer_leader(to.0).await.map_err(|_| Refused::Stopped)
 }
 
 async fn snapshot_part(
