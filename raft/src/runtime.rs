@@ -56,6 +56,20 @@ fn aligned_tick(period: Duration, slot: u32, first: Instant, due: Instant) -> Op
     Some(first + period.checked_mul(u32::try_from(periods).ok()?)?)
 }
 
+/// Returns when a timer fires that is due in `ahead`, or `None` if it keeps its deadline.
+fn adjusted(first: Option<Instant>, now: Instant, ahead: Duration) -> Option<Instant> {
+    // A simulation has no aligned ticks. Its timers must not fire early either, because its clock
+    // advances only while all tasks wait.
+    let first = first?;
+    if ahead <= IMMEDIATE {
+        now.checked_sub(PAST)
+    } else if ahead <= NEAR {
+        None
+    } else {
+        aligned_tick(Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed)), slot(), first, now + ahead)
+    }
+}
+
 /// Derives the slot from the task ID, so that a task always uses the same one.
 fn slot() -> u32 {
     let mut hasher = DefaultHasher::new();
@@ -92,16 +106,7 @@ impl AsyncRuntime for Runtime {
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
         let (here, now) = (TokioInstant::now(), Instant::now());
         let ahead = if deadline > here { deadline - here } else { Duration::ZERO };
-        if ahead <= IMMEDIATE
-            && let Some(past) = now.checked_sub(PAST)
-        {
-            return tokio::time::sleep_until(past);
-        }
-        let aligned = FIRST.get().filter(|_| ahead > NEAR).and_then(|first| {
-            let period = Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed));
-            aligned_tick(period, slot(), *first, now + ahead)
-        });
-        match aligned {
+        match adjusted(FIRST.get().copied(), now, ahead) {
             Some(at) => tokio::time::sleep_until(at),
             None => Tokio::sleep_until(deadline),
         }
@@ -158,8 +163,16 @@ mod tests {
         assert_eq!(aligned_tick(period, 0, first, at(years)), None);
     }
 
+    #[test]
+    fn a_simulated_timer_keeps_its_deadline() {
+        for ahead in [IMMEDIATE, NEAR, PAST] {
+            assert_eq!(adjusted(None, Instant::now(), ahead), None);
+        }
+    }
+
     #[tokio::test]
     async fn a_microsecond_timer_fires_immediately() {
+        align_ticks(100);
         let due = TokioInstant::now() + Duration::from_micros(1);
         assert!(futures_util::FutureExt::now_or_never(Runtime::sleep_until(due)).is_some());
     }

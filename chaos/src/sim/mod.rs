@@ -235,12 +235,12 @@ fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosErro
     let begin = Instant::now();
     let status = loop {
         match child.try_wait() {
-            Ok(Some(status)) => break status,
+            Ok(Some(status)) => break Some(status),
             Ok(None) if begin.elapsed() < SEED_TIMEOUT => std::thread::sleep(LOOK_EVERY),
             _ => {
                 let _ = child.kill();
                 let _ = child.wait();
-                return Err(failed("it does not end".to_owned()));
+                break None;
             }
         }
     };
@@ -251,6 +251,7 @@ fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosErro
         let mut out = std::io::stdout().lock();
         reported.for_each(|line| drop(writeln!(out, "{line}")));
     }
+    let status = status.ok_or_else(|| failed("it does not end".to_owned()))?;
     match outcome.map(serde_json::from_str) {
         Some(Ok(outcome)) => Ok(outcome),
         _ => {
