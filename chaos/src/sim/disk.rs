@@ -47,6 +47,9 @@ const SECTOR_BYTES: u64 = 512;
 const IN_PLACE: &str = "watermark";
 /// How often a directory is listed while its files keep disappearing.
 const LISTINGS_MAX: usize = 10;
+/// How often the threads of RocksDB are checked before they count as hung. Real time cannot be read.
+const THREAD_CHECKS_MAX: usize = 2_000_000;
+const THREADS: &str = "/proc/self/task";
 
 /// Name prefixes of files that are never read back. Their sizes differ between otherwise identical
 /// runs.
@@ -140,6 +143,7 @@ impl Disks {
 
     /// Marks the moment of a crash. Later syncs and in-place writes are ignored.
     pub(super) fn freeze(&mut self, folder: &Path) -> Result<(), ChaosError> {
+        wait_for_rocksdb()?;
         self.look()?;
         self.at_crash.clear();
         for (inode, (path, _)) in self.contents.iter().filter(|(_, (path, _))| path.starts_with(folder)) {
@@ -156,6 +160,7 @@ impl Disks {
         loss: Loss,
         random: &mut Random,
     ) -> Result<(), ChaosError> {
+        wait_for_rocksdb()?;
         for (path, inode, mut content) in read_listed(|| files(from))? {
             let Ok(rest) = path.strip_prefix(from) else { continue };
             let target = to.join(rest);
@@ -206,6 +211,27 @@ fn tear(content: &mut [u8], synced: u64, left: u64, random: &mut Random) {
     if let Some(sector) = content.get_mut(place(begin)..place(end)) {
         sector.fill(0);
     }
+}
+
+/// Waits until the threads of RocksDB sleep. They flush outside simulated time, and a copy that is
+/// made meanwhile can have a MANIFEST without its tables, which no crash leaves behind.
+fn wait_for_rocksdb() -> Result<(), ChaosError> {
+    let error = |cause| ChaosError::file(Path::new(THREADS))(cause);
+    let is_working = |thread: fs::DirEntry| {
+        let status = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
+        status.contains("(rocksdb:") && !status.contains(") S ")
+    };
+    let mut was_idle = false;
+    for _ in 0..THREAD_CHECKS_MAX {
+        let is_idle = !fs::read_dir(THREADS).map_err(error)?.flatten().any(is_working);
+        // Twice, because a thread may wake one that has been checked already.
+        if is_idle && was_idle {
+            return Ok(());
+        }
+        was_idle = is_idle;
+        std::thread::yield_now();
+    }
+    Err(error(ErrorKind::TimedOut.into()))
 }
 
 /// Returns the path, inode and content of each listed file. A thread of RocksDB deletes obsolete
@@ -283,6 +309,23 @@ mod tests {
         let inode = fs::metadata(&current).unwrap().ino();
         assert_eq!(found, [(current, inode, b"new".to_vec())]);
         assert!(read_listed(|| Ok(vec![obsolete.clone()])).is_err());
+    }
+
+    #[test]
+    fn a_copy_waits_for_a_flush() {
+        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (table, (started, has_started)) = (from.path().join("000001.sst"), std::sync::mpsc::channel());
+        let flush = std::thread::Builder::new().name("rocksdb:high".to_owned()).spawn(move || {
+            started.send(()).unwrap();
+            let begin = std::time::Instant::now();
+            while begin.elapsed().as_millis() < 100 {}
+            fs::write(table, "rows").unwrap();
+        });
+        has_started.recv().unwrap();
+        let mut disks = Disks::new(Path::new("journal"));
+        disks.crash(from.path(), to.path(), Loss::Process, &mut Random::new(1)).unwrap();
+        flush.unwrap().join().unwrap();
+        assert_eq!(fs::read(to.path().join("000001.sst")).unwrap(), b"rows");
     }
 
     /// A file written in place has its content of the last sync or of the crash, never a later one.
