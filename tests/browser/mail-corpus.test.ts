@@ -104,6 +104,8 @@ test(
     }
     await page.getByRole('status').getByText(count.toLocaleString('en')).waitFor();
     const devtools = await page.context().newCDPSession(page);
+    // The test has created the messages through this page, which can leave over 100 MB of garbage.
+    await devtools.send('HeapProfiler.collectGarbage');
     let heap = 0;
     for (let index = 0; index < count; index += Math.max(100, Math.floor(count / 400))) {
       await page
