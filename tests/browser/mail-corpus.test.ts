@@ -15,6 +15,7 @@ import { callJmap, imap, newUser, openMail, row } from './webmail';
 const site = useSite();
 const { ESTAFETTE_TEST_MAIL, ESTAFETTE_CACHE, CORPUS, LIST_MESSAGES } = process.env;
 const LONG_MS = 7_200_000;
+const DELETION_MS = 900_000;
 const HEAP_MAX_BYTES = 100e6;
 const ROWS_MAX = 60;
 
@@ -124,7 +125,9 @@ test(
       .click();
     await page.getByRole('button', { name: 'Delete', exact: true }).click();
     const left = () => imap(site, login, (client) => client.status('INBOX', { messages: true }));
-    await expect.poll(left, { timeout: LONG_MS, interval: 1000 }).toMatchObject({ messages: 1 });
+    await expect
+      .poll(left, { timeout: DELETION_MS, interval: 1000 })
+      .toMatchObject({ messages: 1 });
     await expect
       .poll(() => page.locator('.wm-row .wm-subject').allTextContents())
       .toEqual([`Number ${count - 1}.`]);

@@ -62,6 +62,8 @@ interface Step extends Part {
   kind: 'add' | 'remove' | 'range' | 'all';
   /** The number of its rows that are still being read. */
   missing?: number;
+  /** Whether one of those rows is at an index. It is shown as selected when it scrolls into view. */
+  isMissing?: (index: number) => boolean;
 }
 
 interface Selection {
@@ -99,8 +101,21 @@ export const hasSelection = () => selection.get().steps.length > 0;
 
 const namesOf = (list: List, id: string) => (list.query.collapseThreads && threadOf(id)) || [id];
 
-export const isSelected = (list: List, id: string) =>
-  namesOf(list, id).some((name) => selection.get().rows.has(name));
+export function isSelected(list: List, id: string) {
+  const [{ steps, rows }, names] = [selection.get(), namesOf(list, id)];
+  if (names.some((name) => rows.has(name))) return true;
+  const reading = steps.findLastIndex((step) => step.missing && step.isMissing?.(list.indexOf(id)));
+  const removes = (step: Step) =>
+    step.kind === 'remove' && names.some((name) => step.rows.includes(name));
+  return reading >= 0 && !steps.slice(reading).some(removes);
+}
+
+/** Whether an index is outside the present window. An unknown row inside it has only just arrived. */
+function outsideWindow(list: List) {
+  const rows = list.between(0, Infinity);
+  const start = list.indexOf(rows[0]);
+  return (index: number) => index < start || index >= start + rows.length;
+}
 
 let counted: { chosen?: Selection; at?: number; lost: string[] } = { lost: [] };
 
@@ -177,7 +192,8 @@ export async function selectAll(list: List) {
     return { rows: [...rows, ...(threads ?? emails)], emails: async () => emails };
   };
   clearSelection();
-  await addStep({ kind: 'all', rows, missing: count - rows.length }, read());
+  const [missing, isMissing] = [count - rows.length, outsideWindow(list)];
+  await addStep({ kind: 'all', rows, missing, isMissing }, read());
 }
 
 /** Reads the rows from one email to another, or to the first or the last row. */
@@ -218,5 +234,10 @@ export async function extendTo(list: List, index: number) {
   select(steps, anchor);
   const known = [...new Set([anchor.id, ...rows])];
   const missing = last - first + 1 - known.length;
-  await addStep({ kind: 'range', rows: known, missing }, readRange(list, anchor.id, end));
+  const isOutside = outsideWindow(list);
+  const isMissing = (at: number) => at >= first && at <= last && isOutside(at);
+  await addStep(
+    { kind: 'range', rows: known, missing, isMissing },
+    readRange(list, anchor.id, end),
+  );
 }
