@@ -115,6 +115,10 @@ def test_another_node_takes_over_the_continuous_backup(tmp_path):
         next_pass(second)
         append(third, ann, "INBOX", message("two"))
         next_pass(second)
+        assert metrics(second)["estafette_backup_cache_bytes"] > 0
+        first.start()
+        next_pass(first)
+        wait_for(lambda: metrics(second)["estafette_backup_cache_bytes"] == 0, "the substitute to close its cache")
     finally:
         cluster.stop()
     assert repository.offline("verify", "--backup", "latest")["messages"] == 2

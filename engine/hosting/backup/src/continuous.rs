@@ -62,6 +62,8 @@ fn set_current(backups: &Backups, time_ms: u64) {
 async fn run(backups: Arc<Backups>) -> JobResult {
     let peers = backups.live.mail.peers();
     if backups.node_for(&wire::BackupLocation::default()).await != peers.id() {
+        // This node may have stood in for the home node, and would keep the cache in memory.
+        tokio::task::spawn_blocking(move || backups.turn.lock().close()).await?;
         return Ok(NotDue);
     }
     // A node that is cut off takes itself for the home node.
