@@ -2,12 +2,13 @@
 
 import random
 import shutil
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import mail
 from api import metrics
-from backups import append, expunge, flip, folders, message, next_pass, program, scanned
+from backups import Repository, append, expunge, flip, folders, message, next_pass, program, scanned
 from clustered import deliver
 from failpoints import with_failpoints
 from mail import wait_for
@@ -247,3 +248,15 @@ def test_passes_fail_until_every_unreadable_message_is_saved(start, repository):
     next_pass(node)
     wait_for(lambda: failures() == 0, "a complete pass")
     repository(node, "verify", "--backup", "latest")
+
+
+def test_a_node_stops_cleanly_while_a_pass_waits_for_the_bucket(start, tmp_path):
+    secret = tmp_path / "secret"
+    secret.write_text("secret")
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        silent.settimeout(mail.WAIT_SECONDS_MAX)
+        endpoint = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        bucket = f'time = ""\ns3_endpoint = "{endpoint}"\ns3_access_key_id = "access"\ns3_secret_key_file = "{secret}"'
+        node = start(config=Repository(tmp_path, "s3://mail/site").settings(bucket, interval="200ms"))
+        with silent.accept()[0]:
+            node.stop()

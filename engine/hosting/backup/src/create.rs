@@ -114,7 +114,7 @@ struct Moment {
 fn moment(live: &Live, base: &Base) -> Result<Moment, Error> {
     let (peers, since) = (live.mail.peers(), |group: Group| base.cursors.get(&group).copied());
     for _ in 0..ATTEMPTS_MAX {
-        live.wait(peers.directory_barrier())?;
+        live.wait(peers.directory_barrier())??;
         let (view, own) = live.follow_own(since(None))?;
         let before = placement(&peers.directory().read());
         let has_same_directory = own.ranges.first().is_some_and(|range| range.changes.is_empty());
@@ -122,7 +122,7 @@ fn moment(live: &Live, base: &Base) -> Result<Moment, Error> {
         for shard in before.0.iter().copied() {
             groups.push((Some(shard), live.follow(shard, since(Some(shard)))?));
         }
-        live.wait(peers.directory_barrier())?;
+        live.wait(peers.directory_barrier())??;
         if before != placement(&peers.directory().read()) || is_installing(&view, GroupId::CONTROL)? {
             continue;
         }

@@ -1,5 +1,6 @@
 //! The errors of backups and restores.
 
+use estafette_node::admission::ShuttingDown;
 use std::path::{Path, PathBuf};
 
 /// The reason why a job or a request failed.
@@ -122,6 +123,12 @@ pub enum Error {
     /// A Raft group is unavailable.
     #[error(transparent)]
     Raft(#[from] estafette_raft::Error),
+}
+
+impl From<ShuttingDown> for Error {
+    fn from(_: ShuttingDown) -> Error {
+        Error::Cancelled
+    }
 }
 
 impl Error {

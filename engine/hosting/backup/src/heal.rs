@@ -47,7 +47,7 @@ pub(crate) fn copy(run: &Run, live: &Live, wanted: &[BlobHash]) -> Result<Vec<Bl
     wanted.iter().try_for_each(|hash| walk.want_blob(0, &hash.0))?;
     let commit = |blobs: Vec<NewBlob>| {
         let is_stored =
-            blobs.is_empty() || (live.mail.accepts_mail() && live.wait(live.mail.store_fetched(blobs)));
+            blobs.is_empty() || (live.mail.accepts_mail() && live.wait(live.mail.store_fetched(blobs))?);
         if is_stored { Ok(()) } else { Err(Error::from(estafette_mailstore::Error::DiskFull)) }
     };
     let (mut blobs, mut bytes) = (Vec::new(), 0);
@@ -81,7 +81,7 @@ fn cold_blobs(run: &Run, live: &Live, current: Current, blobs: &[BlobHash]) -> R
         blobs.iter().filter_map(|hash| cold::find(&run.cache.store, current.staged, hash).transpose());
     let mut emails = found.collect::<Result<Vec<_>, _>>()?;
     while let Some(&first) = emails.first() {
-        match live.wait(mail.fetch_cold(current.at.account, emails.clone())) {
+        match live.wait(mail.fetch_cold(current.at.account, emails.clone()))? {
             Ok(()) => {}
             Err(MailError::Cold(ColdError::Damaged)) => {
                 damaged.extend((!mail.store().can_read(&first.blob)).then_some(first))
@@ -101,7 +101,7 @@ fn cold_blobs(run: &Run, live: &Live, current: Current, blobs: &[BlobHash]) -> R
                 current.at,
                 Action::Cold(ColdAction::Recall(vec![(email.id, email.blob)])),
                 vec![blob],
-            ))?;
+            ))??;
             run.progress.lock().repaired += 1;
         } else {
             report_unrepaired(run, email.blob);
@@ -129,12 +129,12 @@ pub(crate) fn blobs(
             return Ok(());
         }
         cold_blobs(run, live, current, &batch)?;
-        let broken = repair_from_peers(live, batch);
+        let broken = repair_from_peers(live, batch)?;
         if broken.is_empty() {
             continue;
         }
         copy(run, live, &broken)?;
-        let (count, left) = (broken.len(), repair_from_peers(live, broken));
+        let (count, left) = (broken.len(), repair_from_peers(live, broken)?);
         run.progress.lock().repaired += count.saturating_sub(left.len()) as u64;
         left.into_iter().for_each(|hash| report_unrepaired(run, hash));
     }
@@ -142,11 +142,11 @@ pub(crate) fn blobs(
 
 /// Returns the blobs that some node still cannot read. A node that does not respond repairs its copies
 /// when it finds the damage itself.
-fn repair_from_peers(live: &Live, blobs: Vec<BlobHash>) -> Vec<BlobHash> {
+fn repair_from_peers(live: &Live, blobs: Vec<BlobHash>) -> Result<Vec<BlobHash>, Error> {
     let peers = live.mail.peers();
     let nodes = peers.members().into_iter().filter(|node| peers.reaches(*node)).collect();
-    let (broken, _) = live.wait(peers.call_all(REPAIR, nodes, &blobs));
-    broken.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect()
+    let (broken, _) = live.wait(peers.call_all(REPAIR, nodes, &blobs))?;
+    Ok(broken.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect())
 }
 
 /// Reports the blobs that a backup lacks, each with the name of its part. The folder and the UID are

@@ -9,6 +9,7 @@ use crate::run::random;
 use bytes::Bytes;
 use estafette_mailbox::cold::ColdEmail;
 use estafette_mailstore::{ColdError, MailStore};
+use estafette_node::admission::{ShuttingDown, block_on};
 use estafette_node::{CallError, PeerCall};
 use estafette_raft::{Channel, GroupId, Machine, NodeId};
 use estafette_record::{AsBytes, Decode, Encode, as_bytes};
@@ -203,8 +204,8 @@ pub(crate) struct Snapshot {
 pub(crate) type VisitRow<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), Error> + 'a;
 
 impl Live {
-    pub(crate) fn wait<T>(&self, work: impl Future<Output = T>) -> T {
-        self.runtime.block_on(work)
+    pub(crate) fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, ShuttingDown> {
+        block_on(&self.runtime, work)
     }
 
     /// Says why a backup lacks a blob.
@@ -223,7 +224,7 @@ impl Live {
 
     /// Takes a snapshot that has every write to the shard that was acknowledged before the call.
     pub(crate) fn snapshot(&self, shard: ShardId) -> Result<Snapshot, Error> {
-        match self.wait(view_of(&self.mail, shard)) {
+        match self.wait(view_of(&self.mail, shard))? {
             Ok((view, _)) => self.hold(view),
             Err(error) => Ok(self.remote(shard, None, error, |name| Request::Open(name, shard))?.0),
         }
@@ -244,7 +245,7 @@ impl Live {
     pub(crate) fn follow(&self, shard: ShardId, since: Option<Cursor>) -> Result<Followed, Error> {
         let (position, ranges) =
             (self.mail.store().journal_position()?, self.mail.shard_machine(shard).ranges());
-        let failure = match self.wait(view_of(&self.mail, shard)) {
+        let failure = match self.wait(view_of(&self.mail, shard))? {
             Ok(view) => return self.compare(view, position, since, ranges),
             Err(error) => error,
         };
@@ -293,7 +294,7 @@ impl Live {
         let (name, mut nodes) = (u64::from_be_bytes(random()?), self.mail.peers().replicas_of(shard));
         nodes.sort_by_key(|node| Some(*node) != preferred);
         for node in nodes {
-            let response = match self.wait(call(&self.mail, node, &open(name))) {
+            let response = match self.wait(call(&self.mail, node, &open(name)))? {
                 Ok(response) => response,
                 Err(error) => {
                     failure = error;
@@ -338,7 +339,7 @@ impl Snapshot {
         loop {
             let request =
                 Request::Rows(self.name, family.name().to_owned(), range.start.clone(), range.end.clone());
-            let page = self.live.wait(call(&self.live.mail, node, &request))?;
+            let page = self.live.wait(call(&self.live.mail, node, &request))??;
             let invalid = || Error::remote(format!("node {node} sent invalid rows"));
             let records = Record::read_all(&page).ok_or_else(invalid)?;
             records.iter().try_for_each(|record| visit(record.key, record.value))?;
@@ -362,13 +363,15 @@ impl Snapshot {
         left.retain(|email| wanted.contains(&email.blob.0));
         while let Some(ColdEmail { blob, location, .. }) = left.first().copied() {
             let read = || mail.blob(&blob).ok()?.all().ok();
-            let pieces = match read().ok_or_else(|| self.live.wait(mail.fetch_cold(account, left.clone()))) {
-                Ok(pieces) => Some(pieces),
-                Err(Err(estafette_mailstore::Error::Cold(ColdError::Unavailable))) => read().or_else(|| {
-                    left.retain(|email| email.location.pack != location.pack);
-                    None
-                }),
-                Err(_) => read(),
+            let pieces = match read() {
+                Some(pieces) => Some(pieces),
+                None => match self.live.wait(mail.fetch_cold(account, left.clone()))? {
+                    Err(estafette_mailstore::Error::Cold(ColdError::Unavailable)) => read().or_else(|| {
+                        left.retain(|email| email.location.pack != location.pack);
+                        None
+                    }),
+                    _ => read(),
+                },
             };
             if let Some(pieces) = pieces {
                 visit(blob.0, &pieces)?;
@@ -393,7 +396,7 @@ impl Snapshot {
             }
         }
         while let (Place::Remote(node, _), count @ 1..) = (&self.place, absent.len()) {
-            for blob in self.live.wait(mail.peers().raft().fetch_small(*node, &absent))? {
+            for blob in self.live.wait(mail.peers().raft().fetch_small(*node, &absent))?? {
                 if let Some(pieces) = content(&blob) {
                     visit(blob.hash().0, &pieces)?;
                     absent.retain(|hash| *hash != blob.hash());
@@ -405,7 +408,7 @@ impl Snapshot {
         }
         let mut lost = Vec::new();
         for hash in absent {
-            match self.live.wait(mail.fetch_blob(hash, &|_| Instant::now())).as_ref().and_then(content) {
+            match self.live.wait(mail.fetch_blob(hash, &|_| Instant::now()))?.as_ref().and_then(content) {
                 Some(pieces) => visit(hash.0, &pieces)?,
                 None => lost.push(hash),
             }

@@ -8,6 +8,7 @@ use crate::key::OBJECT_MAX_BYTES;
 use crate::{Error, Settings};
 use bytes::Bytes;
 use estafette_egress::{HttpLimits, Net};
+use estafette_node::admission::block_on;
 pub(crate) use estafette_s3::Listed;
 use estafette_s3::{Bucket, Options};
 use futures_util::TryStreamExt;
@@ -60,7 +61,7 @@ impl Target {
     pub(crate) fn get(&self, object: &str) -> io::Result<Bytes> {
         match self {
             Target::Folder(root) => fs::read(root.join(object)).map(Bytes::from),
-            Target::Bucket(bucket, runtime) => runtime.block_on(bucket.get(object)),
+            Target::Bucket(bucket, runtime) => block_on(runtime, bucket.get(object))?,
             Target::Image(file) => file.get(object),
         }
     }
@@ -68,7 +69,7 @@ impl Target {
     pub(crate) fn put(&self, object: &str, bytes: Vec<u8>) -> io::Result<()> {
         match self {
             Target::Folder(root) => put_file(root, object, &bytes),
-            Target::Bucket(bucket, runtime) => runtime.block_on(bucket.put(object, bytes.into())),
+            Target::Bucket(bucket, runtime) => block_on(runtime, bucket.put(object, bytes.into()))?,
             Target::Image(file) => file.put(object, &bytes),
         }
     }
@@ -80,8 +81,9 @@ impl Target {
                 let path = root.join(object);
                 fs::remove_file(&path).and_then(|()| sync_parent(&path))
             }
-            Target::Bucket(bucket, runtime) => runtime
-                .block_on(async { tokio::time::timeout(S3_DELETE_TIMEOUT, bucket.delete(object)).await? }),
+            Target::Bucket(bucket, runtime) => block_on(runtime, async {
+                tokio::time::timeout(S3_DELETE_TIMEOUT, bucket.delete(object)).await?
+            })?,
             Target::Image(_) => Err(ErrorKind::Unsupported.into()),
         };
         unless(ErrorKind::NotFound, deleted).map(drop)
@@ -91,7 +93,7 @@ impl Target {
     pub(crate) fn list(&self, kind: &str) -> io::Result<Vec<Listed>> {
         let root = match self {
             Target::Folder(root) => root,
-            Target::Bucket(bucket, runtime) => return runtime.block_on(bucket.list(kind).try_collect()),
+            Target::Bucket(bucket, runtime) => return block_on(runtime, bucket.list(kind).try_collect())?,
             Target::Image(file) => return Ok(file.list(kind)),
         };
         let mut listed = Vec::new();

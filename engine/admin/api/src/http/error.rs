@@ -18,7 +18,7 @@ use estafette_directory::{Denial, OwnerRefusal, Refusal};
 use estafette_mailbox::{NameError, Refusal as MailRefusal};
 use estafette_mailstore::Error as StoreError;
 use estafette_node::Error as PeersError;
-use estafette_node::admission::Busy;
+use estafette_node::admission::{Busy, ShuttingDown};
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -187,6 +187,12 @@ impl From<BatchError> for ApiError {
 
 impl From<tokio::task::JoinError> for ApiError {
     fn from(_: tokio::task::JoinError) -> ApiError {
+        ApiError::Unexpected
+    }
+}
+
+impl From<ShuttingDown> for ApiError {
+    fn from(_: ShuttingDown) -> ApiError {
         ApiError::Unexpected
     }
 }

@@ -11,6 +11,7 @@
 //!   be taken back. Only the sole customer of a server may fill a pool.
 //! - Waiting customers take turns, and so do the accounts of one customer.
 
+mod blocking;
 mod changes;
 mod claimant;
 mod ledger;
@@ -19,6 +20,7 @@ mod rate;
 mod tests;
 mod workers;
 
+pub use blocking::{ShuttingDown, block_on};
 pub(crate) use changes::ChangeLimits;
 pub use claimant::Claimant;
 pub use rate::RateLimit;

@@ -41,7 +41,7 @@ fn find(directory: &Directory, request: &wire::ImageExport) -> Result<Owner, Err
 
 pub(crate) fn export(job: &ImageJob<'_>, live: &Live, request: &wire::ImageExport) -> Result<(), Error> {
     let path = path_of(&request.image)?;
-    live.wait(live.mail.peers().directory_barrier())?;
+    live.wait(live.mail.peers().directory_barrier())??;
     let (owner, rows, accounts, left_out) = {
         let directory = live.mail.directory().read();
         let owner = find(&directory, request)?;
@@ -108,7 +108,7 @@ fn save_account(saver: &mut Saver<'_>, live: &Live, id: AccountId) -> Result<Opt
             head = Some(backup::complete_account(key, value));
             Ok(())
         })?;
-        live.wait(live.mail.peers().directory_barrier())?;
+        live.wait(live.mail.peers().directory_barrier())??;
         if locate()?.0 != Some(shard) || head == Some(None) {
             continue;
         }

@@ -62,7 +62,7 @@ impl Restorer<'_> {
 
     pub(super) fn change(&self, change: HostingChange) -> Result<(), Error> {
         let (peers, change) = (self.live.mail.peers(), Change::Hosting(change));
-        self.live.wait(peers.change(self.by.actor, self.by.origin, change))?;
+        self.live.wait(peers.change(self.by.actor, self.by.origin, change))??;
         Ok(())
     }
 

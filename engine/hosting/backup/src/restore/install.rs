@@ -36,14 +36,14 @@ impl Restorer<'_> {
         let row = self.reopen(&old, left)?;
         self.check(&old, &mut walk)?;
         let begun = self.live.mail.begin_installation(at, left.map(|row| row.last_shard_move));
-        let Some(mut installation) = self.live.wait(begun)? else {
+        let Some(mut installation) = self.live.wait(begun)?? else {
             // An earlier attempt has got this far, or the purge has never reached the shard.
             return part.map_or(Ok(()), |part| self.merge(part, at, &Selection::default()));
         };
         let spool = self.spool(&old, &mut walk)?;
         walk.report(part.map(std::slice::from_ref).unwrap_or_default());
         let sent = self.transfer(&old, &spool, &mut installation);
-        match sent.and_then(|()| Ok(self.live.wait(installation.finish(row))?)) {
+        match sent.and_then(|()| Ok(self.live.wait(installation.finish(row))??)) {
             Err(Error::Mail(MailError::Refused(Refusal::NoShardMove))) => {
                 return Err(Error::Problems("the transfer was interrupted; repeat the restore".to_owned()));
             }
@@ -95,7 +95,7 @@ impl Restorer<'_> {
         let mut transfer = Transfer::new(old.at, self.staged().at);
         let mut send = |(rows, blobs): (Vec<TransferredRow>, BTreeMap<BlobHash, NewBlob>)| {
             self.require_room()?;
-            Ok::<_, Error>(self.live.wait(to.send(rows, blobs.into_values().collect()))?)
+            Ok::<_, Error>(self.live.wait(to.send(rows, blobs.into_values().collect()))??)
         };
         loop {
             let batch = transfer.next(&self.run.cache.store, COMMAND_MESSAGES, BATCH_BYTES)?;

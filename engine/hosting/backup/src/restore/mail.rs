@@ -87,8 +87,8 @@ impl Restorer<'_> {
         self.require_room()?;
         let mail = &self.live.mail;
         let response = match mail.locator().awaits_data(at.account) {
-            true => self.live.wait(mail.shards().mailbox(at, action, blobs))?,
-            false => self.live.wait(mail.execute(at, action, blobs))?.1,
+            true => self.live.wait(mail.shards().mailbox(at, action, blobs))??,
+            false => self.live.wait(mail.execute(at, action, blobs))??.1,
         };
         match response {
             Response::Refused(refusal) => Err(MailError::Refused(refusal).into()),
@@ -227,7 +227,7 @@ impl Restorer<'_> {
         match created {
             Ok(Response::Created { mailbox, .. }) => Ok(mailbox),
             Ok(_) | Err(Error::Mail(MailError::Refused(Refusal::Exists))) => {
-                let names = self.live.wait(self.live.mail.mailbox_names(at))?;
+                let names = self.live.wait(self.live.mail.mailbox_names(at))??;
                 let found = names.into_iter().find(|(_, name)| *name == folder.name);
                 Ok(found.ok_or(MailError::Refused(Refusal::NoMailbox))?.0)
             }

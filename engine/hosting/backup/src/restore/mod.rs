@@ -149,7 +149,7 @@ impl<'a> Restorer<'a> {
     ) -> Result<Restorer<'a>, Error> {
         let manifest = run.select(backup)?;
         require_format(&manifest)?;
-        live.wait(live.mail.peers().directory_barrier())?;
+        live.wait(live.mail.peers().directory_barrier())??;
         Ok(Restorer { parts: run.parts(&manifest)?, run, live, by, manifest, dry_run: false })
     }
 
@@ -165,7 +165,7 @@ impl<'a> Restorer<'a> {
         let Some(subject) = subject.filter(|_| backup.is_none() && by.only.is_none()) else {
             return Restorer::new(run, live, by, backup);
         };
-        live.wait(live.mail.peers().directory_barrier())?;
+        live.wait(live.mail.peers().directory_barrier())??;
         let exists = subject.exists_in(&live.mail.directory().read());
         if exists {
             return Restorer::new(run, live, by, None);

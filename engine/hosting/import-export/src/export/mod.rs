@@ -20,7 +20,7 @@ use estafette_mailbox::{
 use estafette_mailfile::write;
 use estafette_mailstore::{ColdError, Error as StoreError, MailStore};
 pub use estafette_model::ExportFormat;
-use estafette_node::admission::{Worker, while_idle, yield_turn};
+use estafette_node::admission::{Worker, block_on, while_idle, yield_turn};
 use estafette_storage::BlobHash;
 use estafette_types::Uid;
 use std::cell::RefCell;
@@ -198,8 +198,7 @@ impl Source<'_> {
         // The message may have moved, or have been deleted, since the export began.
         let current = self.mail.find_cold(self.view.at(), &hash).ok().flatten();
         if let Some(email) = current.or(cold::find(self.view.rows(), self.view.at(), &hash)?) {
-            match while_idle(|| self.runtime.block_on(Arc::clone(self.mail).open_cold(self.view.at(), email)))
-            {
+            match self.wait(Arc::clone(self.mail).open_cold(self.view.at(), email))? {
                 Err(StoreError::Cold(ColdError::Damaged)) => {}
                 result => return Ok(Some(result.and_then(|()| Ok(self.mail.blob(&hash)?.all()?))?)),
             }
@@ -207,10 +206,14 @@ impl Source<'_> {
         let fetch = async {
             tokio::time::timeout(FETCH_TIMEOUT, self.mail.fetch_blob(hash, &|_| Instant::now())).await
         };
-        let fetched = while_idle(|| self.runtime.block_on(fetch)).ok().flatten();
+        let fetched = self.wait(fetch)?.ok().flatten();
         let pieces = fetched.and_then(|blob| blob.read(0..size).ok());
         damaged.extend(pieces.is_none().then(|| name.to_owned()));
         Ok(pieces)
+    }
+
+    fn wait<T>(&self, future: impl Future<Output = T>) -> Result<T, Error> {
+        while_idle(|| block_on(&self.runtime, future)).map_err(|error| Error::Archive(error.into()))
     }
 
     fn message_content(

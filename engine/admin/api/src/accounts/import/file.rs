@@ -19,7 +19,7 @@ use estafette_mailbox::{AccountRef, Action, DeliveryId, MailboxName};
 use estafette_mailfile::import::{self, Batch, Event, Limits, Loss, Part, SourceError, Stopped};
 use estafette_mailfile::names::{Naming, SpecialMailboxes};
 use estafette_mailstore::ImportedMessage;
-use estafette_node::admission::while_idle;
+use estafette_node::admission::{ShuttingDown, block_on, while_idle};
 use http_body_util::BodyExt;
 use std::collections::HashSet;
 use std::io::{self, Read};
@@ -72,8 +72,8 @@ async fn import_file(
 }
 
 /// Blocks a worker's thread on a future, without keeping its turn.
-fn wait<T>(future: impl Future<Output = T>) -> T {
-    while_idle(|| Handle::current().block_on(future))
+fn wait<T>(future: impl Future<Output = T>) -> Result<T, ShuttingDown> {
+    while_idle(|| block_on(&Handle::current(), future))
 }
 
 /// A request body for a blocking reader.
@@ -85,7 +85,7 @@ struct Upload {
 impl Read for Upload {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.piece.is_empty() {
-            let Some(frame) = wait(tokio::time::timeout(SILENCE_TIMEOUT, self.body.frame()))? else {
+            let Some(frame) = wait(tokio::time::timeout(SILENCE_TIMEOUT, self.body.frame()))?? else {
                 return Ok(0);
             };
             self.piece = frame.map_err(io::Error::other)?.into_data().unwrap_or_default();
@@ -160,13 +160,13 @@ impl FileImport {
                 body: message.body.into(),
             });
         }
-        for one in wait(mail.import(self.at, name.clone(), all))? {
+        for one in wait(mail.import(self.at, name.clone(), all))?? {
             self.done.duplicates += u64::from(one.duplicate);
             self.done.imported += u64::from(!one.duplicate);
         }
         messages::note_import(&self.api, self.caller, self.at);
         if self.known.insert(name.to_string()) {
-            wait(mail.execute(self.at, Action::Subscribe { name, subscribed: true }, Vec::new()))?;
+            wait(mail.execute(self.at, Action::Subscribe { name, subscribed: true }, Vec::new()))??;
         }
         Ok(())
     }
