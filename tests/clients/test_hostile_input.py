@@ -11,9 +11,11 @@ import pytest
 from conftest import Server
 from hostile import (CONFIG, ENDPOINTS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory,
                      protocol_of)
+from mail import wait_for
 
 # What many hostile sessions together may cost that have not logged in.
 MEMORY_BEFORE_LOGIN_MAX = 32 * 1024 * 1024
+IDLE_SESSION_BYTES_MAX = 20 * 1024
 LONG_LINE_BYTES = 10 * 1024 * 1024
 FOUR_GIB = 4 * 1024 ** 3
 
@@ -272,6 +274,25 @@ def test_two_hundred_sessions_of_a_megabyte_without_a_line_end(node, endpoint):
     for wire in wires:
         wire.close()
     assert grown < MEMORY_BEFORE_LOGIN_MAX, f"{grown / 1024 / 1024:.0f} MiB"
+
+
+def test_idle_sessions_keep_no_buffer_of_earlier_input(node):
+    def flood():
+        wires = [dial(node, "smtp") for _ in range(200)]
+        for wire in wires:
+            wire.send(b"B" * (1024 * 1024 - 1))
+        # The server reads the rest, and the allocator returns freed memory.
+        time.sleep(2)
+        return wires
+
+    # The first round leaves the caches of the allocator and the driver filled.
+    for wire in flood():
+        wire.close()
+    time.sleep(2)
+    before, wires = memory(node), flood()
+    wait_for(lambda: memory(node) - before < len(wires) * IDLE_SESSION_BYTES_MAX, "the release of the buffers")
+    for wire in wires:
+        wire.close()
 
 
 def test_eight_bit_and_nul_in_messages(node):

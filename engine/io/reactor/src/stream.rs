@@ -23,20 +23,20 @@ impl Stream {
     /// Waits for data and appends up to about `want` bytes. Returns 0 at end of file. The future is
     /// cancellation safe. An empty `input` holds no allocation during the wait.
     pub(crate) async fn fill(&mut self, input: &mut BytesMut, want: usize) -> io::Result<usize> {
-        match self {
-            Stream::Plain(socket) => socket.recv(input, want).await,
-            Stream::Tls(tls) => {
-                poll_fn(|context| {
+        poll_fn(|context| {
+            let polled = match self {
+                Stream::Plain(socket) => pin!(socket.recv(input, want)).poll(context),
+                Stream::Tls(tls) => {
                     input.reserve(want);
-                    let polled = pin!(tls.read_buf(input)).poll(context);
-                    if polled.is_pending() && input.is_empty() {
-                        *input = BytesMut::new();
-                    }
-                    polled
-                })
-                .await
+                    pin!(tls.read_buf(input)).poll(context)
+                }
+            };
+            if polled.is_pending() && input.is_empty() {
+                *input = BytesMut::new();
             }
-        }
+            polled
+        })
+        .await
     }
 
     /// Sends all of `output`.
