@@ -209,6 +209,16 @@ test('a new release replaces the stored one', async ({ skip }) => {
   skip(!served.includes('"next"'), 'A release build embeds its pages.');
   await page.reload();
   await page.locator('body#next').waitFor();
+  // Requests at the moment of the change must not hold it up.
+  await page.evaluate(async () => {
+    const registration = await navigator.serviceWorker.ready;
+    const watch = () =>
+      registration.installing?.addEventListener('statechange', async () => {
+        for (let count = 0; count < 20; count++) await fetch('/api/v1/session');
+      });
+    registration.addEventListener('updatefound', watch);
+    watch();
+  });
   await waitFor('the old files to go', async () => {
     const names = (await page.evaluate(() => caches.keys())).filter((one) => /^pages/.test(one));
     return names.length === 1 && names[0].startsWith('pages-next');

@@ -14,6 +14,14 @@ const FILES = new Set([...RELEASE.assets, '/mail/frame']);
 /** After this time without a response, the stored start page is shown. */
 const START_MAX_MS = 4000;
 const FILE_MAX_MS = 60_000;
+/**
+ * Requests that bypass the worker, in browsers that have static routes. In Chromium, one that wakes
+ * the old worker while the new one takes over leaves the new one waiting.
+ */
+const ROUTES = ['/api/*', '/jmap/*', '/dav/*'].map((pathname) => ({
+  condition: { urlPattern: { pathname } },
+  source: 'network',
+}));
 
 /** Fetches one file at a time, which leaves the other connections to the page. */
 async function install() {
@@ -42,7 +50,10 @@ async function startPage(request) {
   return response?.status < 500 ? response : ((await stored(START_PAGE)) ?? fresh);
 }
 
-self.addEventListener('install', (event) => event.waitUntil(install()));
+self.addEventListener('install', (event) => {
+  event.waitUntil(install());
+  event.addRoutes?.(ROUTES);
+});
 self.addEventListener('activate', (event) => event.waitUntil(activate()));
 self.addEventListener('fetch', (event) => {
   const { request } = event;
