@@ -4,7 +4,7 @@ import { Results, type Call } from '@/jmap/client';
 import { expect, test, vi } from 'vitest';
 import { List } from './list';
 import { clearSelection, extendTo, isSelected, selectAll } from './selection';
-import { selectedEmails, toggleRow } from './selection';
+import { selectedCount, selectedEmails, toggleRow } from './selection';
 
 const ALL = Array.from({ length: 100_000 }, (_, n) => `e${n}`);
 let [stored, created] = [ALL, [] as string[]];
@@ -69,6 +69,7 @@ test.each([
   list.show(70_000, 70_010);
   await vi.waitUntil(() => list.idAt(70_000));
   toggleRow(list, 70_000);
+  expect(selectedCount(list)).toBe(99_999 - first);
   resume();
   expect([isSelected(list, 'e70000'), isSelected(list, 'e70001')]).toEqual([false, true]);
   expect(await selectedEmails(list)()).toEqual(ALL.toSpliced(70_000, 1).slice(first));

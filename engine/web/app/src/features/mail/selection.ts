@@ -64,6 +64,8 @@ interface Step extends Part {
   missing?: number;
   /** Whether one of those rows is at an index. It is shown as selected when it scrolls into view. */
   isMissing?: (index: number) => boolean;
+  /** Whether it removes a row that an earlier step had not read yet. */
+  removesMissing?: boolean;
 }
 
 interface Selection {
@@ -131,7 +133,9 @@ function lostRows(list: List) {
 export function selectedCount(list: List) {
   const { steps, rows } = selection.get();
   const count = steps.reduce((sum, { missing = 0 }) => sum + missing, rows.size);
-  return Math.min(list.count, count - lostRows(list).length);
+  const reading = steps.findIndex((step) => step.missing);
+  const spared = reading < 0 ? [] : steps.slice(reading).filter((step) => step.removesMissing);
+  return Math.min(list.count, count - spared.length - lostRows(list).length);
 }
 
 /** The emails of the selected rows that are in the list at this moment. */
@@ -152,8 +156,10 @@ const partOf = (list: List, rows: string[], state?: string): Part => ({
 export function toggleRow(list: List, index: number) {
   const id = list.idAt(index);
   if (!id) return;
+  const rows = namesOf(list, id);
+  const removesMissing = !rows.some((name) => selection.get().rows.has(name));
   const step: Step = isSelected(list, id)
-    ? { kind: 'remove', rows: namesOf(list, id), emails: snapshotOf(list, [id]) }
+    ? { kind: 'remove', rows, emails: snapshotOf(list, [id]), removesMissing }
     : { kind: 'add', ...partOf(list, [id]) };
   select([...selection.get().steps, step], { id, index });
   placeCursor(list, index);
