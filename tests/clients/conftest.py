@@ -1,5 +1,6 @@
 """Fixtures that provide servers, accounts and programs."""
 
+import collections
 import os
 import pathlib
 import shutil
@@ -31,14 +32,18 @@ def pytest_report_header():
     return f"nodes: {NODES}; which one is chosen: ESTAFETTE_TEST_SEED={SEED}"
 
 
-@pytest.hookimpl(tryfirst=True)
+@pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items):
-    """Applies the tiers before `-m` selects by them, and skips single-node tests on a cluster."""
+    """Applies the tiers before `-m` selects by them, and skips single-node tests on a cluster. Then puts
+    the longest files first, so that no worker is left running one alone."""
     for item in items:
         for name in tiers.markers_of(item.path.name, item.originalname):
             item.add_marker(name)
         if NODES > 1 and (reason := is_alone(item)):
             item.add_marker(pytest.mark.skip(reason=f"of one node: {reason}"))
+    yield
+    counts = collections.Counter(item.path for item in items)
+    items.sort(key=lambda item: (item.path.name not in tiers.SLOW_FILES, -counts[item.path], item.path))
 
 
 @pytest.fixture(scope="module", autouse=True)

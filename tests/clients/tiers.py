@@ -18,6 +18,10 @@ MARKERS = {
     "five_nodes": "the tiers full and long repeat it on five nodes",
 }
 
+# The files that take minutes, although they may have few tests. They are started first.
+SLOW_FILES = {"test_cluster_cold_tier.py", "test_cluster_fetch.py", "test_cold_tier.py", "test_failed_commands.py",
+              "test_isolation.py", "test_migration_provider.py", "test_monitoring.py"}
+
 # The markers of each file. An entry for a single test function replaces that of its file.
 TESTS = {
     "test_accounts.py": "default three_nodes any_driver",
@@ -102,6 +106,8 @@ TESTS = {
     "test_dav_data.py::test_a_card_is_converted_on_request_and_survives_being_written_back": "default three_nodes any_driver",
     "test_dav_data.py::test_principals_are_found_as_far_as_the_directory_shows_them": "default three_nodes any_driver",
     "test_dav_data.py::test_large_bodies_wait_within_their_customers_share": "full any_driver",
+    # On a busy machine, copying its objects delays a node beyond the keepalive timeout.
+    "test_dav_data.py::test_the_size_limit_is_a_setting_and_holds_the_invitations_too": "full serial three_nodes any_driver",
     "test_dav_data.py::test_the_properties_of_a_home_and_the_changes_of_a_calendar_are_restored": "full any_driver",
     "test_dav_import.py": "full three_nodes any_driver",
     "test_dav_import.py::test_a_file_is_split_and_invites_nobody": "default three_nodes any_driver",
@@ -204,6 +210,7 @@ TESTS = {
     "test_hostile_connections.py::test_two_thousand_idle_connections": "default serial",
     "test_hostile_input.py": "default",
     "test_hostile_input.py::test_lines_of_ten_megabytes": "default serial",
+    "test_hostile_input.py::test_idle_sessions_keep_no_buffer_of_earlier_input": "full serial",
     "test_hostile_input.py::test_two_hundred_sessions_of_a_megabyte_without_a_line_end": "full serial",
     "test_hostile_logins.py": "default",
     "test_hostile_logins.py::test_abandoned_guesses_stay_within_the_memory_for_hashes": "default serial",
@@ -435,6 +442,8 @@ TESTS = {
 @functools.cache
 def check():
     """Fails if an entry names no existing test, or does not name exactly one tier."""
+    if unknown := SLOW_FILES - TESTS.keys():
+        raise pytest.UsageError(f"tiers.py lists {sorted(unknown)} as slow, but not in a tier")
     for name, markers in TESTS.items():
         file, _, function = name.partition("::")
         path = pathlib.Path(__file__).with_name(file)
