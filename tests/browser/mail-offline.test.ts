@@ -214,7 +214,7 @@ test('a new release replaces the stored one', async ({ skip }) => {
     const registration = await navigator.serviceWorker.ready;
     const watch = () =>
       registration.installing?.addEventListener('statechange', async () => {
-        for (let count = 0; count < 20; count++) await fetch('/api/v1/session');
+        for (let count = 0; count < 20; count++) await fetch('/api/v1/session').catch(() => {});
       });
     registration.addEventListener('updatefound', watch);
     watch();
