@@ -202,6 +202,37 @@ test('emptying spares what was added or rescued, and deleting a folder asks agai
   await holds('Work', ['Filed', 'Late']);
 });
 
+test('a change above does not undo a scroll that the browser has yet to report', async () => {
+  const { login, page } = await inboxWith(...MANY);
+  const list = page.locator('.wm-rows');
+  const expunge = async (number: number, left: number) => {
+    await imap(site, login, async (client) => {
+      await client.mailboxOpen('INBOX');
+      await client.messageDelete(String(number));
+    });
+    await page.locator('.wm-heading').getByText(String(left)).waitFor();
+    await settled(page);
+  };
+  // At the end, the browser itself moves a list that gets shorter.
+  await list.evaluate((rows) => (rows.scrollTop = rows.scrollHeight));
+  const place = await row(page, MANY[215]).boundingBox();
+  await expunge(200, 219);
+  expect(await row(page, MANY[215]).boundingBox()).toEqual(place);
+  await list.evaluate((rows) => (rows.scrollTop = 20 * 76));
+  await row(page, MANY[25]).waitFor();
+  await settled(page);
+  await page.evaluate(() => addEventListener('scroll', (event) => event.stopPropagation(), true));
+  let scrolls = 0;
+  await page.route('**/jmap/api', async (route) => {
+    await list.evaluate((rows) => rows.scrollTop++);
+    scrolls++;
+    await route.fallback();
+  });
+  await expunge(1, 218);
+  await page.unrouteAll({ behavior: 'wait' });
+  expect(await list.evaluate((rows) => rows.scrollTop)).toBe(19 * 76 + scrolls);
+});
+
 test('a long list stays in place, and its selections leave out mail that it has not shown', async () => {
   const { page, store, type, holds } = await inboxWith(...MANY);
   await page.locator('.wm-rows').evaluate((list) => (list.scrollTop = 100 * 76));

@@ -44,11 +44,18 @@ function useScrollAnchor(list: List, scroller: RefObject<HTMLElement | null>, he
     };
   };
   useLayoutEffect(() => {
-    const { index, ids } = before.current;
+    const { top, index, ids } = before.current;
     const kept = ids.findIndex((id) => list.idAt(list.indexOf(id)) === id);
     const moved = kept < 0 ? 0 : list.indexOf(ids[kept]) - index;
-    if (moved !== 0) scroller.current?.scrollTo({ top: before.current.top + moved * height });
-    if (before.current.top > 0) note();
+    if (moved !== 0 && scroller.current) {
+      // A scroll is reported only with the next frame, so `top` can be out of date. It still counts
+      // if the browser has merely pulled the position back to the end of a shorter list.
+      const { scrollTop, scrollHeight, clientHeight } = scroller.current;
+      const isAtEnd = Math.ceil(scrollTop) >= scrollHeight - clientHeight;
+      const from = isAtEnd ? Math.max(top, scrollTop) : scrollTop;
+      if (from > 0) scroller.current.scrollTo({ top: from + moved * height });
+    }
+    if (top > 0) note();
   }, [version.get()]);
   return note;
 }
