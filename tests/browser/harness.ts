@@ -40,7 +40,12 @@ type Preferences = Record<string, string | number | boolean>;
 const LAUNCHERS = {
   // Debian packages: chromium-headless-shell fonts-inter
   chromium: () =>
-    chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell' }),
+    chromium.launch({
+      executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell',
+      // With `ignoreHTTPSErrors` alone, each handshake fails first and restarts the most urgent
+      // request. Chromium gives up on a style sheet that is restarted too often.
+      args: ['--ignore-certificate-errors'],
+    }),
   // This channel drives an unmodified Firefox, by WebDriver BiDi. From 1.65 on, Playwright needs a
   // command that Firefox ESR 153 lacks.
   // Debian packages: firefox-esr

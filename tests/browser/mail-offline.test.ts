@@ -24,10 +24,7 @@ cpSync(PAGES, pages, { recursive: true });
 afterAll(() => rmSync(pages, { recursive: true }));
 const site = useSite({ pages });
 
-/**
- * A network that can fail, for the service worker too. It leads to the `http` listener, because a
- * worker accepts `localhost` but no self-signed certificate.
- */
+/** A network that can fail, for the service worker too. It leads to the `http` listener. */
 async function network() {
   const sockets = new Set<Socket>();
   let state: 'up' | 'down' | 'silent' = 'up';

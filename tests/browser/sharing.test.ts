@@ -256,7 +256,7 @@ test('mail moves between accounts, and Undo brings it back', async () => {
 test('the offline copy has nothing of a shared account', async () => {
   const { owner, member, page } = await colleagues(SEND);
   await page.goto('/webmail/settings');
-  // The certificate of the test server allows the copy, but no service worker.
+  // The worker would store the pages, which have nothing to do with this test.
   await page.evaluate(() => {
     navigator.serviceWorker.register = () => new Promise(() => undefined);
   });
