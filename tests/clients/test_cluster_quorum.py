@@ -346,3 +346,17 @@ def test_a_recovery_can_be_forced_beside_nodes_that_hang(own_cluster):
             node.kill()
     survivor.start()
     assert found(survivor, account) == [text("kept")]
+
+
+@pytest.mark.parametrize("attempt", range(3))
+def test_a_login_during_a_failover_waits_for_the_new_leader(tmp_path, attempt):
+    """Regression: reads gave up after two seconds, which about half of the elections exceed."""
+    made = Cluster(tmp_path, nodes=3, shards=1, accounts=1, config=CONFIG).start()
+    try:
+        account = made.accounts[0]
+        dead = leader(made, group_of(made, account))
+        deliver(dead, account, text("before"))
+        dead.kill()
+        assert found(next(node for node in made.nodes if node.runs), account) == [text("before")]
+    finally:
+        made.stop()

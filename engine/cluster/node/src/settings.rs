@@ -26,7 +26,8 @@ pub struct Settings {
     /// and log entries are not throttled. Minimum: 64KiB.
     pub repair_rate: Size,
     /// The timeout of a linearizable read (ReadIndex). After it, the client gets a temporary
-    /// failure. A standalone node never waits. Range: 1ms to 50s.
+    /// failure. It should outlast a failover, which can take 3 seconds. A standalone node never
+    /// waits. Range: 1ms to 50s.
     pub read_index_timeout: TimeSpan,
     /// How long a write waits for a Raft leader to accept it. After that, the client gets a
     /// temporary failure. Range: 1ms to 50s.
@@ -49,7 +50,7 @@ impl Default for Settings {
             peers: Vec::new(),
             zone: String::new(),
             repair_rate: Size::mib(50),
-            read_index_timeout: TimeSpan::seconds(2),
+            read_index_timeout: TimeSpan::seconds(4),
             write_timeout: TimeSpan::seconds(8),
             read_only_without_quorum: TimeSpan::seconds(0),
             max_format: 0,
