@@ -10,12 +10,13 @@ from conftest import needs
 from mail import wait_for
 from nodes import Cluster
 from tenants import Tenant, console, home
-from test_filter import CONFIG, await_directory, send
+from test_filter import CONFIG, await_directory, send, until
 from test_filter_policies import SPAM
 from test_filter_settings import change
 from test_notices import inbox
 
 DIGEST_SECONDS_MAX = 30
+HOUR_SECONDS = 5
 
 
 def customer(server):
@@ -65,17 +66,26 @@ def test_a_new_leader_repeats_no_digest(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG, environment=clock.environment).start()
     try:
         ann = customer(cluster).ann
+        await_directory(cluster)
         send(cluster, ann["address"], "Offer", SPAM)
-        # Shortly after 06:00 UTC, so that the next hour belongs to the same day of digests.
-        days = 1 - (time.time() / 86400 - 0.25) % 1 + 0.001
-        clock.ahead(days)
-        digests(cluster, ann, 1)
+        # The hours from shortly after 06:00 UTC, which all belong to the same day of digests.
+        days, hours = 1 - (time.time() / 86400 - 0.25) % 1 + 0.001, iter(range(23))
+
+        def pass_hours_until(look):
+            """A node that has just become the leader first runs the job when the next hour begins."""
+            for hour in hours:
+                clock.ahead(days + hour / 24)
+                if until(look, HOUR_SECONDS):
+                    return True
+            return False
+
+        assert pass_hours_until(lambda: inbox(cluster, ann)), "no digest arrived"
         first = leader(cluster, group_of(cluster, ann))
         first.kill()
         others = [node for node in cluster.nodes if node is not first]
         wait_for(lambda: leader(cluster, group_of(others[0], ann)) is not first, "a new leader", DIGEST_SECONDS_MAX)
-        clock.ahead(days + 1 / 24)
-        wait_for(lambda: any(metrics(node)["estafette_quarantine_digests_total"] for node in others), "the repetition", DIGEST_SECONDS_MAX)
+        is_repeated = lambda: any(metrics(node)["estafette_quarantine_digests_total"] for node in others)
+        assert pass_hours_until(is_repeated), "the new leader did not repeat the day"
         assert len(inbox(others[0], ann)) == 1
     finally:
         cluster.stop()
