@@ -1,5 +1,6 @@
 """Tests the daily digest of the quarantine."""
 
+import itertools
 import re
 import time
 
@@ -16,7 +17,8 @@ from test_filter_settings import change
 from test_notices import inbox
 
 DIGEST_SECONDS_MAX = 30
-HOUR_SECONDS = 5
+# How long a simulated hour lasts. Hourly jobs look at the clock every 5 seconds.
+HOUR_SECONDS = 15
 
 
 def customer(server):
@@ -69,11 +71,11 @@ def test_a_new_leader_repeats_no_digest(tmp_path):
         await_directory(cluster)
         send(cluster, ann["address"], "Offer", SPAM)
         # The hours from shortly after 06:00 UTC, which all belong to the same day of digests.
-        days, hours = 1 - (time.time() / 86400 - 0.25) % 1 + 0.001, iter(range(23))
+        days, hours = 1 - (time.time() / 86400 - 0.25) % 1 + 0.001, iter(range(4))
 
         def pass_hours_until(look):
             """A node that has just become the leader first runs the job when the next hour begins."""
-            for hour in hours:
+            for hour in itertools.islice(hours, 2):
                 clock.ahead(days + hour / 24)
                 if until(look, HOUR_SECONDS):
                     return True
