@@ -313,8 +313,9 @@ def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path)
     account, count = user("death"), 1500
     with mail.imap(old, account) as client:
         append(client, "INBOX", *[text(n, b"x" * 76 + b"\r\n") for n in range(count)])
-    # One connection gets as far as its first batch. A change of the leader opens another one.
-    gate = Gate(old.ports["imaps"], 150_000)
+    # One connection gets its first batch, which ends at 145 KB, but not the second, which ends at 185 KB.
+    # A change of the leader opens another connection.
+    gate = Gate(old.ports["imaps"], 165_000)
     cluster = Cluster(tmp_path, nodes=3, accounts=1, config=config(old.folder / "cert.pem")).start()
     try:
         create_domains(cluster, "example.org")
