@@ -6,6 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { SendMailOptions } from 'nodemailer';
+import type { Route } from 'playwright-core';
 import { afterAll, expect, test } from 'vitest';
 import { axe, screenshot, settled, useSite, type Page, type View } from './harness';
 import { append, message, newUser, openMail, openMessage } from './webmail';
@@ -32,6 +33,18 @@ await once(sender.listen(0, '127.0.0.1'), 'listening');
 afterAll(() => void sender.close());
 const outside = `http://127.0.0.1:${(sender.address() as AddressInfo).port}`;
 
+/** Waits for the images in frames, which `settled` does not see. */
+const imagesLoaded = (page: Page) =>
+  expect
+    .poll(() =>
+      page.evaluate(() =>
+        [...document.querySelectorAll('iframe')]
+          .flatMap((frame) => [...(frame.contentDocument?.images ?? [])])
+          .every((image) => image.complete),
+      ),
+    )
+    .toBe(true);
+
 /** Stores messages, and opens the first. */
 async function read(mails: (SendMailOptions & { subject: string })[], view?: View) {
   const login = await newUser(site);
@@ -40,6 +53,7 @@ async function read(mails: (SendMailOptions & { subject: string })[], view?: Vie
   const page = await openMail(site, login, '/webmail', view);
   await openMessage(page, mails[0].subject);
   await settled(page);
+  await imagesLoaded(page);
   return { page, frame: page.frameLocator('.wm-body iframe') };
 }
 
@@ -137,6 +151,28 @@ test('a printout has quotations, images and file names, and says what it leaves 
     (await print(page, name)).text.match(/First|Second|collap/g);
   expect(await found('print-one')).toEqual(['Second']);
   expect(await found('print-conversation')).toEqual(['First', 'Second']);
+});
+
+test.each([
+  ['HTML', { html: '<p>Text</p><img src="cid:a@x" width="200">' }],
+  ['plain text', { text: 'Text' }],
+])('a printout of %s says that an image has not arrived', async (_, body) => {
+  const image = { cid: 'a@x', content: PIXEL, contentType: 'image/png', filename: false as const };
+  const { page } = await read([
+    { subject: 'Other', text: 'Other' },
+    { subject: 'Photo', ...body, attachments: [{ ...image, contentDisposition: 'inline' }] },
+  ]);
+  const held: Route[] = [];
+  await page.route(/jmap\/download/, (route) => void held.push(route));
+  await openMessage(page, 'Photo');
+  await expect.poll(() => held.length).toBe(1);
+  expect((await print(page, 'print-early')).text).toMatch(/Text.*still loading/s);
+  await held[0].fallback();
+  await settled(page);
+  await imagesLoaded(page);
+  const { text, path } = await print(page, 'print-late');
+  expect(text).not.toContain('still loading');
+  expect(execFileSync('pdfimages', ['-list', path]).toString()).toMatch(/ image /);
 });
 
 test('a printout and a reply load nothing, and the draft is not printed', async () => {

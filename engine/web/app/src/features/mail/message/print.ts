@@ -20,6 +20,17 @@ function note(text: string) {
   return Object.assign(document.createElement('p'), { className: 'omitted', textContent: text });
 }
 
+/** Whether some of the text, or one of its images, has not arrived. */
+function isLoading(message: Element) {
+  const images = [
+    ...message.querySelectorAll<HTMLImageElement>('.wm-body img'),
+    ...[...message.querySelectorAll('iframe')].flatMap(({ contentDocument }) => [
+      ...(contentDocument?.images ?? []),
+    ]),
+  ];
+  return message.querySelector('[aria-busy=true]') || images.some(({ complete }) => !complete);
+}
+
 function appendMessage(view: HTMLElement, message: Element) {
   const copy = message.cloneNode(true) as HTMLElement;
   const hosts = Array.from(copy.querySelectorAll('iframe'), (frame) => {
@@ -30,7 +41,7 @@ function appendMessage(view: HTMLElement, message: Element) {
   const images = message.querySelectorAll('img');
   copy.querySelectorAll('img').forEach((image, index) => image.replaceWith(paint(images[index])));
   copy.querySelectorAll('details').forEach((details) => (details.open = true));
-  if (message.querySelector('[aria-busy=true]')) copy.append(note(translate('wm-print-loading')));
+  if (isLoading(message)) copy.append(note(translate('wm-print-loading')));
   view.append(copy);
   message.querySelectorAll('iframe').forEach((frame, index) => {
     const inner = frame.contentDocument?.defaultView;
