@@ -213,6 +213,7 @@ test('only the server fetches remote images, and slow ones do not block the mail
   expect(asked).toEqual([]);
   await press(page, 'Load images');
   await page.getByText('One image could not be loaded.').waitFor();
+  expect((await print(page, 'print-missing')).text).toContain('One image could not be loaded.');
   await axe(page);
   await press(page, 'Try again');
   await expect.poll(() => Promise.all(['Logo', 'Flaky'].map(widthOf))).toEqual([1, 1]);
@@ -233,6 +234,7 @@ test('only the server fetches remote images, and slow ones do not block the mail
   await openMessage(page, 'Slow');
   await press(page, 'Load images');
   await expect.poll(() => stalled).toBe(3);
+  expect((await print(page, 'print-slow')).text).toContain('still loading');
   await inMenu(page, 'Source of the message');
   await page.getByRole('dialog').getByText('Subject: Slow').waitFor();
   await page.keyboard.press('Escape');

@@ -116,14 +116,16 @@ function Retry({ text, onPress }: { text: string; onPress: () => void }) {
 /** Loads the remote images of a frame, and tells the reader if some are missing. */
 function ImageLoader({ images }: { images: Map<string, RemoteImage> }) {
   const [t, [fetched]] = [useT(), useState(new Map<string, Blob>())];
-  const [[missing, setMissing], [attempt, setAttempt]] = [useState(0), useState(0)];
+  const [[missing, setMissing], [attempt, setAttempt]] = [useState<number>(), useState(0)];
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
-    setMissing(0);
+    setMissing(undefined);
     void loadImages(images, fetched, signal).then((count) => signal.aborted || setMissing(count));
     return () => controller.abort();
   }, [images, attempt]);
+  // A printout must be able to tell that images are on their way.
+  if (missing === undefined) return <span hidden aria-busy />;
   if (missing === 0) return null;
   const text = t('wm-remote-missing', { count: missing });
   return <Retry text={text} onPress={() => setAttempt(attempt + 1)} />;
