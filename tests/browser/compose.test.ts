@@ -9,7 +9,7 @@ import { violations } from './checks';
 import { axe, changeView, overflow, screenshot, useSite, waitFor } from './harness';
 import type { Login, Page, Site } from './harness';
 import { append, callJmap, changeSettings, imap, message, newUser } from './webmail';
-import { openMail, openMessage, row } from './webmail';
+import { openFolder, openMail, openMessage, row } from './webmail';
 
 const PNG = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
@@ -47,7 +47,6 @@ const press = (page: Page, name: string) => page.getByRole('button', { name, exa
 const choose = (page: Page, name: string | RegExp) => page.getByRole('menuitem', { name }).click();
 const saved = (page: Page) => page.getByText('Draft saved').waitFor();
 const sent = (page: Page) => composer(page).waitFor({ state: 'detached', timeout: 50_000 });
-const folder = (page: Page, name: string) => page.getByRole('link', { name }).first().click();
 const isSubmission = (body: string | null) => Boolean(body?.includes('"idempotencyKey"'));
 const unfolded = (source: string) => source.replace(/=\r?\n/g, '').replaceAll('=3D', '=');
 const subjects = async (site: Site, login: Login, name?: string) =>
@@ -115,7 +114,7 @@ describe('one node', () => {
     expect(await waitFor('the relay', () => relayed.at(-1))).not.toContain(bob.address);
     expect((await site.messages(ann, 'Sent'))[0].source).toContain(`Bcc: <${bob.address}>`);
     expect(await subjects(site, ann, 'Drafts')).toEqual([]);
-    await folder(page, 'Sent');
+    await openFolder(page, 'Sent');
     await openMessage(page, 'Plans for Zoé');
     const state = (text: string) => page.locator('.delivery li').filter({ hasText: text });
     await state('zoe@').getByText('Delivered to their server').waitFor();
@@ -304,7 +303,7 @@ describe('one node', () => {
     const drafts = await site.messages(ann, 'Drafts');
     expect(drafts.map(({ subject }) => subject)).toEqual(['Survivor again']);
     expect(unfolded(drafts[0].source)).toMatch(/One two three.*notes\.txt/s);
-    await folder(page, 'Drafts');
+    await openFolder(page, 'Drafts');
     await row(page, 'Survivor again').click();
     await editor(page).getByText('One two three').waitFor();
     await press(page, 'Discard the draft');
@@ -348,7 +347,7 @@ describe('one node', () => {
     await screenshot(page, 'compose-later', { wait: false });
     await choose(page, /Tomorrow morning/);
     await sent(page);
-    await folder(page, 'Sent');
+    await openFolder(page, 'Sent');
     await openMessage(page, 'For tomorrow');
     await page.getByText(/This message will be sent on .*8:00/).waitFor();
     await page.locator('.scheduled').getByText('For tomorrow').waitFor();

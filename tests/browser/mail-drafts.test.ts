@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { axe, changeView, overflow, screenshot, useSite, waitFor } from './harness';
 import type { Login, Page, View } from './harness';
 import { append, callJmap, changeSettings, imap, message, newUser } from './webmail';
-import { openMail, openMessage, row } from './webmail';
+import { openFolder, openMail, openMessage, row } from './webmail';
 
 const site = useSite();
 const API = '**/jmap/api';
@@ -12,7 +12,6 @@ const API = '**/jmap/api';
 const editor = (page: Page) => page.locator('.composer .editor');
 const press = (page: Page, name: string) =>
   page.getByRole('button', { name, exact: true }).last().click();
-const folder = (page: Page, name: string) => page.getByRole('link', { name }).first().click();
 const closed = (page: Page) => page.locator('.composer').waitFor({ state: 'detached' });
 const focused = (page: Page) => page.locator('.composer .editor:focus').waitFor();
 const warned = (page: Page, text: string) => page.locator('.composer').getByText(text).waitFor();
@@ -107,7 +106,7 @@ describe('early typing', () => {
     await openMessage(page, 'Plan');
     await stalled(page, () => page.keyboard.type('vproje\n'), /Dialogs.*\.js/);
     await site.received(ann, 'Plan', 'Projects');
-    await folder(page, 'Inbox');
+    await openFolder(page, 'Inbox');
     await openMessage(page, 'Other');
     await page.keyboard.type('/meet next\n');
     await page.waitForURL((url) => url.searchParams.get('q') === 'meet next');
@@ -170,7 +169,7 @@ describe('a reply', () => {
     await page.getByText('Draft saved').waitFor();
     const tab = await page.context().newPage();
     await tab.goto('/webmail');
-    await folder(tab, 'Drafts');
+    await openFolder(tab, 'Drafts');
     await row(tab, 'Re: Trip').click();
     await tab.keyboard.type('Yes! ');
     await focused(tab);
@@ -329,8 +328,9 @@ describe('a draft', () => {
     await press(await another(), 'Send');
     await site.received(bob, 'Plan B');
     page.on('dialog', (dialog) => void dialog.accept());
-    await page.unroute(API);
+    // In the other order, the old document could get the refusal.
     await page.reload();
+    await page.unroute(API);
     await warned(page, 'already sent');
     expect(await texts(bob)).toEqual(['one']);
   });
@@ -394,7 +394,7 @@ describe('a draft', () => {
     await press(page, 'Send later');
     await page.getByRole('menuitem', { name: /Tomorrow morning/ }).click();
     await closed(page);
-    await folder(page, 'Sent');
+    await openFolder(page, 'Sent');
     await openMessage(page, 'Plan B');
     await page.keyboard.press('#');
     await press(page, 'Go back');

@@ -22,6 +22,7 @@ import {
   imap,
   message,
   newUser,
+  openFolder,
   openMail,
   openMessage,
   row,
@@ -192,7 +193,7 @@ test('flowed text is joined in a forward and in a draft', async () => {
   const sent = await send(page, bob, 'Flowed');
   expect(sent.text).toContain(joined);
   expect(sent.html).toContain('href="https://shop.example/a/b"');
-  await page.getByRole('link', { name: 'Drafts' }).first().click();
+  await openFolder(page, 'Drafts');
   await row(page, 'Begun').click();
   expect(await editor(page).inputValue()).toBe(joined);
 });
@@ -493,8 +494,7 @@ test.each([true, false])('a reopened forward makes a template (HTML: %s)', async
   await page.context().close();
 
   const other = await openMail(site, ann);
-  await other.getByRole('link', { name: 'Drafts' }).first().click();
-  await other.getByRole('heading', { name: 'Drafts' }).waitFor({ state: 'attached' });
+  await openFolder(other, 'Drafts');
   await row(other, 'Private').click();
   await editor(other).waitFor();
   await press(other, 'Templates');

@@ -10,7 +10,16 @@ import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { FILTER, privateKey } from './dkim';
 import { axe, screenshot, settled, useSite, waitFor, type Page } from './harness';
-import { append, callJmap, message, newUser, openMail, openMessage, row } from './webmail';
+import {
+  append,
+  callJmap,
+  message,
+  newUser,
+  openFolder,
+  openMail,
+  openMessage,
+  row,
+} from './webmail';
 
 const PIXEL = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
@@ -254,7 +263,7 @@ describe('one node', () => {
     await openMessage(page, 'Your account');
     await page.getByText('It uses the name PayPal, but was sent from example.net').waitFor();
     await axe(page);
-    await page.getByRole('link', { name: 'Junk' }).click();
+    await openFolder(page, 'Junk');
     await openMessage(page, 'Again');
     await page.getByText('The sender could not be verified').waitFor();
     await screenshot(page, 'mail-junk');

@@ -190,7 +190,8 @@ test('the keyboard alone reads, flags, moves, labels, deletes and undoes', async
 
 test('folders are created, filled by dragging, renamed, hidden, emptied and deleted', async () => {
   const login = await userWith('One', 'Two', 'Three');
-  const page = await openMail(site, login);
+  // A row must stay under the mouse from the press until the drag begins.
+  const page = await openMail(site, login, '/webmail', { ownInbox: true });
   const name = async (text: string) => {
     await page.getByRole('textbox', { name: 'Name' }).fill(text);
     await page.getByRole('textbox', { name: 'Name' }).press('Enter');

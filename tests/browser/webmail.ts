@@ -115,6 +115,12 @@ export const row = (page: Page, text: string | RegExp) =>
 export const listed = async (page: Page) =>
   (await page.locator('.wm-row .wm-subject').allTextContents()).filter(isOwn);
 
+/** Opens a folder, and waits until the rows of the previous one are gone. */
+export async function openFolder(page: Page, name: string) {
+  await page.getByRole('link', { name }).first().click();
+  await page.getByRole('heading', { name }).first().waitFor({ state: 'attached' });
+}
+
 /** Opens a message of the list, and returns the expanded message that is last in its conversation. */
 export async function openMessage(page: Page, subject: string) {
   await row(page, subject).first().click();
