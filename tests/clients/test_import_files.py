@@ -178,6 +178,12 @@ def test_a_maildir_of_courier_keeps_its_uids_keywords_and_unique_ids(new, held):
             lines = ok(client.fetch("1:*", "(UID FLAGS RFC822.SIZE)"))
             yield client.response("UIDVALIDITY")[1], [sorted(re.findall(rb"[^ ()]+", one.replace(rb"\Recent", b""))) for one in lines]
 
+    def headers_by_id(client):
+        """Courier's POP3 does not keep the order of the messages of one second, so their numbers can differ."""
+        found = {id: client.top(int(number), 0)[1] for number, id in map(bytes.split, client.uidl()[1])}
+        client.quit()
+        return found
+
     joe = create(new, "joe")
     old = Courier({joe["address"]: PASSWORD}).start()
     held.callback(old.stop)
@@ -192,13 +198,11 @@ def test_a_maildir_of_courier_keeps_its_uids_keywords_and_unique_ids(new, held):
     with old.imap(joe) as client:
         append(client, "INBOX", text("later"))
     # Only this login gives the messages their unique IDs.
-    pop3 = old.pop3(joe)
-    ids = pop3.uidl()[1]
-    pop3.quit()
+    ids = headers_by_id(old.pop3(joe))
     assert copy() == 1
     with old.imap(joe) as there, mail.imap(new, joe) as here:
         assert list(seen(here)) == list(seen(there))
-    assert unique_ids(new, joe) == ids
+    assert len(ids) == 3 and headers_by_id(mail.pop3(new, joe)) == ids
 
 
 def mbox(*messages):

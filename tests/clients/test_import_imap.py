@@ -166,7 +166,10 @@ def test_a_copy_equals_its_source_after_each_pass(old, new, difficult_mail, monk
 def test_pop3_ids_replace_those_of_an_earlier_pass(old, new):
     account = Account(old, new, "ids")
     with account.there() as client:
-        append(client, "INBOX", text("one", b"1\r\n"), text("twin", b"2\r\n"), text("twin", b"3\r\n"), text("gone"))
+        append(client, "INBOX", text("one", b"1\r\n"), text("twin", b"2\r\n"))
+        # Only their order tells these twins apart, and Courier's POP3 does not keep it within a second.
+        time.sleep(1)
+        append(client, "INBOX", text("twin", b"3\r\n"), text("gone"))
         expunge(client, "INBOX", "4")
     if isinstance(old, Courier):
         # POP3 lists this message first, and IMAP last.
