@@ -312,10 +312,10 @@ def test_an_imap_job_reports_errors_and_reaches_only_what_its_author_may(old, ne
 def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path):
     account, count = user("death"), 1500
     with mail.imap(old, account) as client:
-        append(client, "INBOX", *[text(n, b"x" * 76 + b"\r\n") for n in range(count)])
-    # One connection gets its first batch, which ends at 145 KB, but not the second, which ends at 185 KB.
-    # A change of the leader opens another connection.
-    gate = Gate(old.ports["imaps"], 165_000)
+        append(client, "INBOX", *[text(n, (b"x" * 76 + b"\r\n") * 13) for n in range(count)])
+    # Each connection gets one batch of 280 KB. Listings precede it: 105 KB in the first pass, and up to 300 KB
+    # in one that continues a copy, as after a change of the leader.
+    gate = Gate(old.ports["imaps"], 630_000)
     cluster = Cluster(tmp_path, nodes=3, accounts=1, config=config(old.folder / "cert.pem")).start()
     try:
         create_domains(cluster, "example.org")
@@ -330,9 +330,9 @@ def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path)
         stored = (path.read_bytes() for path in (cluster.nodes[0].data / "store/db").glob("*.log"))
         log = b"".join(stored)
         assert b"localhost" in log and account["password"].encode() not in log
-        before = gate.connections
+        before = job()["done"]
         job("resume")
-        wait_for(lambda: gate.connections > before, "the resumption", 60)
+        wait_for(lambda: job()["done"] > before, "further progress", 60)
         clustered.leader(cluster, clustered.group_of(cluster, account)).kill()
         gate.opened.set()
         shown = lambda: cluster.command("import", "imap", "show", account["address"], "--json", check=False).stdout
