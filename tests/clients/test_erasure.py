@@ -60,6 +60,11 @@ def search(node, words):
     return hits
 
 
+def filler():
+    """A large message without the first letter of the marker words. Random base64 sometimes contains one."""
+    return message("large", 4 << 20).translate(bytes.maketrans(b"zZ", b"00"))
+
+
 def submit(node, account, to, subject):
     with mail.submission(node, account) as client:
         client.sendmail(account["address"], to, f"From: {account['address']}\r\nSubject: {subject}\r\n\r\n{subject}\r\n")
@@ -239,7 +244,7 @@ def test_backups_are_reported_and_bring_nothing_back(start, tmp_path):
     run(node, "backup", "create")
     account = marked_account(node, tenant)
     # Bob's mail keeps most of the pack in use.
-    append(node, tenant.bob, "INBOX", message("large", 4 << 20))
+    append(node, tenant.bob, "INBOX", filler())
     backup = run(node, "backup", "create")["backup"]
     run(node, "backup", "browse", account["address"])
     erasure = erase(node, "account", account["address"])
@@ -310,7 +315,7 @@ def test_failed_commands_are_discarded_unless_they_hold_mail_of_others(tmp_path)
 def test_a_purge_and_a_compaction_leave_no_mail_and_no_held_entry(start):
     node = start(no_relay() + "[storage]\ngc_grace = '5s'\n")
     tenant, words = Tenant(node), ["zqsubject", "zq4711", "zqcontact"]
-    append(node, tenant.bob, "INBOX", message("large", 4 << 20))
+    append(node, tenant.bob, "INBOX", filler())
     deliver(node, tenant.ann, *(text(f"zqsubject {n}", b"Reference zq4711\r\n" * 30) for n in range(600)))
     dav = Dav(node, tenant.ann)
     dav.put(dav.book + "c.vcf", card("c", "Zqcontact"))
