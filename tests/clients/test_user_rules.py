@@ -129,9 +129,7 @@ def test_auto_replies_have_a_daily_limit(node, people):
     auto_reply(node, person, per_day=2, interval_ms=0)
     for number in range(4):
         write(node, writer, person["address"], f"mail {number}")
-        # Queued replies can overtake each other.
-        assert until(lambda: len(folder(node, writer)) >= min(number + 1, 2))
-    assert until(lambda: len(folder(node, person)) == 4)
+    assert until(lambda: len(folder(node, person)) == 4 and len(folder(node, writer)) >= 2)
     time.sleep(1)
     assert subjects(node, writer) == ["Auto: mail 0", "Auto: mail 1"]
 
@@ -287,8 +285,7 @@ def test_sieve_vacation_has_limits_too(node, people):
         vacation :days 7 :from "{stranger['address']}" :subject "Away: ${{s}}" "Back on Monday";""")
     for number in range(3):
         write(node, writer, person["address"], f"mail {number}")
-        assert until(lambda: folder(node, writer))
-    assert until(lambda: len(folder(node, person)) == 3)
+    assert until(lambda: len(folder(node, person)) == 3 and folder(node, writer))
     time.sleep(1)
     answers = folder(node, writer)
     assert [answer["Subject"] for answer in answers] == ["Away: mail 0"]
