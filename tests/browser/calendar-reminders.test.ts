@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { inspect, share, start, type Person } from './dav';
 import { calendar, event } from './events';
-import { settled, useSite, type Page } from './harness';
+import { fakeClock, settled, useSite, type Page } from './harness';
 
 const site = useSite();
 const ALARM = ['BEGIN:VALARM', 'ACTION:DISPLAY', 'DESCRIPTION:a', 'TRIGGER:-PT15M', 'END:VALARM'];
@@ -37,7 +37,7 @@ test('only the events that the user attends remind, on any screen and until they
     await remind(bo, title, '1000', 'LOCATION:Gare du Nord');
   const fixed = ALARM.with(3, 'TRIGGER;VALUE=DATE-TIME:20410326T104500Z');
   await bo.put('a.ics', calendar(event('Lunch', '27T120000', 'PT1H', ...fixed)));
-  await page.clock.install({ time: '2041-03-26T09:40:00+01:00' });
+  await fakeClock(page).install({ time: '2041-03-26T09:40:00+01:00' });
   await visit(page, '/webmail');
   const asked: string[] = [];
   page.on(
@@ -65,7 +65,7 @@ test('only the events that the user attends remind, on any screen and until they
 test('two tabs show a reminder once', async () => {
   const user = await start(site, 'calendars', '/contacts');
   await remind(user, 'Train', '1000');
-  await user.page.clock.install({ time: '2041-03-26T09:40:00+01:00' });
+  await fakeClock(user.page).install({ time: '2041-03-26T09:40:00+01:00' });
   const tabs = [user.page, await user.page.context().newPage()];
   for (const tab of tabs) await visit(tab, '/contacts');
   const all = async () => (await Promise.all(tabs.map(reminders))).flat();

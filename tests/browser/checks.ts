@@ -3,14 +3,25 @@
 import axeCore from 'axe-core';
 import { mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { Page } from 'playwright-core';
+import type { BrowserContext, Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { waitFor } from './server';
 
 const SCREENSHOTS = fileURLToPath(new URL('screenshots/', import.meta.url));
 /** For a screenshot in Firefox, Playwright inserts the style `body {}`, which the CSP blocks by this hash. */
 const SCREENSHOT_STYLE = 'sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA=';
+const BLOCKED_IN_FRAME = /^Blocked script execution in '[^']*\/mail\/frame'/;
 const pending = new WeakMap<Page, Set<unknown>>();
+const withFakeClock = new WeakSet<BrowserContext>();
+
+/**
+ * Returns Playwright's clock for all tabs of a page. The clock starts a timer in each frame, which the
+ * sandbox for mail blocks 100 ms later. That error is therefore ignored in these tabs from now on.
+ */
+export function fakeClock(page: Page) {
+  withFakeClock.add(page.context());
+  return page.clock;
+}
 
 /** Collects errors of the console, which include CSP violations and missing translations. */
 export function watch(page: Page, problems: string[]) {
@@ -36,6 +47,7 @@ export function watch(page: Page, problems: string[]) {
   page.on('console', (message) => {
     // The browser also logs each response that reports an error.
     if (message.type() !== 'error' || message.text().startsWith('Failed to load resource')) return;
+    if (withFakeClock.has(page.context()) && BLOCKED_IN_FRAME.test(message.text())) return;
     problems.push(`${page.url()}: ${message.text()}`);
   });
   page.on('response', (response) => {

@@ -9,7 +9,7 @@ import { screenshot, watch } from './checks';
 import { isOwn } from './conditions';
 import { startNodes, waitFor, type Login, type Node, type ServerOptions } from './server';
 
-export { axe, overflow, screenshot, settled } from './checks';
+export { axe, fakeClock, overflow, screenshot, settled } from './checks';
 export { waitFor, type Login } from './server';
 export type { Page };
 

@@ -3,7 +3,7 @@
 import type { Route } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { addLatency } from './conditions';
-import { axe, settled, signIn, useSite, waitFor, type Page } from './harness';
+import { axe, fakeClock, settled, signIn, useSite, waitFor, type Page } from './harness';
 import { append, message, newUser, openMail, openMessage, row } from './webmail';
 
 const site = useSite();
@@ -21,7 +21,7 @@ test.each([
   ['DAV', '/contacts', /\/dav\//],
 ])('a request to %s times out', async (_, path, url) => {
   const page = await openMail(site, await newUser(site), path);
-  await page.clock.install();
+  await fakeClock(page).install();
   await stall(page, url);
   await page.reload();
   await waitFor('the error', async () => {
@@ -32,7 +32,7 @@ test.each([
 
 test('a silent upload and a silent event stream are begun again', async () => {
   const page = await openMail(site, await newUser(site));
-  await page.clock.install();
+  await fakeClock(page).install();
   const [uploads, streams] = [await stall(page, /jmap\/upload/), await stall(page, /closeafter/)];
   await page.goto('/webmail?compose=mailto:ann@example.net');
   const file = { name: 'notes.txt', mimeType: 'text/plain', buffer: Buffer.from('Notes') };
@@ -40,8 +40,6 @@ test('a silent upload and a silent event stream are begun again', async () => {
   await waitFor('both requests', () => uploads.length > 0 && streams.length > 0);
   await page.clock.fastForward(61_000);
   await waitFor('both again', () => uploads.length > 1 && streams.length > 1);
-  // Playwright tries to put its clock into the sandboxed frame too.
-  expect(site.problems.splice(0).filter((one) => !one.includes('Blocked script'))).toEqual([]);
 });
 
 test('the inbox needs one round trip for its data', async () => {
@@ -94,7 +92,7 @@ test('a silent frame can be tried again, and its text does not wait for images',
   const html = '<img alt="" src="cid:a@b"><p>The words.</p>';
   await append(site, user, [message({ subject: 'Slow', html, attachments })]);
   const page = await openMail(site, user);
-  await page.clock.install();
+  await fakeClock(page).install();
   const [images] = [await stall(page, /a\.png/), await stall(page, /mail\/frame/)];
   const opened = await openMessage(page, 'Slow');
   await waitFor('the error', async () => {
@@ -107,7 +105,6 @@ test('a silent frame can be tried again, and its text does not wait for images',
   await opened.frameLocator('iframe').getByText('The words.').waitFor();
   await waitFor('the request for the image', () => images.length > 0);
   expect((await opened.locator('iframe').boundingBox())?.height).toBeGreaterThan(15);
-  expect(site.problems.splice(0).filter((one) => !one.includes('Blocked script'))).toEqual([]);
 });
 
 test('an unavailable message is reported as such, by the reader and by a search', async () => {

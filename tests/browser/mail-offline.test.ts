@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import {
   axe,
+  fakeClock,
   screenshot,
   settled,
   signIn,
@@ -142,7 +143,7 @@ test('a phone starts from its copy on a silent network, until the copy expires',
   await axe(page);
   await screenshot(page, 'offline-reading-phone');
   await page.goto('about:blank');
-  await page.clock.setFixedTime(Date.now() + 31 * 86_400_000);
+  await fakeClock(page).setFixedTime(Date.now() + 31 * 86_400_000);
   await page.goto(`${net.url}/webmail`);
   await erased(page);
 });
