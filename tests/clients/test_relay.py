@@ -1,5 +1,6 @@
 """Tests outbound mail: queueing, delivery through a relay, retries and bounces."""
 
+import contextlib
 import json
 import socket
 import threading
@@ -38,7 +39,8 @@ class Relay:
             threading.Thread(target=self.session, args=(connection,), daemon=True).start()
 
     def session(self, connection):
-        with connection, connection.makefile("rwb") as stream:
+        # Some tests kill the node in the middle of a session.
+        with contextlib.suppress(ConnectionError), connection, connection.makefile("rwb") as stream:
             def say(text):
                 stream.write(text.encode() + b"\r\n")
                 stream.flush()
@@ -67,6 +69,8 @@ class Relay:
                     say("354 go")
                     lines = []
                     while (line := stream.readline()) != b".\r\n":
+                        if not line:
+                            return
                         lines.append(line[1:] if line.startswith(b".") else line)
                     self.messages.append((sender, recipients, b"".join(lines)))
                     time.sleep(self.taking_seconds)
