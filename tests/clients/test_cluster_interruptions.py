@@ -38,6 +38,9 @@ def three(tmp_path):
         return made[0].start()
 
     yield start
+    # A test that is skipped starts no cluster.
+    if not made:
+        return
     made[0].stop()
     for node in made[0].nodes:
         checked = node.command("check", check=False)
