@@ -72,6 +72,7 @@ def test_the_document_is_complete():
     document, endpoints = reference.openapi(), reference.endpoints()
     referenced = set(re.findall(r'"#/components/schemas/([^"]+)"', reference.openapi_text()))
     assert referenced <= document["components"]["schemas"].keys(), "an enum in a query needs #[param(inline)]"
+    assert not re.findall(r"\]\(\w+::[\w:]+\)", reference.openapi_text()), "only rustdoc can follow a link to a Rust path"
     identifiers = collections.Counter(endpoint.operation["operationId"] for endpoint in endpoints)
     assert [name for name, count in identifiers.items() if count > 1] == []
     for method, path, operation in endpoints:

@@ -268,7 +268,7 @@ pub struct StageScore {
     pub phrase: Phrase,
 }
 
-/// The result of one stage in a [`Trace`](crate::Trace).
+/// The result of one stage in a `Trace`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct StageResult {
     /// The name of the stage.
