@@ -9,12 +9,26 @@ import mail
 from api import local
 from nodes import Server
 from tenants import Tenant, console, home
+from test_filter import await_directory
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, login
+from zones import Zones
+
+HOST = "mail.provider.test"
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("billing"), accounts=1, shards=2, config="[login]\nfailure_delay = 0\nannounce_changes = true\n").start()
+def zones():
+    ours = [f"{name}.test. 1 MX 10 {HOST}." for name in ("bakery", "buyer", "buyer-alias", "undone")]
+    theirs = [f"{name}.test. 1 MX 10 mx.big.test." for name in ("big", "bigger", "hosted.buyer")]
+    with Zones("\n".join(ours + theirs) + "\n") as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, zones):
+    config = (f'[login]\nfailure_delay = 0\nannounce_changes = true\n[public]\nhostname = "{HOST}"\n'
+              f'[dns]\nresolvers = ["127.0.0.1:{zones.port}"]\n')
+    made = Server(tmp_path_factory.mktemp("billing"), accounts=1, shards=2, config=config).start()
     console(made, "POST", "/operators", {"username": "chief", "password": NEW_PASSWORD})
     yield made
     made.stop()
@@ -79,6 +93,68 @@ def test_one_token_takes_a_customer_from_the_order_to_the_end(server, billing):
     Browser(server).sign_in(admin)
     announced(server, admin, "The password was changed.")
     billing.do("DELETE", "/domains/bakery.test?confirm=bakery.test")
+
+
+def test_an_ordered_name_takes_and_sends_no_mail_until_it_is_proven(server, billing, tenant, zones):
+    made = billing.do("POST", "/domains", {"name": "big.test", "plan": "large"})
+    assert made["domain"]["state"] == "preparing"
+    buyer = made["administrator"]
+    console(server, "PUT", "/domains/big.test/catch-all", {"to": buyer["username"]})
+    for state in ("live", "migrating"):
+        assert billing.refusal("PATCH", "/domains/big.test", {"state": state, "force": True}) == (409, "mx-elsewhere")
+    other = billing.do("POST", "/domains", {"name": "bigger.test", "plan": "large", "state": "migrating"})
+    assert other["domain"]["state"] == "preparing"
+
+    def reply_to_sender():
+        await_directory(server)
+        with mail.submission(server, buyer) as client:
+            return client.mail("admin@big.test")[0]
+
+    assert reply_to_sender() == 553
+    with mail.submission(server, tenant.ann) as client:
+        client.sendmail(tenant.ann["address"], ["friend@big.test"], b"Subject: private\r\n\r\nfor a friend\r\n")
+    mail.wait_for(lambda: "friend@big.test" in server.command("queue", "list", "--json").stdout, "the queue entry")
+    with mail.imap(server, buyer) as client:
+        assert not any(b"for a friend" in body for body in mail.bodies(client))
+    zones.add(f"big.test. 1 MX 20 {HOST}.\n")
+    assert billing.do("PATCH", "/domains/big.test", {"state": "live"})["domain"]["state"] == "live"
+    assert reply_to_sender() == 250
+    # An operator in person needs no proof.
+    operator = Browser(server).sign_in({"username": "chief", "password": NEW_PASSWORD})
+    assert operator.do("PATCH", "/domains/bigger.test", {"state": "live"})["domain"]["state"] == "live"
+
+
+def test_no_token_enters_a_reserved_or_foreign_name(server, billing, tenant):
+    token = Billing(server, areas=["domains", "mail"])
+    buyer = billing.do("POST", "/domains", {"name": "buyer.test", "plan": "large"})
+    assert buyer["domain"]["state"] == "live"
+
+    def outcomes(name):
+        return {token.refusal("PUT", f"/domains/buyer.test/aliases/{name}")[1],
+                token.refusal("POST", "/domains/buyer.test/rename", {"name": name})[1]}
+
+    for name in (HOST, f"a.{HOST}", "provider.test", f"billing.{tenant.name}", "co.uk", "example"):
+        assert billing.refusal("POST", "/domains", {"name": name, "plan": "large"})[1] == "foreign-name", name
+        assert outcomes(name) == {"foreign-name"}, name
+    assert outcomes("unknown.test") == outcomes("hosted.buyer.test") == {"mx-elsewhere"}
+    assert billing.refusal("POST", "/domains", {"name": tenant.name, "plan": "large"})[1] == "name-taken"
+    billing.do("PUT", "/domains/buyer.test/aliases/buyer-alias.test")
+    token.do("POST", "/domains/buyer.test/rename", {"name": "new.buyer.test"})
+    token.do("POST", "/domains/buyer.test/rename", {"name": "buyer.test"})
+    administrator = Browser(server).sign_in(buyer["administrator"])
+    subdomain = {"name": "hosted.buyer.test", "subdomain_of": "buyer.test"}
+    assert administrator.refusal("POST", "/domains", subdomain) == (409, "mx-elsewhere")
+
+    # The provider's own domain does not open the server's host name.
+    console(server, "POST", "/domains", {"name": "provider.test", "plan": "large"})
+    assert billing.refusal("POST", "/domains", {"name": HOST, "subdomain_of": "provider.test"})[1] == "foreign-name"
+    assert billing.refusal("PATCH", "/domains/provider.test", {"imap_host": HOST})[1] == "invalid-manager-host"
+
+    billing.do("POST", "/domains", {"name": "undone.test", "plan": "large"})
+    deleted = billing.do("DELETE", "/domains/undone.test?confirm=undone.test")
+    console(server, "POST", "/domains", {"name": "shop.undone.test", "plan": "large"})
+    assert billing.refusal("POST", f"/deleted/domains/{deleted['id']}/restore", {})[1] == "foreign-name"
+    assert token.refusal("POST", "/backups/restore", {"domain": "undone.test"}) == (403, "not-allowed")
 
 
 def test_the_token_reaches_neither_staff_nor_mail_nor_the_server(server, billing, tenant):

@@ -250,6 +250,7 @@ async fn restore_domain(
         caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;
         let deleted = directory.deleted_domain(domain).ok_or(Refusal::UnknownDomain)?;
         require_domain(&directory, deleted.domain.parent)?;
+        domains::claims::check_restore(&directory, caller, &deleted.domain)?;
         restore
     };
     change(&api, caller, restore).await?;

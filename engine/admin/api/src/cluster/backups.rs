@@ -182,6 +182,11 @@ async fn restore(
     caller: Caller,
     JsonBody(input): JsonBody<wire::BackupRestore>,
 ) -> Job {
+    // The backup decides which names return, so the rules on names cannot be checked beforehand.
+    let brings_names = !input.dry_run && (input.domain.is_some() || input.customer.is_some());
+    if brings_names && !caller.is_operator_in_person(&api.directory()) {
+        return Err(Refusal::NotAllowed.into());
+    }
     submit(&api, caller, None, Task::Restore(Box::new(input))).await
 }
 

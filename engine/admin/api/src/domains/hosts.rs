@@ -12,7 +12,7 @@ const FIELDS: [&str; 4] = ["manager_host", "imap_host", "pop_host", "smtp_host"]
 const RESERVED_LABELS: [&str; 3] = ["mta-sts.", "autoconfig.", "autodiscover."];
 
 /// Returns the commands for those of the [`FIELDS`] that differ from the present names. Only an
-/// operator may choose one of the server's own names.
+/// operator in person may choose one of the server's own names.
 pub(super) fn changes(
     api: &Api,
     caller: Caller,
@@ -24,7 +24,7 @@ pub(super) fn changes(
     let is_available = |host: &Domain| {
         directory.controls_host(domain, host)
             && !RESERVED_LABELS.iter().any(|label| host.as_str().starts_with(label))
-            && (caller.is_operator(&directory) || !of_server.contains(&host.to_ascii()))
+            && (caller.is_operator_in_person(&directory) || !of_server.contains(&host.to_ascii()))
     };
     for ((service, field), text) in HostService::ALL.into_iter().zip(FIELDS).zip(wanted) {
         let Some(text) = text else { continue };

@@ -5,7 +5,7 @@ mod alias_files;
 pub(crate) mod aliases;
 pub(crate) mod branding;
 pub(crate) mod certificates;
-mod claims;
+pub(crate) mod claims;
 pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;
@@ -298,7 +298,9 @@ pub(super) async fn add_alias(
     PathParams((domain, name)): PathParams<(String, String)>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let name = domain_name(&name)?;
-    let domain = caller.domain(&api.directory(), &domain)?.id;
+    let hosted = caller.domain(&api.directory(), &domain)?;
+    claims::check_further_name(&api, caller, &hosted, &name).await?;
+    let domain = hosted.id;
     api.peers.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
     details(&api.directory(), domain).map(Json)
 }

@@ -47,6 +47,16 @@ impl Caller {
         self.inspects || (self.role(directory) == Role::Operator && self.credential.reaches_all())
     }
 
+    /// Whether the caller is the control socket, or an operator with a session or the password. An API
+    /// token never is, because it passes on what others have asked for, such as the order of a buyer.
+    pub(crate) fn is_operator_in_person(self, directory: &Directory) -> bool {
+        let is_personal = match self.credential {
+            Credential::Console | Credential::Password | Credential::Session { .. } => true,
+            Credential::AppPassword | Credential::Token { .. } => false,
+        };
+        is_personal && self.role(directory) == Role::Operator
+    }
+
     /// The caller's account, if it is a reseller whose credential reaches all its customers.
     pub(crate) fn reseller(self, directory: &Directory) -> Option<AccountId> {
         self.own().filter(|_| self.role(directory) == Role::Reseller && self.credential.reaches_all())

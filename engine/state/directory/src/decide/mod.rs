@@ -21,6 +21,9 @@ use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, DomainId, LocalPart, ShardId};
 use std::sync::Arc;
 
+/// The name of the control socket as an actor, in the audit log and as the creator of a record.
+pub(crate) const CONSOLE: &str = "console";
+
 /// The longest name or description, in bytes.
 pub(crate) const TEXT_MAX: usize = 1_000;
 /// The most writes under one hold of the directory's write lock.
@@ -280,7 +283,7 @@ impl Directory {
             _ if matches!(command.change, Change::ColdTier(crate::ColdTierChange::Init { .. })) => {
                 return Err(Refusal::NotAllowed);
             }
-            Actor::Console => "console".to_owned(),
+            Actor::Console => CONSOLE.to_owned(),
             Actor::Account(id) => {
                 self.allowed(id, &command.change)?;
                 self.need_account(id)?.username.to_string()

@@ -25,7 +25,7 @@ impl Directory {
     /// The account or alias that takes an address, and the accounts that such an alias lists. An unproven
     /// domain has none: by claiming a name, a reseller could otherwise end everybody's addresses there.
     pub(crate) fn recovery_holders(&self, address: &Address) -> Vec<Node> {
-        if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven(domain)) {
+        if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven_resale(domain)) {
             return Vec::new();
         }
         let overlay = Overlay::saving(self);

@@ -154,18 +154,39 @@ impl Directory {
         self.reseller_of(self.customer_of_domain(domain)?)
     }
 
-    /// Whether a domain may be somebody else's: it is preparing, and its reseller needs its MX records to
-    /// end that. Nobody sends in its name, and it is outside for the other domains of its customer.
+    /// Whether a domain may be somebody else's, so that nobody sends in its name. It is preparing, and
+    /// nobody has vouched for it.
+    ///
+    /// For a reseller's domain, only the allowance vouches. For any other, an operator in person does,
+    /// by creating it on the control socket or by naming its old server. So does its having been live.
     pub fn is_unproven(&self, domain: &crate::HostedDomain) -> bool {
+        if domain.state != crate::DomainState::Preparing {
+            return false;
+        }
+        if self.reseller_of(domain.customer).is_some() {
+            return self.is_unproven_resale(domain);
+        }
+        let is_vouched_for = domain.created_by == crate::decide::CONSOLE
+            || domain.live_until_ms.is_some()
+            || self.old_server(domain.id).is_some_and(|server| server.by_operator);
+        !is_vouched_for
+    }
+
+    /// Whether a domain is [unproven](Directory::is_unproven) and a reseller's. It is then outside for
+    /// the other domains of its customer.
+    ///
+    /// Commands are decided by this narrower rule, because all replicas of one cluster format must
+    /// decide alike.
+    pub(crate) fn is_unproven_resale(&self, domain: &crate::HostedDomain) -> bool {
         let allowance = || self.allowance(self.reseller_of(domain.customer)?);
         domain.state == crate::DomainState::Preparing && allowance().is_some_and(|one| !one.any_domain)
     }
 
-    /// Whether a name is that of an [unproven](Directory::is_unproven) domain of another customer than the
+    /// Whether a name is that of a reseller's unproven domain, of another customer than the
     /// account's. For that account it is still an outside domain.
     pub(crate) fn is_claimed_by_stranger(&self, account: AccountId, name: &Domain) -> bool {
         self.domain_named(name).is_some_and(|domain| {
-            self.is_unproven(domain) && self.customer_of_account(account) != Some(domain.customer)
+            self.is_unproven_resale(domain) && self.customer_of_account(account) != Some(domain.customer)
         })
     }
 

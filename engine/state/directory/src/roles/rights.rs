@@ -105,20 +105,27 @@ impl Directory {
         deleted.filter(|domain| self.reseller_of(domain.customer) == Some(actor)).ok_or(Refusal::NotAllowed)
     }
 
-    /// Refuses a name that is, contains or lies within a stranger's domain, or one whose deletion only
-    /// somebody else can undo. It examines all hosted names.
-    fn check_claim(&self, actor: AccountId, name: &Domain) -> Result<(), Refusal> {
+    /// Whether a name is, contains or lies within a name of a domain for which `is_foreign` holds. It
+    /// examines all hosted names.
+    pub fn overlaps_domain(&self, name: &Domain, is_foreign: impl Fn(DomainId) -> bool) -> bool {
         let name = name.as_str();
-        let is_foreign = |id: DomainId| self.reseller_of_domain(id) != Some(actor);
         let hosted = || self.names.iter().map(|(other, id)| (other.as_str(), *id));
         // A name below several hosted domains belongs to the nearest one.
         let nearest =
             hosted().filter(|(other, _)| is_within(name, other)).max_by_key(|(other, _)| other.len());
+        nearest.is_some_and(|(_, id)| is_foreign(id))
+            || hosted().any(|(other, id)| is_within(other, name) && is_foreign(id))
+    }
+
+    /// Refuses a name that overlaps a stranger's domain, or one whose deletion only somebody else can
+    /// undo.
+    fn check_claim(&self, actor: AccountId, name: &Domain) -> Result<(), Refusal> {
+        let is_foreign = self.overlaps_domain(name, |id| self.reseller_of_domain(id) != Some(actor));
+        let name = name.as_str();
         let mut reserved =
             self.deleted_domains().filter(|one| self.own_deleted(actor, one.domain.id).is_err());
         let is_taken = !name.contains('.')
-            || nearest.is_some_and(|(_, id)| is_foreign(id))
-            || hosted().any(|(other, id)| is_within(other, name) && is_foreign(id))
+            || is_foreign
             || reserved.any(|one| {
                 is_within(name, one.domain.name.as_str()) || is_within(one.domain.name.as_str(), name)
             });

@@ -7,7 +7,7 @@ use crate::{Api, ApiError, accounts, domains};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::Change;
+use estafette_directory::{Change, DomainState};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
@@ -27,7 +27,13 @@ async fn rename(
     JsonBody(input): JsonBody<wire::DomainRename>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     caller.require_operator(&api.directory())?;
-    let (domain, name) = (caller.domain(&api.directory(), &domain)?.id, domains::domain_name(&input.name)?);
+    let hosted = caller.domain(&api.directory(), &domain)?;
+    let domain = hosted.id;
+    let name = domains::domain_name(&input.name)?;
+    // The directory lets no token rename a domain that is not live, whatever the name.
+    if hosted.state == DomainState::Live {
+        domains::claims::check_further_name(&api, caller, &hosted, &name).await?;
+    }
     api.peers.change(caller.actor, caller.origin, Change::RenameDomain { domain, name }).await?;
     domains::details(&api.directory(), domain).map(Json)
 }
