@@ -2,6 +2,7 @@
 
 import imaplib
 import json
+import shutil
 import smtplib
 import socket
 import threading
@@ -9,10 +10,11 @@ import threading
 import pytest
 
 import mail
+from api import local, network
 from clustered import CONFIG, deliver, found, group_of, leader, text
 from imap_talk import Talk
 from mail import wait_for
-from nodes import Cluster
+from nodes import Cluster, Node
 
 # The time within which another node notifies an idle session, or has an acknowledged write.
 SOON_SECONDS = 5
@@ -233,3 +235,61 @@ def test_failed_logins_are_counted_over_nodes(tmp_path):
         wait_for(lambda: all(limited(node) for node in cluster.nodes), "the limit on all nodes", SOON_SECONDS)
     finally:
         cluster.stop()
+
+
+def test_a_member_with_an_empty_disk_bounces_nothing_and_joins_again(tmp_path):
+    cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG)
+    try:
+        cluster.start()
+        first, _, lost = cluster.nodes
+        account = cluster.accounts[0]
+        deliver(first, account, text("before"))
+        lost.stop()
+        shutil.rmtree(lost.data)
+        lost.start()
+
+        status, readiness = local(lost, "GET", "/health/ready")
+        assert status == 503 and not readiness["accepts_mail"] and "cluster join" in readiness["waiting_for"]
+        for connect in (mail.smtp, mail.lmtp):
+            with connect(lost) as client:
+                client.ehlo_or_helo_if_needed()
+                client.mail("a@elsewhere.test")
+                assert client.rcpt(account["address"])[0] == 451
+        with pytest.raises(imaplib.IMAP4.error, match="UNAVAILABLE"):
+            mail.imap(lost, account)
+        for name in (account["username"], account["address"]):
+            assert network(lost, (name, account["password"]), "GET", "/api/v1/me")[0] == 503
+        operator = lost.ready["admin"]
+        assert network(lost, (operator["user"], operator["password"]), "GET", "/api/v1/me")[0] == 200
+        assert network(lost, (operator["user"], "wrong"), "GET", "/api/v1/me")[0] == 401
+
+        first.command("cluster", "leave", "3", "--no-wait")
+        token = first.command("cluster", "token").stdout.strip()
+        assert "stop it first" in lost.join(token).stderr
+        lost.stop()
+        wait_for(lambda: len(cluster.status()["nodes"]) == 2, "the removal of the lost node", 90)
+        done = lost.join(token)
+        assert done.returncode == 0, done.stderr
+        lost.start()
+        wait_for(lambda: local(lost, "GET", "/health/ready")[0] == 200, "readiness")
+        assert found(lost, account) == [text("before")]
+    finally:
+        cluster.stop()
+
+
+def test_the_first_node_waits_only_for_its_cluster_or_a_domain(tmp_path):
+    for name, command in {"init": ["cluster", "init"], "domain": ["domain", "create", "a.test", "--plan", "large"]}.items():
+        (tmp_path / name).mkdir()
+        node = Node(tmp_path / name, demo=False, shards=1, number=1).start()
+        try:
+            assert local(node, "GET", "/health/ready")[0] == 503
+            node.command(*command)
+            wait_for(lambda: local(node, "GET", "/health/ready")[0] == 200, "readiness")
+        finally:
+            node.stop()
+    # The last node has a domain, so a join must leave its store alone.
+    member = Node(tmp_path / "init", demo=False, shards=1, number=1).start()
+    try:
+        assert "has domains" in node.join(member.command("cluster", "token").stdout.strip()).stderr
+    finally:
+        member.stop()

@@ -228,6 +228,12 @@ impl Node {
         Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, jobs, reloader }, ready))
     }
 
+    /// Describes what the node waits for, if it has the settings of a member but no cluster.
+    pub(crate) fn awaited_cluster(&self) -> Option<String> {
+        let peers = &self.services.peers;
+        if peers.awaits_cluster() { peers.waiting_for() } else { None }
+    }
+
     /// Runs until a signal arrives, the node is removed from the cluster, a listener fails, or its store
     /// fails while other nodes can take over. Then shuts down.
     pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {

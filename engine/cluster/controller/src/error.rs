@@ -19,9 +19,23 @@ pub enum Error {
         "this node is already a member of a cluster; it can join another only with an empty data directory"
     )]
     Joined,
-    /// A node can join only with an empty data directory.
-    #[error("{} is not empty; a node can join only with an empty data directory", .0.display())]
+    /// The data directory of a joining node has domains.
+    #[error("{} has domains; a node can join only with an empty data directory", .0.display())]
     NotEmpty(PathBuf),
+    /// A server is using the data directory of a joining node.
+    #[error(
+        "a server is running in {}; stop it first. A node can join with an empty data directory, or with \
+         one that has no domain", .0.display()
+    )]
+    Running(PathBuf),
+    /// The store of a joining node could not be examined or discarded.
+    #[error("cannot replace the store in {}: {reason}; join with an empty data directory", data.display())]
+    UnusedStore {
+        /// The data directory.
+        data: PathBuf,
+        /// What has failed.
+        reason: String,
+    },
     /// The text is not a join token, or is one of a newer version.
     #[error("invalid join token, or a token of a newer version")]
     Token,

@@ -8,11 +8,12 @@
 use crate::init::{authority_of, key_hash};
 use crate::{Error, JoinToken, Membership};
 use bytes::Bytes;
-use estafette_directory::{Actor, Change, DataKey, FORMAT_NEWEST, Origin, Reply};
+use estafette_directory::{Actor, Change, DataKey, Directory, FORMAT_NEWEST, Origin, Reply, StoreRows};
 use estafette_mesh::{BoxFuture, ClusterId, NodeKey, NodeName, PublicKey, request_join};
 use estafette_node::{CERTIFICATE_LIFE, JoinHandler, NodeIdentity, Peers, Sealing, Settings, may_start};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode, as_bytes};
+use estafette_storage::Store;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -107,10 +108,11 @@ pub struct Joined {
     pub already: bool,
 }
 
-/// Joins a cluster with an empty data directory. The node's server is started afterwards.
+/// Joins a cluster with an empty data directory, or with that of a stopped server without domains,
+/// whose store is discarded. The node's server is started afterwards.
 ///
 /// # Errors
-/// [`Error::NotEmpty`], [`Error::Joined`], [`Error::Advertised`], [`Error::Unreachable`];
+/// [`Error::NotEmpty`], [`Error::Running`], [`Error::UnusedStore`], [`Error::Joined`], [`Error::Advertised`], [`Error::Unreachable`];
 /// [`Error::NotAdmitted`] with the cluster's reason.
 #[crate::boxed]
 pub async fn join(
@@ -127,9 +129,10 @@ pub async fn join(
             return Ok(Joined { node: identity.node, already: true });
         }
         Some(_) => return Err(Error::Joined),
-        None if has_store => return Err(Error::NotEmpty(data.to_owned())),
         None => {}
     }
+    // The lock of the store keeps a server from starting until the cluster has answered.
+    let unused = if has_store { Some(open_unused_store(data)?) } else { None };
     let address = settings.advertised().map_err(Error::Advertised)?;
     let key = key(data, sealing)?;
     let public = key.public_key()?;
@@ -145,12 +148,50 @@ pub async fn join(
     let admitted = request_admission(token, request).await?;
     let node = NodeId(admitted.node);
     let peers = admitted.peers.into_iter().map(|(node, address)| (NodeId(node), address)).collect();
+    if let Some(store) = unused {
+        discard_store(data, store).map_err(|error| unusable(data, error))?;
+    }
     sealing.install(data, &admitted.data_key)?;
     let key = admitted.data_key.seal(key.pkcs8());
     let identity = NodeIdentity::new(cluster, node, key, admitted.certificate, admitted.authority, peers);
     identity.with_zone(&settings.zone).write(data)?;
     let _ = std::fs::remove_file(data.join(KEY_FILE));
     Ok(Joined { node, already: false })
+}
+
+fn unusable(data: &Path, reason: impl ToString) -> Error {
+    Error::UnusedStore { data: data.to_owned(), reason: reason.to_string() }
+}
+
+/// Opens the store that a server has created by starting on an empty disk, and refuses any other.
+fn open_unused_store(data: &Path) -> Result<Store, Error> {
+    let store = match Store::open(&data.join("store"), estafette_storage::Settings::default()) {
+        Err(estafette_storage::Error::Locked { .. }) => return Err(Error::Running(data.to_owned())),
+        opened => opened.map_err(|error| unusable(data, error))?,
+    };
+    let directory = Directory::load(&StoreRows(&store)).map_err(|error| unusable(data, error))?;
+    if directory.is_unused() { Ok(store) } else { Err(Error::NotEmpty(data.to_owned())) }
+}
+
+/// Deletes a store and the snapshots of its Raft groups.
+fn discard_store(data: &Path, store: Store) -> std::io::Result<()> {
+    drop(store);
+    for folder in [data.join("snapshots"), data.join("store")] {
+        if !folder.exists() {
+            continue;
+        }
+        for entry in std::fs::read_dir(&folder)? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() {
+                std::fs::remove_dir_all(entry.path())?;
+            } else {
+                std::fs::remove_file(entry.path())?;
+            }
+        }
+        // The folder may be a mount point or a link to another disk, and then stays.
+        let _ = std::fs::remove_dir(&folder);
+    }
+    std::fs::File::open(data)?.sync_all()
 }
 
 /// Tries the token's members in order until one admits the node. A rejection is reported in

@@ -83,6 +83,8 @@ pub struct Peers {
     without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
     /// The setting `cluster.read_only_without_quorum`.
     stale_reads_for: OnceLock<Duration>,
+    /// The result of [`Settings::names_mesh_address`].
+    names_mesh_address: AtomicBool,
     /// The highest cluster format that this node offers. It is the first until the settings are applied.
     format: AtomicU32,
     /// Round-robin counter for [`Peers::replicas_of`].
@@ -112,6 +114,7 @@ impl Peers {
             quorum_lost,
             without_quorum: RwLock::default(),
             stale_reads_for,
+            names_mesh_address: AtomicBool::new(false),
             format,
             next_replica,
             jobs: job::Registry::default(),
@@ -134,6 +137,7 @@ impl Peers {
     /// Applies the settings that concern addresses, formats and quorum loss. Call it once, before [`Peers::start`].
     pub fn configure(&self, settings: &Settings) {
         let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
+        self.names_mesh_address.store(settings.names_mesh_address(), Ordering::Relaxed);
         self.limit_format(settings.max_format);
         self.set_addresses(settings.advertised().ok(), settings.peer_addresses().unwrap_or_default());
     }

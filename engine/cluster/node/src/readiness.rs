@@ -8,6 +8,7 @@ use crate::job::{Done, Job, Jobs};
 use crate::{CallError, Channel, NodeId, PeerCall, Peers};
 use estafette_raft::{Error, GroupId};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -18,6 +19,10 @@ pub(crate) const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(5);
 /// A node counts as reached by its leader for this long after a heartbeat.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(2);
 const UNAVAILABLE: Error = Error::Unavailable { group: GroupId::CONTROL };
+/// What a node that [awaits its cluster](Peers::awaits_cluster) waits for.
+const AWAITED_CLUSTER: &str = "its cluster, because it has a mesh address but no data: check that the data \
+                               directory is mounted, or stop the node and run `estafette cluster join`; on \
+                               the first node of a new cluster, run `estafette cluster init`";
 
 /// Asks a node for [`Peers::has_current_directory`].
 const IS_CURRENT: PeerCall<(), bool> =
@@ -31,6 +36,17 @@ impl Peers {
             || self.control.group().is_alone()
             || self.confirmed_at.lock().is_some_and(|at| at.elapsed() < CONFIRMATION_LIFETIME);
         is_confirmed && self.raft.rollback().is_none()
+    }
+
+    /// Whether this node has the settings of a member, but neither a cluster nor a domain. It may be a
+    /// member that has lost its disk, so it is not ready and does nothing in the cluster's name. It may
+    /// also be the first node of a new cluster, whose wait ends with `cluster init` or the first domain.
+    ///
+    /// The caller must not hold the directory's lock.
+    pub fn awaits_cluster(&self) -> bool {
+        self.names_mesh_address.load(Ordering::Relaxed)
+            && !self.is_joined()
+            && self.directory.read().is_unused()
     }
 
     /// Whether new mail is deferred at once, because this node is partitioned or is being rebuilt.
@@ -98,6 +114,8 @@ impl Peers {
         let is_current = self.has_current_directory();
         if let Some(rebuild) = self.describe_rebuild() {
             Some(rebuild)
+        } else if self.awaits_cluster() {
+            Some(AWAITED_CLUSTER.to_owned())
         } else if self.time_without_quorum(GroupId::CONTROL).is_some()
             || (!is_current && self.lacks_control_quorum())
         {

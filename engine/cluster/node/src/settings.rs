@@ -96,6 +96,11 @@ impl Settings {
         (addresses.len() == self.peers.len()).then_some(addresses)
     }
 
+    /// Whether these are the settings of a cluster member: they say where other nodes find this one.
+    pub fn names_mesh_address(&self) -> bool {
+        self.listen != Settings::default().listen || !self.advertise.is_empty()
+    }
+
     /// Returns the timeouts for the clients of Raft groups.
     pub fn timeouts(&self) -> Timeouts {
         Timeouts {

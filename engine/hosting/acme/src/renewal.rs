@@ -62,7 +62,8 @@ pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
 
 async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
     let peers = &service.peers;
-    let leads = service.settings.enabled && peers.control().group().is_leader();
+    // A member that has lost its disk would use up the CA's limits on the cluster's names.
+    let leads = service.settings.enabled && peers.control().group().is_leader() && !peers.awaits_cluster();
     let current = Some((peers.directory().revision(), leads, peers.is_joined()));
     if current == state.seen && now_ms() < state.next_ms {
         return Ok(NotDue);

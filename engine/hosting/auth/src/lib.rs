@@ -466,6 +466,11 @@ impl Authenticator {
             attempt.conclude(&Outcome::Unavailable);
             return (Outcome::Unavailable, Proof::Password);
         }
+        if self.lacks_mailboxes_for(attempt) {
+            tracing::warn!("login deferred: this server hosts no domain");
+            attempt.conclude(&Outcome::Unavailable);
+            return (Outcome::Unavailable, Proof::Password);
+        }
         let pair = attempt.pair;
         let before = self.counts(pair);
         let (mut outcome, proof) = match self.is_blocked(pair, before) {
@@ -483,6 +488,19 @@ impl Authenticator {
         attempt.conclude(&outcome);
         self.delay_failure(&outcome, before).await;
         (outcome, proof)
+    }
+
+    /// Whether an attempt is for a mailbox, on a server without any domain. Such a server may have lost
+    /// its data, and a client that is told of a wrong password forgets the right one.
+    ///
+    /// Operators must still sign in over HTTP. Their names have no `@` and end with no digit. The form
+    /// of the name decides, so that the answer does not reveal which operators exist.
+    fn lacks_mailboxes_for(&self, attempt: &Attempt) -> bool {
+        let name = attempt.name.trim();
+        let is_mail_protocol = app_passwords::protocol(attempt.listener)
+            .is_some_and(|protocol| protocol != estafette_directory::AppProtocol::Http);
+        let is_mailbox_name = name.contains('@') || name.ends_with(|last: char| last.is_ascii_digit());
+        (is_mail_protocol || is_mailbox_name) && !self.peers.directory().read().has_domains()
     }
 
     fn note_familiar(&self, pair: Option<Pair>) {

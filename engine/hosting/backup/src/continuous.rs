@@ -61,6 +61,10 @@ fn set_current(backups: &Backups, time_ms: u64) {
 
 async fn run(backups: Arc<Backups>) -> JobResult {
     let peers = backups.live.mail.peers();
+    // A member that has lost its disk must not make an empty server the cluster's newest backup.
+    if peers.awaits_cluster() {
+        return Ok(NotDue);
+    }
     if backups.node_for(&wire::BackupLocation::default()).await != peers.id() {
         // This node may have stood in for the home node, and would keep the cache in memory.
         tokio::task::spawn_blocking(move || backups.turn.lock().close()).await?;

@@ -82,7 +82,8 @@ pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
 
 async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
     let (peers, next) = (backups.live.mail.peers(), next_ms(&backups.environment.settings, now_ms()));
-    if !state.listing.begin(next, LISTING_INTERVAL) {
+    // A member that has lost its disk must not make an empty server the cluster's newest backup.
+    if peers.awaits_cluster() || !state.listing.begin(next, LISTING_INTERVAL) {
         return Ok(NotDue);
     }
     // If the repository cannot be listed, the backup fails too, and shows the reason.

@@ -89,6 +89,9 @@ async fn serve(config: Config, source: Source, options: StartOptions) -> Result<
     if let Some(path) = &options.ready_file {
         ready.write(path).map_err(failed(path))?;
     }
+    if let Some(awaited) = node.awaited_cluster() {
+        tracing::warn!("this node serves no mail, and waits for {awaited}");
+    }
     tracing::info!("server ready");
     crate::systemd::notify("READY=1\nSTATUS=Serving");
     node.run(signals, source).await

@@ -73,6 +73,12 @@ pub(crate) fn no_quorum() -> Reply {
     Reply::new(451, (4, 4, 1), "Service unavailable: no cluster quorum, try another server")
 }
 
+/// The server hosts no domain (4.3.5, system incorrectly configured). It may have lost its data, so a
+/// permanent refusal could bounce mail that another node would take.
+pub(crate) fn no_domains() -> Reply {
+    Reply::new(451, (4, 3, 5), "Server configuration problem: no domain is hosted, try again later")
+}
+
 /// Credentials cannot be verified at the moment (RFC 4954 §6).
 pub(crate) fn login_unavailable() -> Reply {
     Reply::new(454, (4, 7, 0), "Temporary authentication failure")

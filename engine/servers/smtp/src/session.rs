@@ -140,6 +140,9 @@ impl Service<Session> for SmtpService {
                 }
                 accepted(checked)
             }
+            Request::Rcpt { .. } if !self.inbound.mail.directory().read().has_domains() => {
+                Response::Refused(replies::no_domains())
+            }
             Request::Rcpt { recipient, envelope, peer } => {
                 let refusal = OnceLock::new();
                 let checked = self.rcpt(&recipient, &envelope, &peer, &refusal).await;

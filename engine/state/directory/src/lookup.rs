@@ -102,6 +102,16 @@ impl Directory {
         self.names.contains_key(name)
     }
 
+    /// Whether any domain is hosted, in whatever state.
+    pub fn has_domains(&self) -> bool {
+        !self.domains.is_empty()
+    }
+
+    /// Whether the server holds nobody's mail: it has no domain, not even one that can be restored.
+    pub fn is_unused(&self) -> bool {
+        !self.has_domains() && self.deleted_domains().next().is_none()
+    }
+
     /// The names of all hosted domains and domain aliases, in no order.
     pub fn local_domains(&self) -> impl Iterator<Item = &Domain> {
         self.names.keys()
