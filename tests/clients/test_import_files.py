@@ -14,9 +14,9 @@ from clustered import text
 from conftest import needs
 from dovecot_peer import PROGRAMS
 from nodes import Server
-from old_server import OldServer, append, expunge, ok, state
+from old_server import MASTER, OldServer, append, expunge, ok, state
 from other_servers import Courier
-from test_import_dovecot import cli, create_domains, unique_ids
+from test_import_dovecot import cli, config, create_domains, unique_ids
 
 PASSWORD = "Correct-horse-9"
 SEPARATOR = b"From zoe@example.net Sat Jan  3 01:05:34 1996\n"
@@ -36,8 +36,8 @@ class WithControl(OldServer):
 
 @pytest.fixture(scope="module")
 def new(tmp_path_factory):
-    config = f'[smtp]\nmax_message_size = "1MiB"\n{clustered.CONFIG}max_failure_delay = "10ms"\n'
-    node = Server(tmp_path_factory.mktemp("new"), accounts=1, shards=2, config=config).start()
+    settings = f'[smtp]\nmax_message_size = "1MiB"\n{clustered.CONFIG}max_failure_delay = "10ms"\n'
+    node = Server(tmp_path_factory.mktemp("new"), accounts=1, shards=2, config=settings).start()
     try:
         create_domains(node, "example.org", "example.net")
         yield node
@@ -109,13 +109,56 @@ def test_accounts_replace_untouched_default_aliases_but_not_the_administrator(ne
     assert api.local(new, "GET", "/api/v1/aliases/hostmaster@example.net") == before
 
 
-def test_a_name_without_a_domain_stays_a_login_name(new, passwd):
+def test_a_name_without_a_domain_stays_a_login_name_on_request(new, passwd):
     for _ in range(2):
-        passwd([line("web12p3")], "--domain", "example.org")
-    (problem,) = passwd([line("web12p3")], "--domain", "example.net", status=1)
+        passwd([line("web12p3")], "--domain", "example.org", "--bare-logins")
+    (problem,) = passwd([line("web12p3")], "--domain", "example.net", "--bare-logins", status=1)
     assert "must log in as web12p3@example.net" in problem and logs_in(new, "web12p3@example.net")
     clustered.deliver(new, user("web12p3@example.org"), text("first"))
     assert len(clustered.found(new, user("web12p3"))) == 1
+
+
+class WithDomains(OldServer):
+    """Has one Maildir for each login name, so that `shop` and `shop@a.test` are two users."""
+
+    def settings(self):
+        return super().settings().replace("%n/Maildir", "%u/Maildir").replace("%{user | username}", "%{user}")
+
+
+@needs(*PROGRAMS)
+def test_a_master_user_opens_no_mailbox_under_a_derived_name(new_server, held, tmp_path):
+    # The last is the username that the first mailbox of b.test gets here.
+    logins = ("shop", "shop@a.test", "other2")
+    old = WithDomains("".join(f"{line(login)}\n" for login in logins)).start()
+    held.callback(old.stop)
+    for login in logins:
+        with mail.imap(old, user(login)) as client:
+            append(client, "INBOX", text(f"for {login}"))
+    new = new_server(accounts=1, shards=1, config=config(old.folder / "cert.pem"))
+    create_domains(new)
+
+    def problems(domain, *names, status=0):
+        (tmp_path / "users").write_text("".join(f"{line(name)}\n" for name in names))
+        return [row["problem"] for row in cli(new, "import", "passwd", tmp_path / "users", "--domain", domain, status=status)]
+
+    for domain, prefix in (("a.test", "first"), ("b.test", "other")):
+        cli(new, "domain", "create", domain, "--plan", "any", "--state", "preparing", "--prefix", prefix)
+    assert problems("a.test", "shop") == [None]
+    master = ["--master", MASTER[0], "--password-stdin"]
+    cli(new, "migration", "server", "a.test", "--host", "127.0.0.1", "--imap-port", old.ports["imaps"], "--no-pop3",
+        "--no-submission", *master, input=MASTER[1])
+    cli(new, "domain", "change", "a.test", "--state", "migrating")
+    cli(new, "migration", "start", "a.test", "shop@a.test", "--wait")
+    assert clustered.found(new, user("shop@a.test")) == [text("for shop@a.test")]
+
+    assert problems("b.test", "shop") == [None]
+    bare, full = problems("b.test", "twin", "twin@b.test", status=1)
+    assert "another line" in bare and full is None
+    assert cli(new, "account", "show", "shop@b.test")["username"] == "other2"
+    for command in (["imap", *old.host(), "--wait"], ["dav", "--url", "https://old.test/{login}"]):
+        done = new.command("import", *command, "--account", "other2", *master, input=MASTER[1], check=False)
+        assert done.returncode != 0 and "by its address" in done.stdout + done.stderr, done
+    assert clustered.found(new, user("shop@b.test")) == []
 
 
 def test_the_pbkdf2_hashes_of_openldap(new, passwd):

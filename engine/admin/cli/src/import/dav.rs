@@ -99,6 +99,11 @@ fn require_whole(done: &wire::DavImport) -> Result<(), CliError> {
 
 impl ServerArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
+        // This server has chosen the username, so the old one may know a stranger by it.
+        if self.master.is_some() && self.login.is_none() && !self.account.contains('@') {
+            let message = "with --master, name the account by its address, or give --login";
+            return Err(CliError::argument("--account", message));
+        }
         let path = format!("/accounts/{}/dav-import/server", escape(&self.account));
         let request = wire::NewDavImport {
             url: self.url,

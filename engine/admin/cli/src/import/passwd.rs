@@ -1,6 +1,9 @@
 //! `estafette import passwd`: the accounts and password hashes of a passwd-file of Dovecot.
 //!
 //! The rules of [`super::tables`] apply. No line opens an account further than Dovecot did.
+//!
+//! An account's first login name is its name on the old server, under which a master user copies its
+//! mail. A name without a domain may be a stranger's there, so it becomes a login name only on request.
 
 use super::tables::{Session, TableArguments, problem, read_text};
 use crate::client::escape;
@@ -8,6 +11,7 @@ use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 use estafette_mailfile::dovecot::PasswdEntry;
+use estafette_types::Address;
 use hyper::Method;
 use serde::de::IgnoredAny;
 use std::collections::HashSet;
@@ -16,6 +20,7 @@ use wire::PasswordImportOutcome::{Kept, Set, Unchanged};
 const ADMINISTRATOR: &str = "the address belongs to the administrator that was created with the domain, and \
                              nothing is changed; remove the line, or import it with --replace to give this \
                              user the administrator's rights";
+const AMBIGUOUS: &str = "another line has the address that this user would get; write another address here";
 
 #[derive(Args, Debug)]
 pub struct PasswdArguments {
@@ -27,6 +32,9 @@ pub struct PasswdArguments {
     /// Also replace passwords that were set or used here
     #[arg(long)]
     replace: bool,
+    /// Keep the names without a domain as login names, because users log in to the old server with them
+    #[arg(long, requires = "domain")]
+    bare_logins: bool,
 }
 
 /// Creates an account, and returns the action. The account replaces an untouched default alias, in steps
@@ -82,8 +90,16 @@ impl PasswdArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let text = read_text(&self.table.file)?;
         let (mut session, mut seen) = (Session::open(context, self.table.dry_run)?, HashSet::new());
-        for entry in text.lines().filter_map(PasswdEntry::parse) {
+        let entries = || text.lines().filter_map(PasswdEntry::parse);
+        let users: HashSet<String> = entries().map(|entry| entry.user.to_lowercase()).collect();
+        // Two users of the old server must not share an account: one would get the other's mail.
+        let is_ambiguous = |user: &str| {
+            let is_listed = |address: Address| users.contains(&address.to_string().to_lowercase());
+            !user.contains('@') && self.table.address(user).is_ok_and(is_listed)
+        };
+        for entry in entries() {
             let result = match seen.insert(entry.user.to_lowercase()) {
+                true if is_ambiguous(entry.user) => Err(problem(AMBIGUOUS)),
                 true => self.import(&mut session, &entry),
                 false => Ok("nothing: an earlier line has this user".to_owned()),
             };
@@ -120,7 +136,7 @@ impl PasswdArguments {
             session.change(Method::PATCH, &path, &update)?;
             actions.push("disable it");
         }
-        if !entry.user.contains('@') {
+        if self.bare_logins && !entry.user.contains('@') {
             let path = format!("{path}/login-names/{}", escape(entry.user));
             match session.change(Method::PUT, &path, &wire::Empty {}) {
                 Err(CliError::Refused { message, .. }) => {

@@ -122,6 +122,12 @@ async fn start_one(
     [name, login, password]: &[String; 3],
 ) -> Result<Option<u64>, ApiError> {
     let account = caller.account(&api.directory(), name)?.id;
+    // This server has chosen the username, so the old one may know a stranger by it. No password would
+    // reveal that to a master user.
+    if source.master.is_some() && login.is_empty() && !name.contains('@') {
+        let message = "with a master user, name the account by its address, or give its old login name";
+        return Err(ApiError::field("login", message));
+    }
     let source = ImapSource { login: if login.is_empty() { name } else { login }.clone(), ..source.clone() };
     // One account's password must never be tried on another account.
     let shared = input.password.as_ref().filter(|_| source.master.is_some());
