@@ -5,9 +5,12 @@ import re
 
 import pytest
 
+import test_relay
 from api import metrics
+from mail import wait_for
 from nodes import Node
-from test_filter_defaults import BALANCER, places, results, send, unique_text
+from test_filter_defaults import BALANCER, places, results, send, trace, unique_text
+from test_filter_policies import SPAM, policy
 from zones import Zones
 
 GUIDE = (pathlib.Path(__file__).parents[2] / "docs/guides/filter.md").read_text()
@@ -71,6 +74,34 @@ def test_a_refusal_counts_nothing_and_is_reported(node):
     assert ZEN in status and "multi.uribl.com" in status and DBL not in status
     assert metrics(node)[f'estafette_filter_blocklist_refusals_total{{list="{ZEN}"}}'] == 1
     assert "a DNS blocklist refuses queries" in node.whole_log()
+
+
+def test_a_correspondent_gets_a_bounded_credit_and_only_if_authenticated(new_server, names):
+    friend, plain = "friend@sender.test", "friend@plain.test"
+    relay = test_relay.Relay()
+    node = new_server(config=settings(names) + test_relay.settings(relay.port))
+    writer = test_relay.send(node, [plain, friend])
+
+    def outcome(sender, text="", client=1, author=None):
+        """Returns the place of a message, and the points by which its score is below the sum of its stages."""
+        subject = send(node, [writer], sender, f"{unique_text()} {text}", f"192.0.2.{client}", author=author)
+        found = trace(node, subject)
+        total = sum(result.get("score") or 0 for result in found["results"])
+        return places(node, subject)[0], round(total - found["recipients"][0]["verdict"]["score"], 1)
+
+    wait_for(lambda: outcome(friend) == ("inbox", 3), "the auto-allowlist")
+    relay.close()
+    listed = "http://bad.test/ http://bits.test/"
+    assert outcome("stranger@sender.test", listed, author=plain) == ("junk", 0)
+    assert outcome("stranger@sender.test", author=plain)[1] == outcome(plain)[1] == 0
+    # The mailbox of an authenticated correspondent may be hijacked.
+    assert outcome(friend, listed) == ("junk", 0)
+    assert outcome(friend, SPAM) == ("junk", 3)
+    # The lists give this client 8.5 points.
+    assert [outcome(sender, client=3) for sender in (friend, "stranger@sender.test")] == [("inbox", 3), ("junk", 0)]
+    assert "the recipient has written to the sender before" in node.command("trace", friend).stdout
+    policy(node, writer, stages={"auto_allowlist": False})
+    assert outcome(friend, client=3) == ("junk", 0)
 
 
 def test_the_weights_in_the_guide(new_server, names):

@@ -141,7 +141,7 @@ def test_a_hostile_message_is_scored_by_the_scanned_part(node, kind):
         assert memory_kib(one, "VmHWM") - peak < GROWTH_MAX_KIB
 
 
-def test_the_auto_allowlist_overrides_greylisting_and_the_score(new_server):
+def test_the_auto_allowlist_overrides_greylisting_but_not_the_score(new_server):
     """No other sender can pass greylisting within the duration of the test."""
     friend, nobody = "friend@elsewhere.test", "nobody@elsewhere.test"
     relay = test_relay.Relay({nobody: ["550 5.1.1 no such user"]})
@@ -151,12 +151,11 @@ def test_the_auto_allowlist_overrides_greylisting_and_the_score(new_server):
     test_relay.send(node, [nobody, friend])
     assert until(lambda: not any(is_greylisted(one, writer, friend) for one in node.nodes), 30)
     relay.close()
-    assert not scanned(node, writer, SPAM, sender=friend)[0]
-    assert "the recipient has written to the sender before" in run("--data", node.data, "trace", friend)
+    assert scanned(node, writer, SPAM, sender=friend)[0]
     # It holds for who wrote, and for those whose server took the mail.
     assert is_greylisted(node, other, friend) and is_greylisted(node, writer, nobody)
-    policy(node, writer, stages={"auto_allowlist": False, "greylist": False})
-    assert scanned(node, writer, SPAM, sender=friend)[0]
+    policy(node, writer, stages={"auto_allowlist": False})
+    assert is_greylisted(node, writer, friend)
 
 
 def test_a_pool_of_clients_is_greylisted_as_one(new_server):

@@ -6,7 +6,7 @@
 
 use crate::bayes::LEVELS;
 use crate::explain::score_reason;
-use crate::stages::{BULK, BULK_STRICT};
+use crate::stages::{BULK, BULK_STRICT, PHISHING};
 pub use estafette_model::Class;
 use estafette_model::{Phrase, phrase};
 use estafette_record::{Decode, Encode};
@@ -66,7 +66,7 @@ pub enum ListMatch {
     Allowed(String),
     /// This denylist entry matches.
     Denied(String),
-    /// The recipient has written to the sender.
+    /// The recipient has written to the sender, who is authenticated. This only lowers the score.
     AutoAllowlisted,
 }
 
@@ -75,7 +75,7 @@ impl ListMatch {
         match self {
             ListMatch::Allowed(_) => "allowlist",
             ListMatch::Denied(_) => DENYLIST,
-            ListMatch::AutoAllowlisted => "auto_allowlist",
+            ListMatch::AutoAllowlisted => AUTO_ALLOWLIST,
         }
     }
 
@@ -133,6 +133,13 @@ pub(crate) const BAYES: &str = "bayes";
 /// The name of the denylist stage, which cannot be disabled.
 pub const DENYLIST: &str = "denylist";
 
+/// The name of the stage that favours the addresses to which a recipient has written.
+const AUTO_ALLOWLIST: &str = "auto_allowlist";
+/// What that stage takes off the score.
+const CORRESPONDENT_CREDIT: f64 = 3.0;
+/// The highest phishing score at which it does so. Wording alone cannot exceed this.
+const CORRESPONDENT_PHISHING_MAX: f64 = 3.5;
+
 /// Displays a number with at most two decimals and no trailing zeros.
 pub(crate) struct Rounded(pub(crate) f64);
 
@@ -159,13 +166,30 @@ enum Basis<'a> {
     Score,
 }
 
+/// Returns the points that a message loses because the recipient has written to its sender. `results`
+/// are those of the enabled stages. A listed link or a high phishing score cancels the credit, because
+/// such mail typically comes from a correspondent's hijacked mailbox.
+fn correspondent_credit<'a>(
+    mut results: impl Iterator<Item = &'a StageResult>,
+    policy: &EffectivePolicy,
+) -> f64 {
+    let is_alarming = |result: &StageResult| match result.stage.as_str() {
+        "uribl" => score_of(result, policy) > 0.0,
+        PHISHING => score_of(result, policy) > CORRESPONDENT_PHISHING_MAX,
+        _ => false,
+    };
+    let is_correspondent = policy.listed == Some(ListMatch::AutoAllowlisted) && policy.counts(AUTO_ALLOWLIST);
+    if is_correspondent && !results.any(is_alarming) { CORRESPONDENT_CREDIT } else { 0.0 }
+}
+
 /// Returns the class, the total score and the basis for the results of the enabled stages.
 fn weigh<'a: 'b, 'b>(
     mut results: impl Iterator<Item = &'a StageResult> + Clone,
     policy: &'b EffectivePolicy,
 ) -> (Class, f64, Basis<'b>) {
-    let score: f64 = results.clone().map(|result| score_of(result, policy)).sum();
-    let score = (score * 100.0).round() / 100.0;
+    let rounded = |score: f64| (score * 100.0).round() / 100.0;
+    let sum = rounded(results.clone().map(|result| score_of(result, policy)).sum());
+    let score = rounded(sum - correspondent_credit(results.clone(), policy));
     let virus = results.clone().find(|result| result.effect == Effect::Virus);
     let deciding = results.find(|result| matches!(result.effect, Effect::Allow | Effect::Deny));
     let spam_if = |is_spam| if is_spam { Class::Spam } else { Class::Ham };
@@ -173,8 +197,13 @@ fn weigh<'a: 'b, 'b>(
         policy.listed.as_ref().filter(|listed| listed.stage() == DENYLIST || policy.counts(listed.stage()));
     let (class, basis) = match (virus, listed, deciding) {
         (Some(virus), ..) => (Class::Virus, Basis::StageResult(virus)),
-        (_, Some(listed), _) => (spam_if(listed.stage() == DENYLIST), Basis::ListMatch(listed)),
+        (_, Some(listed @ ListMatch::Allowed(_)), _) => (Class::Ham, Basis::ListMatch(listed)),
+        (_, Some(listed @ ListMatch::Denied(_)), _) => (Class::Spam, Basis::ListMatch(listed)),
         (.., Some(result)) => (spam_if(result.effect == Effect::Deny), Basis::StageResult(result)),
+        // The credit is the reason where it has made the difference.
+        (_, Some(listed), _) if score < policy.threshold && sum >= policy.threshold => {
+            (Class::Ham, Basis::ListMatch(listed))
+        }
         _ => (spam_if(score >= policy.threshold), Basis::Score),
     };
     (class, score, basis)
@@ -188,8 +217,8 @@ pub fn class_of<'a>(
     weigh(results.into_iter().filter(|result| policy.counts(&result.stage)), policy).0
 }
 
-/// Computes a recipient's verdict. A virus takes precedence, then a list match, then a stage that
-/// decides alone, and finally the total score.
+/// Computes a recipient's verdict. A virus takes precedence, then the allowlist or the denylist, then
+/// a stage that decides alone, and finally the total score.
 pub fn decide<'a>(
     results: impl IntoIterator<Item = &'a StageResult, IntoIter: Clone>,
     policy: &EffectivePolicy,
@@ -234,7 +263,13 @@ pub fn status_header(results: &[StageResult], policy: &EffectivePolicy, verdict:
         Rounded(verdict.threshold)
     );
     let mut is_first = true;
-    for result in results.iter().filter(|result| policy.counts(&result.stage)) {
+    let results = results.iter().filter(|result| policy.counts(&result.stage));
+    let credit = correspondent_credit(results.clone(), policy);
+    if credit > 0.0 {
+        let _ = write!(field, "{AUTO_ALLOWLIST}: {}", Rounded(-credit));
+        is_first = false;
+    }
+    for result in results {
         let score = score_of(result, policy);
         let what: &dyn Display = match result.effect {
             Effect::Score(_) | Effect::Provisional(_) if score != 0.0 => &Rounded(score),
@@ -307,6 +342,23 @@ mod tests {
             status_header(&score, &policy, &decide(&score, &policy)),
             "Yes, hits=7.5 required=7 tests=a: 4,\r\n\tb: 3.5"
         );
+    }
+
+    #[test]
+    fn a_correspondent_gets_a_bounded_credit_unless_the_message_is_alarming() {
+        let policy =
+            EffectivePolicy { listed: Some(ListMatch::AutoAllowlisted), ..EffectivePolicy::default() };
+        for (stage, effect, class, score) in [
+            ("rules", Effect::Score(4.0), Class::Ham, 6.0),
+            ("rules", Effect::Score(5.0), Class::Spam, 7.0),
+            ("uribl", Effect::Score(2.0), Class::Spam, 7.0),
+            (PHISHING, Effect::Score(3.5), Class::Ham, 5.5),
+            (PHISHING, Effect::Score(4.0), Class::Spam, 9.0),
+            ("reported_hash", Effect::Deny, Class::Spam, 2.0),
+        ] {
+            let verdict = decide(&[result("a", Effect::Score(5.0)), result(stage, effect)], &policy);
+            assert_eq!((verdict.class, verdict.score), (class, score), "{stage}");
+        }
     }
 
     #[test]

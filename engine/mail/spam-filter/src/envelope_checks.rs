@@ -84,6 +84,8 @@ impl Rejection {
 /// The result of looking up a sender in a recipient's lists.
 enum SenderStatus {
     Allowlisted,
+    /// The recipient has written to the address, which is not authenticated yet. It only avoids greylisting.
+    Correspondent,
     /// Holds the matching denylist entry of the domain or the cluster.
     Denylisted(String),
     None,
@@ -188,7 +190,8 @@ impl SpamFilter {
         if !is_off(spamtrap::STAGE) && self.has_spamtrap_hit(caller.client) {
             return Err(spamtrap::defer(caller.client));
         }
-        if self.settings().greylist && !is_off("greylist") {
+        let is_correspondent = statuses.iter().any(|status| matches!(status, SenderStatus::Correspondent));
+        if self.settings().greylist && !is_off("greylist") && !is_correspondent {
             self.greylist(caller, transaction, sender, recipient).await?;
         }
         Ok(())
@@ -218,7 +221,7 @@ impl SpamFilter {
         let Some(account) = owner.account() else { return SenderStatus::None };
         let has_written = self.state.read().has_written(&ContactHash::new(account.0, sender));
         if has_written && policy.counts("auto_allowlist") {
-            SenderStatus::Allowlisted
+            SenderStatus::Correspondent
         } else {
             SenderStatus::None
         }

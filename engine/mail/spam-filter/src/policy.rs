@@ -433,9 +433,14 @@ impl SpamFilter {
         drop(directory);
         let account = owner.account()?;
         let state = &self.state;
-        let has_written = |address: &String| state.read().has_written(&ContactHash::new(account.0, address));
+        let has_written = |address: &str| {
+            !address.is_empty() && state.read().has_written(&ContactHash::new(account.0, address))
+        };
+        // Nobody has chosen these addresses, so the mere absence of a failed check is not enough.
+        let is_author_proven = scan.is_author_authenticated || scan.trusted_sealer.is_some();
+        let is_sender_proven = scan.is_sender_authenticated && !scan.is_sender_forged && !scan.is_forged;
         let knows =
-            || !scan.is_forged && credible.iter().any(|address| !address.is_empty() && has_written(address));
+            || (is_author_proven && has_written(&scan.author)) || (is_sender_proven && has_written(sender));
         run.timed("auto_allowlist", knows).then_some(ListMatch::AutoAllowlisted)
     }
 

@@ -116,7 +116,7 @@ pub const POLICY_STAGES: [(&str, &str); 5] = [
     ("greylist", "defers the first delivery attempt of an unknown sender"),
     ("allowlist", "accepts mail from allowlisted senders regardless of its score"),
     (DENYLIST, "rejects mail from denylisted senders, or classifies it as spam"),
-    ("auto_allowlist", "accepts mail from addresses that the recipient has written to"),
+    ("auto_allowlist", "lowers the score of authenticated senders that the recipient has written to"),
     (CHALLENGE, "invites authenticated senders to release their quarantined message"),
 ];
 
