@@ -1,4 +1,5 @@
-// Runs tests/clients/identity_provider.js, an oidc-provider on loopback, for the tests of one file.
+// Runs tests/clients/helpers/identity_provider.js, an oidc-provider on loopback, for the tests of
+// one file.
 
 // Debian packages: openssl
 
@@ -10,7 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll } from 'vitest';
 
-const SCRIPT = fileURLToPath(new URL('../clients/identity_provider.js', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../clients/helpers/identity_provider.js', import.meta.url));
 
 export async function startIdentityProvider() {
   const folder = mkdtempSync(join(tmpdir(), 'oidc-'));

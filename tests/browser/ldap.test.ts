@@ -17,7 +17,7 @@ let slapd: { settings: Record<string, string>; bind_password: string; password: 
 let stop = () => {};
 
 beforeAll(async () => {
-  const program = fileURLToPath(new URL('../clients/ldap_servers.py', import.meta.url));
+  const program = fileURLToPath(new URL('../clients/helpers/ldap_servers.py', import.meta.url));
   const child = spawn('python3', ['-B', program, join(site.node.folder, 'slapd'), DOMAIN], {
     stdio: ['pipe', 'pipe', 'inherit'],
     env: { ...process.env, PATH: `${process.env.PATH}:/usr/sbin` },

@@ -25,7 +25,7 @@ const filesIn = (folder: string) =>
     .filter((path) => statSync(path).isFile())
     .sort();
 
-/** tests/clients/corpus.py fetches the corpus. */
+/** tests/clients/helpers/corpus.py fetches the corpus. */
 function spamAssassin() {
   const cache = ESTAFETTE_CACHE ?? join(homedir(), '.cache/estafette');
   const folder = join(cache, 'corpus/spam-assassin-0.2.3/package/data');

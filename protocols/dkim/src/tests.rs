@@ -1,4 +1,4 @@
-//! Other verifiers check the signatures in `tests/clients/test_dkim.py`.
+//! Other verifiers check the signatures in `tests/clients/sending/test_dkim.py`.
 
 use super::*;
 use base64::prelude::{BASE64_STANDARD, Engine as _};

@@ -1,5 +1,5 @@
-//! Tests of the variants that particular programs write. `tests/clients/test_import.py` uses the
-//! programs themselves.
+//! Tests of the variants that particular programs write. `tests/clients/migration/test_import.py`
+//! uses the programs themselves.
 
 use super::{LIMIT, bodies, read_all, write};
 use crate::compression::unpack;

@@ -1,4 +1,5 @@
-//! Judges states that are hard to bring about in a running server. `tests/clients/test_health.py` has the rest.
+//! Judges states that are hard to bring about in a running server.
+//! `tests/clients/operation/test_health.py` has the rest.
 
 use super::nodes::Report;
 use super::server::{Certificates, Cluster};

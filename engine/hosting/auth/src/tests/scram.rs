@@ -1,4 +1,5 @@
-//! Tests of SCRAM that need no client. `tests/clients/test_scram.py` covers complete exchanges.
+//! Tests of SCRAM that need no client. `tests/clients/logins/test_scram.py` covers complete
+//! exchanges.
 
 use super::sessions::peer;
 use super::*;

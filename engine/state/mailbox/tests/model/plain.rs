@@ -136,7 +136,7 @@ impl Account {
             Action::Replace { .. } | Action::SetAnnotations { .. } | Action::Edit { .. } => {
                 Err(Refusal::NotFound)
             }
-            // Tested in `tests/clients/test_import_dovecot.py` of the repository.
+            // Tested in `tests/clients/migration/test_import_dovecot.py` of the repository.
             Action::Mirror(_) => Err(Refusal::StateMismatch),
             // Tested in `tests/documents.rs`.
             Action::Documents { .. } => Err(Refusal::StateMismatch),

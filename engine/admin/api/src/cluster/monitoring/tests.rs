@@ -1,6 +1,7 @@
 //! Checks the catalogue against the source code, the naming conventions and the reference page.
 //!
-//! `tests/clients/test_monitoring.py` checks the types and labels against a running cluster.
+//! `tests/clients/operation/test_monitoring.py` checks the types and labels against a running
+//! cluster.
 
 use super::catalogue::{self, Kind, Label, SECTIONS};
 use std::collections::BTreeSet;

@@ -1,6 +1,6 @@
 """Measures on three nodes how long delivered copies stay in inboxes after bulk mail is detected.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_recall.py [--campaigns 20] [--triplets 50] [--seed 1]
+    ESTAFETTE_PROGRAM=… python tests/clients/helpers/filter_recall.py [--campaigns 20] [--triplets 50] [--seed 1]
 
 The measurement starts at the reply to the copy that exceeds the threshold. It ends when every node
 shows the earlier copies in Junk. A second measurement covers greylisting: the time from an attempt
@@ -8,10 +8,16 @@ on one node until the other two have its triplet.
 """
 
 import argparse
+import pathlib
 import random
 import statistics
+import sys
 import tempfile
 import time
+
+# The tests of the filter import `conftest` and the tests of other subjects.
+CLIENTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(folder) for folder in (CLIENTS, *CLIENTS.glob("*/"))]
 
 from api import metrics
 from nodes import Cluster

@@ -18,7 +18,7 @@ import textwrap
 
 from nodes import PROGRAM
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 UPDATE = "ESTAFETTE_UPDATE_DOCS=1 deploy/test client test_reference.py"
 METHODS = ("get", "post", "put", "patch", "delete")
 

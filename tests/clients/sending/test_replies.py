@@ -10,7 +10,7 @@ import pytest
 from mail import submission, wait_for
 from test_message_log import settled, submit
 
-GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/queue.md"
+GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/queue.md"
 CLASSES = {
     "550 5.7.30 The message did not pass DKIM": "authentication",
     "550 5.7.5 Cannot evaluate the DMARC record": "authentication",

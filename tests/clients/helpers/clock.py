@@ -4,7 +4,7 @@ import pathlib
 import struct
 import subprocess
 
-CLOCK = pathlib.Path(__file__).parents[2] / "chaos/shim/clock.c"
+CLOCK = pathlib.Path(__file__).parents[3] / "chaos/shim/clock.c"
 
 
 class Clock:

@@ -16,7 +16,7 @@ from internet import INSIDE, OUTSIDE
 from mail import bodies, wait_for
 from pebble import Pebble
 
-GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/going-live.md"
+GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/going-live.md"
 PORTS = {"smtp": 25, "https": 443, "submissions": 465, "submission": 587, "imaps": 993}
 
 

@@ -139,7 +139,7 @@ def declared(item):
     for definitions in item._fixtureinfo.name2fixturedefs.values():
         names.update(*(getattr(definition.func, "needs", ()) for definition in definitions))
     if unknown := names - SOURCES.keys():
-        raise pytest.UsageError(f"{item.nodeid} needs {sorted(unknown)}; add a source to tests/clients/programs.py")
+        raise pytest.UsageError(f"{item.nodeid} needs {sorted(unknown)}; add a source to tests/clients/helpers/programs.py")
     return frozenset(names)
 
 

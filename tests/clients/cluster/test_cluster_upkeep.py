@@ -188,7 +188,7 @@ def test_rebalance_empties_a_shard(new_cluster):
 @needs("unshare", "ip")
 def test_deploy_cluster_starts_and_restarts_three_nodes(tmp_path):
     """Runs in its own network namespace, because the ports are fixed."""
-    script, said = pathlib.Path(__file__).parents[2] / "deploy/cluster", tmp_path / "said"
+    script, said = pathlib.Path(__file__).parents[3] / "deploy/cluster", tmp_path / "said"
     environment = os.environ | {"ESTAFETTE_PROGRAM": PROGRAM, "ESTAFETTE_CLUSTER": str(tmp_path)}
 
     def voters():

@@ -281,7 +281,7 @@ def test_another_customer_cannot_shift_the_blame(server, relay, key, shop):  # n
 
 
 def test_the_commands_of_the_guide(server):
-    guide = (pathlib.Path(__file__).parents[2] / "docs/guides/feedback.md").read_text()
+    guide = (pathlib.Path(__file__).parents[3] / "docs/guides/feedback.md").read_text()
     commands = re.findall(r"(?m)^    estafette (.*)", guide)
     assert commands and all(server.command(*command.split()).returncode == 0 for command in commands)
     assert "1 to 30" in refused(server, "sender", "rates", "--days", "31")

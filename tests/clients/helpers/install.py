@@ -17,8 +17,8 @@ import pytest
 
 import programs
 
-HERE = pathlib.Path(__file__).parent
-ROOT = HERE.parents[1]
+CLIENTS = pathlib.Path(__file__).parents[1]
+ROOT = CLIENTS.parents[1]
 DEBIAN = "[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian"
 
 
@@ -60,7 +60,7 @@ def unpack_from_release(source, folder):
 
 def install_in_cache(source, folder):
     """Fills `folder` anew, unless it has a complete installation of the same packages."""
-    wanted = (HERE / source.pip).read_text() if source.pip else source.conda or f"{source.unpacked} {source.release}".strip()
+    wanted = (CLIENTS / source.pip).read_text() if source.pip else source.conda or f"{source.unpacked} {source.release}".strip()
     stamp = folder / "installed"
     if not wanted or (stamp.exists() and stamp.read_text() == wanted):
         return
@@ -69,7 +69,7 @@ def install_in_cache(source, folder):
         run("micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", source.conda)
     elif source.pip:
         run(sys.executable, "-m", "venv", folder)
-        run(folder / "bin/pip", "install", "-q", "-r", HERE / source.pip)
+        run(folder / "bin/pip", "install", "-q", "-r", CLIENTS / source.pip)
     elif source.release:
         unpack_from_release(source, folder)
     else:

@@ -24,7 +24,7 @@ from mail import bodies, wait_for
 from nodes import IO, PROGRAM, START_SECONDS_MAX, STOP_SECONDS_MAX
 from programs import FULL_PATH, fixture_needs
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 UNIT = "/lib/systemd/system/estafette.service"
 SETTINGS = "/etc/estafette/estafette.toml"
 DATA = "/var/lib/estafette"

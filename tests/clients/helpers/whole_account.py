@@ -14,7 +14,7 @@ import jmap
 import mail
 from tenants import call, console, home
 
-STATE = pathlib.Path(__file__).parents[2] / "engine/state"
+STATE = pathlib.Path(__file__).parents[3] / "engine/state"
 CONFIG = '[login]\nannounce_changes = true\nfailure_delay = "1ms"\nscram = true\n'
 
 

@@ -30,7 +30,7 @@ from test_dkim import relay, sent  # noqa: F401 (a fixture)
 from test_image import image, unpack
 from test_relay import settings
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 # Any private key in PEM, and in PKCS #8 any Ed25519 key, such as those of the cluster's CA and of a node.
 PRIVATE_KEYS = [b"PRIVATE KEY", bytes.fromhex("06032b657004220420"), b"BQYDK2VwBCIE"]
 

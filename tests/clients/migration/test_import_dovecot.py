@@ -24,7 +24,7 @@ from old_server import MASTER, Gate, OldServer, append, expunge, hashed, ok, ord
 from test_programs import MBSYNC
 
 pytestmark = needs(*PROGRAMS, "doveadm", "mbsync", "getmail")
-GUIDE = (pathlib.Path(__file__).parents[2] / "docs/guides/migration.md").read_text()
+GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/migration.md").read_text()
 PASSWORD = "öld secret"
 NAMES = "jane joe ann clash faults death".split()
 SCHEMES = """CRYPT DES-CRYPT MD5-CRYPT SHA256-CRYPT SHA512-CRYPT BLF-CRYPT ARGON2I ARGON2ID PBKDF2 SCRAM-SHA-1

@@ -446,8 +446,8 @@ def check():
         raise pytest.UsageError(f"tiers.py lists {sorted(unknown)} as slow, but not in a tier")
     for name, markers in TESTS.items():
         file, _, function = name.partition("::")
-        path = pathlib.Path(__file__).with_name(file)
-        if not path.exists() or (function and f"def {function}(" not in path.read_text()):
+        path = next(pathlib.Path(__file__).parents[1].glob(f"*/{file}"), None)
+        if not path or (function and f"def {function}(" not in path.read_text()):
             raise pytest.UsageError(f"tiers.py lists {name}, which does not exist")
         if len(TIERS.intersection(markers.split())) != 1:
             raise pytest.UsageError(f"tiers.py must give {name} exactly one of {sorted(TIERS)}")
@@ -458,5 +458,5 @@ def markers_of(file, function):
     check()
     markers = TESTS.get(f"{file}::{function}") or TESTS.get(file)
     if not markers:
-        raise pytest.UsageError(f"{file} has no tier; add it to tests/clients/tiers.py")
+        raise pytest.UsageError(f"{file} has no tier; add it to tests/clients/helpers/tiers.py")
     return markers.split()

@@ -13,7 +13,7 @@ from test_filter_defaults import BALANCER, places, results, send, trace, unique_
 from test_filter_policies import SPAM, policy
 from zones import Zones
 
-GUIDE = (pathlib.Path(__file__).parents[2] / "docs/guides/filter.md").read_text()
+GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/filter.md").read_text()
 ZEN, SPAMCOP, PSBL, DBL = "zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com", "dbl.spamhaus.org"
 KEY = "k" * 26
 CLIENTS = [(2, ZEN, "0.0.2"), (2, ZEN, "0.0.11"), (3, ZEN, "0.0.10"), (3, SPAMCOP, "0.0.2"), (3, PSBL, "0.0.2"),

@@ -21,7 +21,7 @@ from pods import Kubernetes
 
 pytestmark = needs("helm", "curl", "ip", "mount", "sysctl")
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 CHART = ROOT / "deploy/helm/estafette"
 IMAGE = {"image": {"repository": "registry.example.org/estafette"}}
 EVERYTHING = IMAGE | {

@@ -19,7 +19,7 @@ from test_notices import inbox
 from test_pages import get
 from test_sign_in import Browser
 
-APP = pathlib.Path(__file__).parents[2] / "engine/web/app"
+APP = pathlib.Path(__file__).parents[3] / "engine/web/app"
 LOGO = (APP / "public/icon-192.png").read_bytes()
 FIELDS = ["name", "logo", "color", "help_url", "sender_address", "sender_name"]
 

@@ -1,6 +1,6 @@
 """Measures the cost of the filter under load, alternating runs with all stages and with none.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made sized known new signed]
+    ESTAFETTE_PROGRAM=… python tests/clients/helpers/filter_load.py CORPUS [--turns 9] [--seconds 3] [--loads made sized known new signed]
 
 CORPUS is a directory in the layout of `estafette-bench filter`. Mail arrives over 20 SMTP sessions,
 which share the server's CPUs. The Bayes classifier is trained and the sender has passed

@@ -1,6 +1,6 @@
 """Simulates a day at a small provider: ham, spam, newsletters, campaigns and user feedback.
 
-    ESTAFETTE_PROGRAM=… python tests/clients/filter_day.py CORPUS [--messages 1500] [--nodes 3] [--seed 1] [--json FILE]
+    ESTAFETTE_PROGRAM=… python tests/clients/helpers/filter_day.py CORPUS [--messages 1500] [--nodes 3] [--seed 1] [--json FILE]
 
 CORPUS contains directories with `spam` or `ham` in their names. The report shows detected spam,
 false negatives, false positives, and messages that were moved after delivery.

@@ -510,7 +510,7 @@ def test_the_commands_of_the_readme_work(new_server, tmp_path):
     for folder in ("cur", "new", "tmp"):
         (tmp_path / "Maildir" / folder).mkdir(parents=True)
     (tmp_path / "Maildir/new/1").write_text("Subject: old\n\nA line\n")
-    readme = (pathlib.Path(__file__).parents[2] / "README.md").read_text()
+    readme = (pathlib.Path(__file__).parents[3] / "README.md").read_text()
     commands = re.findall(r"^    estafette (?!serve)(.*)", readme, re.M)
     assert len(commands) >= 4
     for command in commands:

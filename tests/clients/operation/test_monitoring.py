@@ -33,7 +33,7 @@ from mail import wait_for
 from nodes import Cluster, Node, free_port
 from s3 import MemoryS3
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 MONITORING = ROOT / "deploy/monitoring"
 DASHBOARDS = sorted((MONITORING / "dashboards").glob("*.json"))
 ALERT_RULES = (MONITORING / "alerts.yml").read_text()
