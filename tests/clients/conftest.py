@@ -19,8 +19,9 @@ DIFFICULT_MAIL = pathlib.Path(__file__).parents[1] / "data" / "mail"
 
 
 def pytest_configure(config):
-    for name, meaning in tiers.MARKERS.items():
+    for name, meaning in (tiers.TIERS | tiers.TRAITS).items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
+    config.addinivalue_line("markers", "tier(*words): the tier of the test, and its traits; see tiers.py")
     config.addinivalue_line("markers", "needs(*programs): the programs that the test uses; see programs.py")
     sys.addaudithook(programs.audit)
     # An export with an unsafe member must fail its test. The Python of Debian 12 lacks this filter.
@@ -37,13 +38,14 @@ def pytest_collection_modifyitems(items):
     """Applies the tiers before `-m` selects by them, and skips single-node tests on a cluster. Then puts
     the longest files first, so that no worker is left running one alone."""
     for item in items:
-        for name in tiers.markers_of(item.path.name, item.originalname):
+        for name in tiers.words_of(item):
             item.add_marker(name)
         if NODES > 1 and (reason := is_alone(item)):
             item.add_marker(pytest.mark.skip(reason=f"of one node: {reason}"))
     yield
     counts = collections.Counter(item.path for item in items)
-    items.sort(key=lambda item: (item.path.name not in tiers.SLOW_FILES, -counts[item.path], item.path))
+    slow_files = {item.path for item in items if item.get_closest_marker("slow")}
+    items.sort(key=lambda item: (item.path not in slow_files, -counts[item.path], item.path))
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -9,6 +9,8 @@ import mail
 from nodes import Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -85,6 +87,7 @@ def test_a_deleted_domain_comes_back_with_its_keys(server, tenant):
     assert deleted(server, tenant) == []
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_deleted_mail_outlives_a_restart_until_its_time_is_up(new_server):
     server = new_server(accounts=1)
     tenant = Tenant(server)
@@ -149,6 +152,7 @@ def test_an_address_test_ends_at_other_customers(server, tenant):
     assert "    forward → private@elsewhere.test: outside" in server.command("alias", "test", team).stdout
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_overcommitted_plan_defers_mail_once_it_is_used_up(server, tenant):
     server.command("plan", "create", "thin", "--storage", "2KiB")
     assert server.command("domain", "change", tenant.name, "--plan", "thin", check=False).returncode == 1

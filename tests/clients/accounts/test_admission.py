@@ -20,6 +20,8 @@ from nodes import Node
 from tenants import Tenant, call, console, home
 from test_filter_senders import TEMPLATE, key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 MIB = 2**20
 TEXT = b"Subject: small\r\n\r\nText\r\n"
 
@@ -146,6 +148,7 @@ def test_an_announced_import_takes_no_memory(node, greedy, other, held):
     assert begin_import(node, held, other, TEXT).getresponse().status == 200
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_arrived_imports_fill_only_their_customers_share(node, greedy, other, held, tmp_path):
     for _ in range(4):
         begin_import(node, held, greedy.ann, bytes(48 * MIB), content_length=50 * MIB)
@@ -197,6 +200,7 @@ def test_imap_imports_wait_for_their_customers_turn(node, greedy, other, silent)
     mail.wait_for(lambda: metric(node, "used_ratio", "imap-imports") == 0, "the return of the places")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_an_imap_import_makes_way_for_a_customer_without_a_place(tmp_path, silent):
     def start(account):
         job = {"host": "127.0.0.1", "port": silent.getsockname()[1], "account": account["address"], "password": "secret"}
@@ -216,6 +220,7 @@ def test_an_imap_import_makes_way_for_a_customer_without_a_place(tmp_path, silen
         mail.wait_for(lambda: list(states().values()) == ["running"] * 8, "the return of that job")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_dav_requests_wait_within_their_customers_share(node, greedy, other, held):
     for account in accounts(greedy, 33) * 4:
         begin(node, held, account, "PROPFIND", "/dav/", content_type="application/xml", content_length=9)
@@ -224,6 +229,7 @@ def test_dav_requests_wait_within_their_customers_share(node, greedy, other, hel
     assert Dav(node, other)("PROPFIND", "/dav/", depth="0").status == 207
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_slow_readers_of_one_customer_leave_exports_to_the_others(node, greedy, other, held):
     def export(account):
         return held.enter_context(begin(node, held, account, "GET", f"/api/v1{home(account)}/messages/export").getresponse()).status
@@ -237,6 +243,7 @@ def test_slow_readers_of_one_customer_leave_exports_to_the_others(node, greedy, 
     mail.wait_for(lambda: metric(node, "used_ratio", "exports") == 0, "the end of the abandoned exports")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_restores_of_one_customer_leave_the_queue_to_the_others(tmp_path, held):
     def restore(account):
         return call(node, account, "POST", f"{home(account)}/storage/backups/restore", {})
@@ -261,6 +268,7 @@ def test_restores_of_one_customer_leave_the_queue_to_the_others(tmp_path, held):
         mail.wait_for(lambda: status != 200 or state(account, job) == "done", "the end of the restore")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_guesses_from_many_addresses_delay_neither_other_customers_nor_familiar_clients(tmp_path, held):
     login = "[login]\nargon2_memory = '19MiB'\nargon2_passes = 8\nmax_concurrent_hashes = 2\ncache_ttl = '0s'\n"
     node = Node(tmp_path, accounts=1, shards=1, config=login).start()
@@ -284,6 +292,7 @@ def test_uploads_are_bounded_by_the_quota(node, greedy):
     assert [client.download(blob).status for blob in blobs] == [404, 200, 200]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_tickets_have_a_rate_limit_that_spares_answers(node, greedy):
     body = {"subject": "Help", "category": "other", "text": "Please"}
     for _ in range(60):
@@ -297,6 +306,7 @@ def test_tickets_have_a_rate_limit_that_spares_answers(node, greedy):
     assert call(node, greedy.bob, "POST", f"{home(greedy.bob)}/tickets", body)[0] == 201
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_directory_changes_have_a_rate_limit_that_only_slows_staff_and_preferences(node, greedy):
     def rename(author, number):
         return call(node, author, "PATCH", home(greedy.ann), {"real_name": f"Ann {number}"})[0]

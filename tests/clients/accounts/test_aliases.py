@@ -17,6 +17,8 @@ from test_filter import await_directory
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 from test_relay import Relay, settings as relay_settings
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory, names):  # noqa: F811
@@ -79,6 +81,7 @@ def holds(server, accounts, counts):
     assert stored() == counts
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_only_the_domain_writes_to_everyone(server, tenant):
     ann, bob, stranger = tenant.ann, tenant.bob, server.accounts[0]
     everyone = alias(tenant, "all", everyone=True, writers="domain")
@@ -126,6 +129,7 @@ def test_an_allowed_sender_elsewhere_must_be_proven(server, tenant):
     assert (status, error["code"], error["field"]) == (422, "unknown-allowed-sender", "allowed_senders")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_an_allowed_sender_returns_from_a_backup(server, tenant, tmp_path):
     from backups import Repository
     repository, name = Repository(tmp_path), tenant.bob["username"]
@@ -169,6 +173,7 @@ def test_a_limited_list_gets_the_bounces_of_its_members_and_its_own_notices(new_
         gets(team, b"Auto-Submitted")
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_members_send_from_an_alias_while_they_are_members(server, tenant):
     ann, bob, stranger = tenant.ann, tenant.bob, server.accounts[0]
     sales = alias(tenant, "sales", ann, bob, stranger, members_send_as=True)

@@ -15,6 +15,8 @@ from zones import Zones
 
 HOST = "mail.provider.test"
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def zones():

@@ -6,6 +6,8 @@ import pytest
 
 from tenants import Tenant, call, console, home
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 def with_marie(server):
     made = Tenant(server)

@@ -9,6 +9,8 @@ import mail
 from nodes import Server
 from tenants import Tenant, call, console, home
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -140,6 +142,7 @@ def test_the_last_administrator_stays(server, tenant):
         assert outcome(server, tenant.admin, "PATCH", home(tenant.admin), change) == "last-administrator"
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_overcommitted_storage_is_counted_over_all_domains(server):
     run(server, "plan", "create", "thin", "--storage", "2KiB", "--overcommit", "yes")
     run(server, "domain", "create", "one.test", "--plan", "thin")

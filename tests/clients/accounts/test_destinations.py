@@ -8,6 +8,8 @@ import mail
 from nodes import Server
 from tenants import Tenant, call, console, home
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):

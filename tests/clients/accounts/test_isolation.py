@@ -19,6 +19,8 @@ from test_filter import CONFIG
 from test_filter_senders import Scanner
 from test_relay import Relay
 
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
+
 # Prefer a seed whose one round finds something to do for every operation.
 SHORT_SEED = 129
 SEEDS = [int(seed) for seed in os.environ.get("ESTAFETTE_MODEL_SEEDS", "1 2 3 4 5").split()]
@@ -66,6 +68,7 @@ def play(server, relay, seed, rounds):
         site.old.close()
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_short_run_keeps_the_invariants(relay, options, new_server):
     play(new_server(**options), relay, SHORT_SEED, rounds=1)
 

@@ -7,6 +7,9 @@ import smtplib
 from backups import Repository
 from clustered import deliver, found, text
 from mail import wait_for
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 ACCOUNTS = 2000
 DELIVERIES_MAX = 100_000

@@ -9,6 +9,8 @@ from test_filter_policies import SPAM
 from test_limits import run
 from test_queue_commands import defer, relay  # noqa: F401
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory, relay):

@@ -9,6 +9,8 @@ import pytest
 import mail
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def tenant(server):
@@ -107,6 +109,7 @@ def test_sessions_are_sorted_across_pages(server):
         client.logout()
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_background_refresh_reaches_a_large_domain(new_server):
     """With more than 200 accounts, no request refreshes the index."""
     node = new_server(accounts=210)

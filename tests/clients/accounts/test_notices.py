@@ -6,6 +6,9 @@ import email.policy
 import mail
 from tenants import Tenant, call, console
 from test_filter import await_directory
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 
 def inbox(server, account):

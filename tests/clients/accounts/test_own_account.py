@@ -11,6 +11,8 @@ import mail
 from nodes import Server
 from test_filter import ask, await_directory
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):

@@ -8,6 +8,8 @@ from dav import Dav, event
 from jmap import Jmap
 from tenants import Tenant, console
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.fixture
 def tenant(server):

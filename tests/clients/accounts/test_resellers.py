@@ -13,6 +13,8 @@ from tenants import Tenant, call, console, home
 from test_filter import await_directory
 from zones import Zones
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 NAMES = ("".join(letters) for letters in itertools.product("abcdefgh", repeat=2))
 
 
@@ -91,6 +93,7 @@ def test_a_reseller_sees_only_its_customers(server):
     assert run(server, "reseller", "release", "mine.test")["reseller"] is None
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_concurrent_requests_stay_within_the_allowance(server):
     reseller = create(server, "reseller", "--plans", "recommended", "--mailboxes", "35")
     assert outcome(server, reseller, "GET", "/customers") == 200
@@ -154,6 +157,7 @@ def test_a_name_that_is_not_proven_gives_no_sender_and_no_way_out(server):
     assert attempts() == (250, 200)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_support_diagnoses_in_the_open_and_reads_no_mail(server):
     support, tenant = create(server, "support"), Tenant(server)
     ann = home(tenant.ann)

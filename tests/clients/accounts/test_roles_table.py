@@ -13,6 +13,8 @@ from nodes import Server
 from roles_table import NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")

@@ -10,6 +10,8 @@ from signatures import keys, signers
 from tenants import Tenant, call, console, home
 from test_notices import inbox
 
+pytestmark = pytest.mark.tier("full")
+
 HOST = "mail.provider.test"
 REJECT = '_dmarc TXT "v=DMARC1; p=reject"\n'
 

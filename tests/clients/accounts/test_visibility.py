@@ -7,6 +7,8 @@ from clustered import text
 from nodes import Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):

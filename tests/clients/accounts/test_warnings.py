@@ -12,7 +12,7 @@ from test_notices import inbox
 from test_relay import Relay, settings
 
 QUOTA = 100_000
-pytestmark = needs("gcc")
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs("gcc")]
 
 
 @pytest.fixture(scope="module")

@@ -16,6 +16,8 @@ from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster, Node
 
+pytestmark = pytest.mark.tier("default", "cluster")
+
 # The time within which another node notifies an idle session, or has an acknowledged write.
 SOON_SECONDS = 5
 LARGE_BYTES = 5 * 1024 * 1024

@@ -16,6 +16,8 @@ from clustered import (FAILOVER_SECONDS_MAX, Senders, advice, deliver, equal, fo
 from imap_talk import Talk
 from mail import wait_for
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 # Who has no majority says so within this.
 REFUSAL_SECONDS_MAX = 20
 

@@ -16,6 +16,8 @@ from tenants import Tenant
 from test_cluster_move import move, moved, other_shard
 from whole_account import cli
 
+pytestmark = pytest.mark.tier("full", "cluster", "slow")
+
 
 @contextlib.contextmanager
 def three_nodes(folder, bucket):

@@ -6,6 +6,9 @@ import os
 from clustered import CONFIG, advice, deliver, found, text
 from mail import wait_for
 from nodes import Cluster
+import pytest
+
+pytestmark = pytest.mark.tier("full", "cluster")
 
 # The exit status of a node whose data has to be made anew.
 DAMAGED = 3

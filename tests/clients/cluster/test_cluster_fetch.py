@@ -21,6 +21,8 @@ from test_filter_policies import SPAM
 from test_history import History, expunge
 from test_own_account import rule
 
+pytestmark = pytest.mark.tier("full", "cluster", "slow")
+
 # A replica that lags by this many entries gets a snapshot, which has no blobs.
 MESSAGES = 1300
 SLOW_BYTES_PER_SECOND = 262_144

@@ -14,6 +14,8 @@ from nodes import Cluster
 from test_filter import CONFIG, PITCH, ask, count, send, strict, until
 from test_filter_stages import is_greylisted, scanned, trace_of
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory):

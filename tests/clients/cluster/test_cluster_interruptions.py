@@ -20,6 +20,8 @@ from test_backup import MIB
 from test_erasure import WORDS, erase, finish, marked_account, no_relay, progress
 from test_restore_mail import purge
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 STEPPING_SECONDS_MAX = 120
 
 

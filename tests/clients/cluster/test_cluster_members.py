@@ -17,6 +17,8 @@ from clustered import CONFIG, RECONCILE_SECONDS_MAX, deliver, equal, found, text
 from mail import wait_for
 from nodes import LOOK_SECONDS, Cluster, Node
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 PREFIX = "estafette-join-1."
 # A token begins with the cluster, the authority's fingerprint and the secret; then come addresses.
 # Two bytes of CBOR precede each of the three.

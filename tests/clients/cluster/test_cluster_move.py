@@ -12,6 +12,8 @@ from clustered import deliver, equal, leader, text
 from imap_talk import Talk
 from mail import wait_for
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 SOON_SECONDS = 10
 MOVE_SECONDS_MAX = 60
 # Mail in the account before it moves.

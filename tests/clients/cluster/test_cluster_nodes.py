@@ -17,6 +17,8 @@ from mail import wait_for
 from nodes import Cluster, Node, free_port
 from reference import ROOT
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 PASSWORD = "a phrase that is newer"
 
 

@@ -22,6 +22,8 @@ from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster, free_port
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 READ_ONLY_SECONDS = 12
 # A node waits for a minute to learn the outcome of a delivery.
 OUTCOME_SECONDS_MAX = 90
@@ -247,6 +249,7 @@ def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_p
         cluster.stop()
 
 
+@pytest.mark.tier("long", "cluster")
 def test_the_retry_of_a_delivery_with_an_unknown_outcome_is_ignored(own_cluster):
     """The leader logs the delivery while its followers are frozen, and it is committed after the 451."""
     accounts = own_cluster.start().accounts[1:]

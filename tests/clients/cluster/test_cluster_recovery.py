@@ -24,6 +24,8 @@ from nodes import Cluster, Node
 from reference import ROOT
 from tenants import Tenant, console
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 
 def email_ids(node, account):
     return set(Jmap(node, account)("Email/query")["ids"])

@@ -13,6 +13,8 @@ from test_sharing import *  # noqa: F403 (the tests, which then use the fixtures
 from test_sharing_jmap import *  # noqa: F403
 from test_sharing import MEMBER, contents, idle, listed, run, text
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 SPREAD_SECONDS_MAX = 240
 NUMBERS = itertools.count()
 

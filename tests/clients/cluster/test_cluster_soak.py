@@ -28,6 +28,8 @@ from nodes import Cluster
 from soak_clients import is_temporary, mixed_load
 from tenants import Tenant
 
+pytestmark = pytest.mark.tier("long", "cluster", "serial")
+
 MINUTES = float(os.environ.get("ESTAFETTE_SOAK_MINUTES", "5"))
 RATE = float(os.environ.get("ESTAFETTE_SOAK_RATE", "1"))
 # The mean pause of a client between two sessions.

@@ -16,6 +16,8 @@ from imap_talk import Talk
 from mail import wait_for
 from nodes import Cluster, Node
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 NODES, REPLICAS = 5, 3
 SOON_SECONDS = 15
 MOVE_SECONDS_MAX = 120

@@ -18,6 +18,8 @@ from cold_mail import MIB, assert_listed_locally, bucket, letters, listing, only
 from mail import wait_for
 from nodes import PROGRAM, Cluster
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 PREVIOUS = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM")
 OLD_FORMAT, NEW_FORMAT = 2, 3
 # The leader asks for the formats of all nodes twice in this time.
@@ -101,6 +103,7 @@ def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(bucket, make
     upgrade(make_cluster(nodes=3, accounts=3, shards=1), bucket, previous=None)
 
 
+@pytest.mark.tier("long", "cluster")
 def test_the_frozen_build_is_upgraded_and_cannot_return_afterwards(bucket, make_cluster):
     assert PREVIOUS, "the frozen build is missing; set ESTAFETTE_PREVIOUS_PROGRAM=$(deploy/previous)"
     cluster = make_cluster(nodes=3, accounts=3, shards=1)

@@ -21,6 +21,8 @@ from mail import wait_for
 from nodes import PROGRAM, Cluster, free_port
 from test_relay import Relay, queued, send, settings
 
+pytestmark = pytest.mark.tier("full", "cluster")
+
 # The reconciler has checked the leaders of all groups by then.
 BALANCE_SECONDS = 7
 # Until an item is free that a dead node may have been sending.

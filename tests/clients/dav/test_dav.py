@@ -14,6 +14,8 @@ from nodes import Cluster, Server
 from tenants import Tenant, call, console
 from test_jmap_access import ELSEWHERE, PAGE, app_password, cookie, token
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -32,6 +34,7 @@ def ann(server, tenant):
     return Dav(server, tenant.ann)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_discovery_leads_to_the_default_collections(server, tenant, ann):
     for name in "caldav", "carddav":
         response = Dav(server, tenant.ann, {})("PROPFIND", f"/.well-known/{name}")
@@ -45,6 +48,7 @@ def test_discovery_leads_to_the_default_collections(server, tenant, ann):
     assert ann("PUT", ann.calendar, "", if_match="nothing").status == 405
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_bytes_are_kept_and_conflicts_are_reported(ann):
     text, url = card("a/b", "A & <B>", "item1.x-odd;type=a:long\r\n  folded", "PHOTO:" + "x" * 700_000), ann.book + "a%252Fb.vcf"
     etag = ann.put(url, text, if_none_match="*").headers["etag"]
@@ -142,6 +146,7 @@ def test_objects_count_in_the_quota(server, tenant):
     small("DELETE", small.book + "a"), small.put(small.book + "b", second)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_another_account_is_unreachable(server, tenant, ann):
     ann.put(ann.book + "a", card("a", "secret"))
     for account in tenant.bob, tenant.admin | {"address": tenant.admin["username"]}:
@@ -220,6 +225,7 @@ def test_a_disabled_account_and_a_suspended_domain_have_no_access(server, tenant
         assert statuses() <= {401, 403}
 
 
+@pytest.mark.tier("full", "cluster")
 def test_objects_are_served_by_any_node_and_survive_a_move_and_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=2, config=CONFIG).start()
     try:

@@ -24,7 +24,7 @@ from test_scheduling import subjects
 
 PROGRAMS = pathlib.Path(os.environ.get("ESTAFETTE_DAV_VENV", programs.folder("dav-clients"))) / "bin"
 
-pytestmark = needs("dav-clients")
+pytestmark = [pytest.mark.tier("full", "three_nodes", "any_driver"), needs("dav-clients")]
 
 
 def run(program, *arguments, input=None):
@@ -151,6 +151,7 @@ def generated(uid, rng):
     return calendar(*PRIVATE_ZONE * (zone == "Private"), *component(uid, *master, start=line("DTSTART")), *overrides)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_recurrence_agrees_with_recurring_ical_events(ann):
     texts = {f"e{seed}": generated(f"e{seed}", random.Random(seed)) for seed in range(300)}
     for name, text in texts.items():

@@ -24,6 +24,9 @@ from test_dav_clients import PROGRAMS
 from test_import_dovecot import cli
 from test_migration_moves import JANE, move  # noqa: F401 (fixtures)
 from web_site import WebSite
+import pytest
+
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 
 COLOUR = '<calendar-color xmlns="http://apple.com/ns/ical/">%s</calendar-color>'
 COUNTS = "added", "updated", "deleted", "unchanged", "kept"
@@ -66,6 +69,7 @@ def copy(server, account, url, login, password, *options, status=0):
                *options, input=password + "\n", status=status)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
     parties = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
     path = write(tmp_path / "all.ics", calendar(
@@ -92,6 +96,7 @@ def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
         assert invitations("weekly") == []
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_repetition_takes_over_changes_and_spares_those_of_the_user(server, tenant, ann, tmp_path):
     def run(stamp, status=0, **names):
         cards = (card(uid, names.get(uid, "Old"), f"REV:{stamp}") for uid in ("same", "there", "here", "both", "deleted"))
@@ -201,6 +206,7 @@ def test_an_incomplete_source_deletes_nothing(server, tenant, ann):
         assert "not the home of" in copy(server, tenant.ann, site.url + "/{login}", "p", "b", "--master", "root", status=1)["message"]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_an_account_is_copied_from_another_estafette(server, tenant, ann):
     ann.xml("MKCALENDAR", ann.calendars + "work/", "C:mkcalendar", "<D:set><D:prop><D:displayname>Office</D:displayname></D:prop></D:set>")
     for url, text in (ann.calendar + "a.ics", event("a")), (ann.calendars + "work/w.ics", event("w")), (ann.book + "z.vcf", card("z")):
@@ -266,6 +272,7 @@ def test_an_account_follows_radicale(server, tenant, ann, tmp_path):
         assert looks(ann, ann.calendar)[0] == "Private" and looks(ann, ann.calendars + "personal/")[0] == "Second"
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("dav-clients", *PROVIDER_PROGRAMS)
 def test_a_move_copies_calendars_and_the_end_of_a_migration_their_changes(move, new_server, tmp_path):
     new = new_server(accounts=1, shards=1, config=config(move.old))
@@ -304,6 +311,7 @@ def test_a_file_may_have_ten_thousand_events(server, tenant, ann, tmp_path):
     assert counts(cli(server, "import", "calendar", path, "--account", tenant.ann["address"])) == {"unchanged": 10_000}
 
 
+@pytest.mark.tier("full", "cluster")
 def test_an_import_that_loses_its_node_is_completed_by_a_repetition(tmp_path):
     cluster, count = Cluster(tmp_path, nodes=3, accounts=2, shards=1, config=CONFIG).start(), 15_000
     try:

@@ -11,6 +11,8 @@ from tenants import Tenant, console, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_scheduling import answer, bob, copy, meeting, party, received  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 COLOUR = '<calendar-color xmlns="http://apple.com/ns/ical/">%s</calendar-color>'
 WRITE = "lrswite"
 
@@ -30,6 +32,7 @@ def privileges(client, url):
     return {one[0].tag.removeprefix("{DAV:}") for one in found.findall(".//{DAV:}privilege")} & {"read", "write", "bind", "unbind", "write-content", "write-properties"}
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_calendar_is_read_written_and_revoked(server, tenant, ann, bob):
     ann.put(ann.calendar + "a.ics", event("a", "SUMMARY:Tea"))
     ann("MKCALENDAR", ann.calendars + "work/"), ann.put(ann.calendars + "work/w.ics", event("w", "SUMMARY:secret"))
@@ -128,6 +131,7 @@ def test_a_held_user_sends_nothing_through_a_shared_calendar(server, tenant, ann
     bob.put(url + "a.ics", event("a"))
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_calendar_is_shared_across_shards_through_any_node(tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=6, shards=2, config=CONFIG).start()
     try:

@@ -20,6 +20,8 @@ from programs import fixture_needs
 from tenants import Tenant, console, home
 from web_site import WebSite
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 SOURCE = '<source xmlns="http://calendarserver.org/ns/">%s</source>'
 STATE = SOURCE % "" + '<refreshed xmlns="urn:estafette:dav"/><refresh-error xmlns="urn:estafette:dav"/>'
 EGRESS = '[egress]\nallow_networks = ["127.0.0.1/32"]\n'
@@ -86,6 +88,7 @@ def refresh(client, site):
     mail.wait_for(lambda: time.sleep(0.1) or (state(client) and len(site.requests) > before), "a refresh")
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_feed_is_a_read_only_calendar(server, tenant, ann, site):
     parties = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE:mailto:{tenant.bob['address']}"
     alarm = "BEGIN:VALARM", "ACTION:DISPLAY", "TRIGGER:-PT5M", "END:VALARM"
@@ -212,6 +215,7 @@ def test_a_restored_subscription_is_fetched_again(server, tenant, ann, site, tmp
     assert ann("PUT", ann.calendars + "feed/a.ics", event("a")).status == 403
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_subscription_survives_a_move_and_the_leader(tmp_path, site):
     require_failpoints()
     cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=2, config=CONFIG + EGRESS, environment=HURRIED).start()

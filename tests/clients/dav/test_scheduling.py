@@ -21,6 +21,8 @@ from tenants import Tenant, call, console, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 @pytest.fixture
 def bob(server, tenant):
@@ -109,6 +111,7 @@ def party(client, url, account):
     return re.search(f"ATTENDEE(.*):mailto:{account['address']}", unfolded(client("GET", url).text))[1]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_an_invitation_is_sent_answered_moved_and_cancelled(server, tenant, ann):
     bob, url, nobody = Dav(server, tenant.bob), ann.calendar + "a.ics", {"address": f"nobody@{tenant.name}"}
     people = [f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, nobody))]
@@ -256,6 +259,8 @@ def test_an_answer_for_the_series_reaches_an_instance_that_another_attendee_has_
         mail.wait_for(lambda: answers() == expected, expected, 10)
 
 
+# A limit is exact only on one node.
+@pytest.mark.tier("full", "any_driver")
 def test_invitations_count_in_the_sending_limits(new_server):
     node = new_server(accounts=2, config='[relay]\nhost = "127.0.0.1:1"\n[limits]\naccount_messages_per_hour = 1\n')
     account, guest = node.accounts[1], {"address": "guest@elsewhere.test"}
@@ -437,6 +442,7 @@ def test_the_schedule_tag_outlasts_answers_and_they_are_merged(server, tenant, a
     assert ann("PUT", url, first, if_schedule_tag_match=tag).status == ann("DELETE", url, if_schedule_tag_match=tag).status == 412
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_only_colleagues_get_busy_times(server, tenant, ann, bob):
     other = Tenant(server)
     at = lambda uid, hour, *lines: event(uid, "DURATION:PT1H", "SUMMARY:secret", *lines, start=f"DTSTART:20900301T{hour:02}0000Z")
@@ -456,6 +462,7 @@ def test_only_colleagues_get_busy_times(server, tenant, ann, bob):
     assert busy(ann, tenant.ann, tenant.bob) == ["3.7"] and copy(bob, "d.ics") is None
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_another_customer_is_an_outsider_and_only_the_organizer_changes_a_meeting(server, tenant, ann):
     other, url = Tenant(server), ann.calendar + "a.ics"
     guest, mallory = Dav(server, other.ann), Dav(server, other.bob)
@@ -494,6 +501,7 @@ def test_meetings_outlast_a_rename_of_the_domain(server, tenant, ann, bob):
     assert "ACCEPTED" in copy(ann) and "Coffee" in copy(bob)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_restore_sends_no_invitation_again(tmp_path):
     repository = Repository(tmp_path)
     (tmp_path / "node").mkdir()
@@ -516,6 +524,7 @@ def test_a_restore_sends_no_invitation_again(tmp_path):
         node.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 @pytest.mark.parametrize("step", ["before_sending", "after_sending"])
 def test_a_colleague_in_another_shard_gets_an_invitation_once_over_a_failover(tmp_path, step):
     require_failpoints()

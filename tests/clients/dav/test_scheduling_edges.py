@@ -11,6 +11,8 @@ from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_dav_sharing import WRITE, share, shared
 from test_scheduling import alias, answer, bob, copy, edit, mail_message, meeting, party, received, sequences  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 def subjects(server, account):
     return [subject.split(":")[0] for subject, _ in received(server, account)]
@@ -171,6 +173,7 @@ def test_the_work_of_comparing_two_versions_is_bounded(server, tenant, ann, bob)
     assert ann("GET", ann.calendars + "team/c.ics").text.count("geo:1,2") == 1
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_large_meeting_invites_and_updates_in_one_change(new_server):
     tenant = Tenant(new_server(accounts=1))
     ann, bob = (Dav(tenant.server, one) for one in (tenant.ann, tenant.bob))

@@ -24,6 +24,8 @@ import no_names
 from api import local, metrics
 from nodes import PROGRAM
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 # Everything that comes from loopback counts as from elsewhere, and little is enough to be many.
 CONFIG = f"""
 [filter]

@@ -10,6 +10,9 @@ from clock import Clock
 from conftest import needs
 from corpus import spam_assassin  # noqa: F401 (a fixture)
 from test_filter import CONFIG, ask, count, run, until
+import pytest
+
+pytestmark = pytest.mark.tier("default", "any_driver")
 
 PHISHING = ("verify password suspended unusual activity confirm identity locked wallet urgent expires "
             "restore billing failed security immediately").split()
@@ -111,6 +114,7 @@ def test_a_model_without_its_corpus_classifies_but_is_not_overwritten(tmp_path):
     assert classify(tmp_path, spam[:1])[0]["spam_probability"] > 0.9
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("gcc")
 def test_ham_is_learned_from_mail_that_is_sent_answered_or_kept(new_server, tmp_path):
     clock = Clock(tmp_path)
@@ -154,6 +158,7 @@ def test_learning_ham_can_be_switched_off(new_server):
     expect(node, 1, 0)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_classifier_decides_alone_only_with_reports_from_many_accounts(new_server):
     accounts = 10
     node = new_server(accounts=accounts + 1, config=CONFIG)
@@ -182,6 +187,7 @@ def test_the_classifier_decides_alone_only_with_reports_from_many_accounts(new_s
     assert metrics(node)["estafette_filter_bayes_ready"] == 1
 
 
+@pytest.mark.tier("long")
 def test_recall_on_the_spamassassin_corpus(tmp_path, spam_assassin):  # noqa: F811
     """Trains on random halves of the corpus, and tests on the other halves."""
     paths = {"spam": [], "ham": []}

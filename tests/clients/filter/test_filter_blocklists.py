@@ -13,6 +13,8 @@ from test_filter_defaults import BALANCER, places, results, send, trace, unique_
 from test_filter_policies import SPAM, policy
 from zones import Zones
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/filter.md").read_text()
 ZEN, SPAMCOP, PSBL, DBL = "zen.spamhaus.org", "bl.spamcop.net", "psbl.surriel.com", "dbl.spamhaus.org"
 KEY = "k" * 26

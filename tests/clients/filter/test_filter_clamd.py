@@ -11,6 +11,8 @@ import pytest
 from programs import fixture_needs
 from test_filter import ask, count, until
 
+pytestmark = pytest.mark.tier("long")
+
 SIGNED = "this text is as bad as a virus"
 CONFIG = """\
 Foreground true

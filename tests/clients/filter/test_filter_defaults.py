@@ -22,6 +22,8 @@ from test_filter_senders import key  # noqa: F401 (fixture)
 from test_filter_stages import PROXY_TCP4, spoil_reputation, trace_of
 from zones import Zones
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 OUTSIDE, LISTED, INSIDE, BALANCER = "192.0.2.1", "192.0.2.66", "10.0.0.7", "127.0.0.9"
 WITH_SPF = ["phish", "company", "shop", "bounce.shop", "bounce.spoiled", "links", "spoiled", "serial", "young", "framed"]
 SIGNERS = ["shop", "spoiled", "only-dkim", "only-dmarc", "verp"]

@@ -16,6 +16,8 @@ from test_filter import CONFIG, ask, count, send, until
 from test_filter_policies import policy
 from test_filter_stages import is_greylisted, trace_of
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 GREY = CONFIG.replace("greylist = false", "")
 NO_SCANNER = 'antivirus = "127.0.0.1:9"\n'
 # A header of the PROXY protocol, version 2, up to its two addresses and ports.
@@ -54,6 +56,7 @@ def test_sender_lists_ignore_case(new_server):
         send(node, node.accounts[1]["address"], "denied", "text", "Foe@other.test")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_denied_sender_is_spam_if_it_cannot_be_rejected(new_server):
     """A relay in `filter.allow_clients` would bounce the message, and From is unknown at RCPT."""
     node = new_server(config=CONFIG.replace("allow_clients = []", 'allow_clients = ["127.0.1.1"]'))

@@ -11,6 +11,8 @@ from nodes import Server
 from test_filter import PITCH, ask, count, send, until
 from test_filter_senders import TEMPLATE, key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory, names):  # noqa: F811

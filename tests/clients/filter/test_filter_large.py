@@ -13,6 +13,8 @@ from test_filter_forgers import compose
 from test_filter_policies import policy
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 LARGE = compose("large", "<a@good.test>") + b"".join(b"Line %d of a long letter.\r\n" % line for line in range(100_000))
 
 
@@ -66,6 +68,7 @@ def test_recipients_see_only_their_own_verdict_and_list_match(new_server):
     assert "*@plain.test" in added(node, alone, "INBOX")["X-Allowlist-Reason"]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_tagged_mail_gets_its_warning(new_server):
     """Regression: only mail below the spool threshold got one."""
     node = new_server(accounts=6)

@@ -16,6 +16,8 @@ from test_filter_forgers import compose, scanned
 from test_filter_policies import SPAM, policy, quarantined
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 def learned(node, messages):
     return until(lambda: metrics(node).get('estafette_filter_bayes_training_messages{class="spam"}') == messages, 30)

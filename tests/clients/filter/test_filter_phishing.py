@@ -20,6 +20,8 @@ from test_filter import ask
 from test_filter_stages import trace_of
 from zones import Zones
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 SUBJECTS = (f"note {number:04}" for number in itertools.count())
 ZONE = """
 github.com.   60 IN TXT "v=spf1 ip4:127.0.0.0/8 -all"
@@ -76,6 +78,7 @@ def copies(node, account, subject):
     return [(folder, message.get_all("X-Impersonation", [])) for folder, message in stored if message["Subject"] == subject]
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_impersonation_is_marked_below_the_threshold(node):
     assert deliver(node, "PayPal <a@outside.test>") == [("INBOX", ["brand; claimed=PayPal; sender=outside.test"])]
     assert deliver(node, "Zoe Martin <a@outside.test>") == [("INBOX", [COLLEAGUE.format("outside.test")])]

@@ -16,6 +16,8 @@ from test_filter_senders import key  # noqa: F401 (fixture)
 from test_filter_stages import trace_of
 from zones import Zones
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 ZONE = """
 sender.test.               60 IN TXT "v=spf1 ip4:192.0.2.0/24 -all"
 sender.test.               60 IN MX 10 mail.sender.test.

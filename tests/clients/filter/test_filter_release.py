@@ -24,6 +24,8 @@ from test_filter_senders import TEMPLATE, key, names  # noqa: F401: fixtures
 from test_limits import reached, run, wait_counted, wait_held
 from test_relay import Relay
 
+pytestmark = pytest.mark.tier("default", "five_nodes", "any_driver")
+
 LETTERS = "abdefghkmnprtwxy"
 PERIOD_SECONDS = 600
 

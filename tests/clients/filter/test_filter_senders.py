@@ -15,6 +15,8 @@ from api import metrics
 from programs import fixture_needs
 from test_filter import count, until, ask
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 ZONE = """
 good.test.                     60 IN TXT "v=spf1 ip4:127.0.0.0/8 -all"
 good.test.                     60 IN MX 10 mx.good.test.

@@ -14,6 +14,8 @@ from tenants import Tenant, call, console, home
 from test_filter import CONFIG, await_directory, count, send
 from test_filter_policies import SPAM
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -161,6 +163,7 @@ def test_the_log_tells_incoming_from_outgoing_mail(server, ours):
         assert [trace["subject"] for trace in traces] == [direction]
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("gcc")
 def test_junk_is_cleaned_by_policy_and_storage_is_kept_by_day(tmp_path, new_server):
     clock = Clock(tmp_path)

@@ -23,6 +23,8 @@ from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 # What one hostile message may add to the most memory that a node ever had, buffers of the store included.
 GROWTH_MAX_KIB = 64 << 10
 # A header of the PROXY protocol, version 2, up to its two addresses and ports.
@@ -124,6 +126,7 @@ HOSTILE = {
 }
 
 
+@pytest.mark.tier("default", "serial", "any_driver")
 @pytest.mark.parametrize("kind", HOSTILE)
 def test_a_hostile_message_is_scored_by_the_scanned_part(node, kind):
     parts, is_cut = HOSTILE[kind]

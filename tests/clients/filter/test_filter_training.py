@@ -15,6 +15,8 @@ from test_filter import CONFIG, ask, run, until
 from test_filter_bayes import NEWS, OFFICE, PHISHING, classify, expect, junked, store
 from test_filter_defaults import key, names, places, report, results, send, start  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 HTML = "MIME-Version: 1.0\r\nContent-Type: text/html\r\n"
 # The phishing imitates receipts, and the training has no genuine one.
 IMITATED = "Thank you for your order. View your account"
@@ -113,6 +115,7 @@ def test_a_migrated_site_starts_trained_until_the_account_is_erased(new_server, 
     expect(node, 0, 0)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_imap_import_trains_every_node_until_the_account_is_erased(new_server, tmp_path_factory):
     old = Node(tmp_path_factory.mktemp("old"), accounts=1, shards=1).start()
     try:

@@ -18,6 +18,8 @@ from tenants import Tenant, console
 from test_filter_blocklists import GUIDE, names, settings  # noqa: F401 (fixture)
 from test_filter_defaults import results, send, unique_text
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 
 class Publisher:
     """A web server with the file and the key that the commands in the guide make."""
@@ -157,6 +159,7 @@ def test_the_status_covers_every_node(tmp_path, publisher):
     cluster.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_the_update_survives_a_failover_without_its_publisher(tmp_path, publisher):
     publisher.publish(update(5, 3))
     cluster = Cluster(tmp_path, nodes=3, shards=1, config="[filter]\n" + publisher.settings).start()

@@ -15,6 +15,9 @@ from test_filter import CONFIG, await_directory, send, until
 from test_filter_policies import SPAM
 from test_filter_settings import change
 from test_notices import inbox
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 DIGEST_SECONDS_MAX = 30
 # How long a simulated hour lasts. Hourly jobs look at the clock every 5 seconds.
@@ -62,6 +65,7 @@ def test_a_digest_lists_only_new_mail_and_stays_in_the_inbox(new_server, tmp_pat
     assert [len(inbox(node, account)) for account in (ann, bob, carol, target)] == [1, 0, 2, 0]
 
 
+@pytest.mark.tier("full", "cluster")
 @needs("gcc")
 def test_a_new_leader_repeats_no_digest(tmp_path):
     clock = Clock(tmp_path)

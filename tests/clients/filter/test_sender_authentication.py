@@ -12,6 +12,8 @@ from nodes import Server
 from test_filter import ask, await_directory, until
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 PASS = "v=spf1 ip4:127.0.0.0/8 -all"
 numbers = itertools.count()
 

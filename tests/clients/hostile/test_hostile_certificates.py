@@ -12,7 +12,7 @@ import mail
 from conftest import Server, needs
 from hostile import CONFIG, ENDPOINTS, Wire, dial, healthy
 
-pytestmark = needs("openssl")
+pytestmark = [pytest.mark.tier("default"), needs("openssl")]
 
 RELOAD_SECONDS = 1
 # By when a change of the files is in use, on a machine that is busy.

@@ -21,6 +21,8 @@ from conftest import Server
 from hostile import (ANSWER_SECONDS_MAX, COMMAND_SECONDS, CONFIG, ENDPOINTS, GREETING, LISTENERS, START_TLS, GoodClient,
                      Wire, deliver, descriptors, dial, healthy, log_in, maildrop, memory, protocol_of)
 
+pytestmark = pytest.mark.tier("default")
+
 # What the connections of a test may leave behind, or hold while they are open.
 MEMORY_GROWTH_MAX = 64 * 1024 * 1024
 # Descriptors that may be open for other reasons (the good client, files of the store).
@@ -227,6 +229,7 @@ def test_a_stalled_message_times_out(node, account):
     assert maildrop(node, account) == []
 
 
+@pytest.mark.tier("default", "serial")
 def test_clients_that_never_read_are_disconnected(node, account):
     """Responses do not accumulate: the server stops reading, and disconnects after the timeout."""
     big = b"Subject: big\r\n\r\n" + b"0123456789abcde\r\n" * 300_000
@@ -417,6 +420,7 @@ def test_http_on_mail_ports(node, listener):
         assert not re.search(rb"(?m)^(\+OK|\S+ OK)", re.sub(rb"\+OK Logging out\r\n", b"", answers)), answers
 
 
+@pytest.mark.tier("default", "serial")
 def test_thousands_of_connections_opened_and_dropped(node, listener):
     before, memory_before = descriptors(node), memory(node)
     address = node.address(listener)
@@ -432,6 +436,7 @@ def test_thousands_of_connections_opened_and_dropped(node, listener):
     assert grown < MEMORY_GROWTH_MAX, f"{grown / 1024 / 1024:.0f} MiB"
 
 
+@pytest.mark.tier("default", "serial")
 def test_two_thousand_idle_connections(node):
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))

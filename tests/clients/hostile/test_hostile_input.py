@@ -13,6 +13,8 @@ from hostile import (CONFIG, ENDPOINTS, MESSAGE_BYTES_MAX, GoodClient, deliver, 
                      protocol_of)
 from mail import wait_for
 
+pytestmark = pytest.mark.tier("default")
+
 # What many hostile sessions together may cost that have not logged in.
 MEMORY_BEFORE_LOGIN_MAX = 32 * 1024 * 1024
 IDLE_SESSION_BYTES_MAX = 20 * 1024
@@ -192,6 +194,7 @@ def test_endless_invalid_commands_close_the_session(node, endpoint):
                             "imap": b"* BYE"}[protocol_of(endpoint)])
 
 
+@pytest.mark.tier("default", "serial")
 def test_lines_of_ten_megabytes(node, endpoint):
     protocol = protocol_of(endpoint)
     before = memory(node)
@@ -256,6 +259,7 @@ def test_bad_base64_and_other_faults_of_auth(node, endpoint):
                 assert wire.goes_on(protocol), response[:40]
 
 
+@pytest.mark.tier("full", "serial")
 def test_two_hundred_sessions_of_a_megabyte_without_a_line_end(node, endpoint):
     before = memory(node)
     wires = []
@@ -276,6 +280,7 @@ def test_two_hundred_sessions_of_a_megabyte_without_a_line_end(node, endpoint):
     assert grown < MEMORY_BEFORE_LOGIN_MAX, f"{grown / 1024 / 1024:.0f} MiB"
 
 
+@pytest.mark.tier("full", "serial")
 def test_idle_sessions_keep_no_buffer_of_earlier_input(node):
     def flood():
         wires = [dial(node, "smtp") for _ in range(200)]

@@ -18,6 +18,8 @@ import mail
 from conftest import NODES
 from hostile import CONFIG, Wire, dial, healthy, log_in, protocol_of, try_login
 
+pytestmark = pytest.mark.tier("default")
+
 # Measurements of each kind, and how far apart their medians may be.
 SAMPLES = 21
 RATIO_MAX = 1.5
@@ -196,6 +198,7 @@ def medians(server, endpoint, names):
     return {name: statistics.median(times) for name, times in took.items()}
 
 
+@pytest.mark.tier("full", "serial")
 def test_timing_does_not_reveal_accounts(new_server):
     """Known, unknown and invalid names take equally long. The hash is costly enough to reveal a
     difference.
@@ -242,6 +245,7 @@ def test_sessions_are_limited_by_address(new_server):
     mail.wait_for(free, "a free place")
 
 
+@pytest.mark.tier("default", "serial")
 def test_many_failures_do_not_hold_up_a_login(new_server):
     """One address can log in while another guesses passwords at full speed."""
     server = new_server(accounts=2, config=f"\n[login]\n{COSTLY_HASH}failure_delay = '1ms'\nmax_failure_delay = '1ms'\n")
@@ -300,6 +304,7 @@ def test_abandoned_guesses_are_counted_and_logged(new_server, request_of):
     assert api.network(node, login, "GET", "/api/v1/me")[0] == 429
 
 
+@pytest.mark.tier("default", "serial")
 def test_abandoned_guesses_stay_within_the_memory_for_hashes(new_server):
     server = new_server(config=SLOW_LOGINS + "failures_per_address = 1000\n", accounts=2)
     node, account = server.nodes[0], server.accounts[1]

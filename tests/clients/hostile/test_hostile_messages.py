@@ -16,6 +16,8 @@ from conftest import Server
 from hostile import (ANSWER_SECONDS_MAX, CONFIG, HEADER_BYTES_MAX, MESSAGE_BYTES_MAX, SWALLOW_BYTES, GoodClient,
                      deliver, dial, healthy, log_in, maildrop, memory)
 
+pytestmark = pytest.mark.tier("default")
+
 # What all hostile messages of this file together may cost, caches of the store included.
 MEMORY_GROWTH_MAX = 400 * 1024 * 1024
 PARTS = 100_000
@@ -100,6 +102,7 @@ def split(data, dice):
         data = data[size:]
 
 
+@pytest.mark.tier("full")
 @pytest.mark.parametrize("way", WAYS)
 def test_no_end_of_data_is_smuggled(node, account, way):
     """Only CRLF, dot, CRLF ends the data, regardless of how the bytes are segmented."""
@@ -249,6 +252,7 @@ def no_header():
 HOSTILE = {f.__name__: f for f in (many_parts, nested_multiparts, nested_messages, same_boundary, long_fields, no_header)}
 
 
+@pytest.mark.tier("default", "serial")
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_structures_are_stored_and_served(node, account, name):
     message = HOSTILE[name]()
@@ -289,6 +293,7 @@ def read_to(client, tag):
             return line
 
 
+@pytest.mark.tier("full")
 def test_a_mailbox_of_hostile_messages_is_served(node, account):
     """Several clients concurrently read one mailbox that holds all the hostile messages."""
     messages = [make() for make in HOSTILE.values()]

@@ -23,6 +23,8 @@ from conftest import IO, PROGRAM, Server, needs
 from nodes import START_SECONDS_MAX, free_offset
 from hostile import CONFIG, ENDPOINTS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
 
+pytestmark = pytest.mark.tier("default")
+
 DEFAULT_PORTS = {"smtp": 25, "submission": 587, "submissions": 465, "lmtp": 24, "imap": 143, "imaps": 993,
                  "pop3": 110, "pop3s": 995, "managesieve": 4190, "http": 80, "https": 443}
 # A stop with sessions that go along ends by then; drain_timeout bounds the others.
@@ -332,6 +334,7 @@ def test_a_shutdown_right_after_the_start(new_server):
         server.start()
 
 
+@pytest.mark.tier("full")
 def test_descriptors_run_out(tmp_path):
     """When connections exceed the descriptor limit, the store can still write, and connection slots
     are freed afterwards.

@@ -15,6 +15,8 @@ import time
 import pytest
 from mail import wait_for
 
+pytestmark = pytest.mark.tier("full", "serial")
+
 LARGE_MB = int(os.environ.get("ESTAFETTE_LARGE_MB", "240"))
 # The memory of RocksDB for what is not yet in files, which all sessions share (up to 96 MiB of bodies), and its cache.
 MEMORY_MAX_MB = int(os.environ.get("ESTAFETTE_LARGE_MEMORY_MB", "140"))

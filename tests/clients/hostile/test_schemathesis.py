@@ -11,6 +11,8 @@ import pytest
 import reference
 from tenants import Tenant, console
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 EXAMPLES = int(os.environ.get("ESTAFETTE_TEST_EXAMPLES", 3))
 
 

@@ -8,12 +8,13 @@ import json
 import subprocess
 
 from conftest import IO, PROGRAM, beside, needs
+import pytest
 
 SECONDS_MAX = 300
 STATES = {"greeting", "handshake", "STARTTLS", "LOGIN", "AUTH", "literal", "DATA", "BDAT", "IDLE", "FETCH unread",
           "RETR unread", "flood"}
 
-pytestmark = needs("estafette-bench", "kill")
+pytestmark = [pytest.mark.tier("long", "serial"), needs("estafette-bench", "kill")]
 
 
 def test_ended_sessions_leak_nothing(tmp_path):

@@ -13,6 +13,8 @@ from programs import fixture_needs
 from tenants import Tenant, call, console, home
 from test_own_account import rule
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "five_nodes", "any_driver")
+
 MESSAGE = b"From: a@example.org\r\nSubject: old\r\n\r\nText\r\n"
 JANE = {"username": "jane", "password": "secret"}
 # U+2024 in modified UTF-7, which stands for a dot within a level.

@@ -14,6 +14,8 @@ from dav import Dav, card, event
 from jmap import Jmap
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "five_nodes", "any_driver")
+
 
 @pytest.fixture
 def tenant(server):
@@ -83,6 +85,7 @@ def command(server, *arguments):
     return json.loads(server.command("history", *map(str, arguments), "--json").stdout)
 
 
+@pytest.mark.tier("default", "three_nodes", "five_nodes", "any_driver")
 def test_every_way_of_deleting_is_undone(server, tenant):
     ann, history = tenant.ann, History(server, tenant.ann)
     client = mail.imap(server, ann)
@@ -199,6 +202,7 @@ def test_a_large_history_moves_with_its_account(server, tenant):
     assert command(node, "erase", name, "--all", "--yes") == {"erased": 0, "more": False}
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("gcc")
 def test_expired_junk_is_kept_until_the_history_expires(tmp_path, new_server):
     clock = Clock(tmp_path)

@@ -11,6 +11,8 @@ import mail
 from conftest import NODES, Server
 from imap_talk import Talk
 
+pytestmark = pytest.mark.tier("default", "three_nodes")
+
 TEXT = (b"From: A tester <a@elsewhere.test>\r\nTo: b@demo.test\r\nSubject: hello\r\n"
         b"Date: Tue, 1 Jul 2003 10:52:37 +0200\r\nMessage-ID: <1@elsewhere.test>\r\n\r\nA line\r\nand another\r\n")
 FOUR_GIB = 4 * 1024 ** 3
@@ -453,6 +455,7 @@ def test_deliveries_are_seen_once_by_an_idle_session(server, account, talk):
     assert len(talk.values("1:*", "UID")) == 80
 
 
+@pytest.mark.tier("full", "serial", "three_nodes")
 def test_long_searches_do_not_hold_up_others(server, account):
     with Talk(server, account) as talk:
         count, _ = filled(talk, 1000)

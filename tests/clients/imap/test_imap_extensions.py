@@ -13,6 +13,8 @@ from conftest import Server, needs
 from dovecot_peer import PASSWORD, PROGRAMS, Dovecot
 from imap_talk import Talk, tokens
 
+pytestmark = pytest.mark.tier("default", "three_nodes")
+
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 APPEND_MAX_BYTES = 8 * 1024 * 1024
 ORDERS = [f"SORT ({keys})" for keys in (
@@ -80,6 +82,7 @@ def orders(server, account, messages, criteria):
                 for order in ORDERS for among in criteria}
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs(*PROGRAMS)
 def test_orders_agree_with_dovecot(server, account):
     messages, criteria = conversations(300), ["ALL", "SUBJECT lunch", "20:120"]

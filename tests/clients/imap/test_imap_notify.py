@@ -15,6 +15,8 @@ from clustered import deliver
 from conftest import Server, needs
 from imap_talk import Talk
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes")
+
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 MESSAGES = "MessageNew MessageExpunge FlagChange"
 
@@ -103,6 +105,7 @@ def test_noop_reports_what_any_node_has_confirmed(talk, other):
         assert talk.ok("NOOP")[-1].startswith(b"* STATUS Sent (MESSAGES %d " % count)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_too_many_changes_overflow(talk, other):
     for number in range(40):
         other.ok(f"CREATE tree/{number}/" + "/".join(["x" * 30] * 30))
@@ -203,6 +206,7 @@ def interimap(folder, server, local, remote, relay=None):
             client.terminate()
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs("interimap")
 def test_interimap_synchronizes_on_notifications(server, account, talk, tmp_path):
     talk.append("INBOX", TEXT)

@@ -14,6 +14,8 @@ from imap_talk import Talk
 from nodes import Node
 from tenants import console
 
+pytestmark = pytest.mark.tier("default", "three_nodes")
+
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 RECENT = b"\\Recent"
 # Below the spool threshold, and several times that threshold.

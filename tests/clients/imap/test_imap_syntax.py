@@ -11,6 +11,8 @@ from conftest import Server
 from dovecot_cases import MESSAGES, message, multipart
 from imap_talk import Talk
 
+pytestmark = pytest.mark.tier("default")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):

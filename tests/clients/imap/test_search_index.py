@@ -14,6 +14,8 @@ from api import metrics
 from mail import imap, wait_for
 from nodes import Node, Server
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 BATCH = 64
 SCAN = "OR SMALLER 1 NOT OR SMALLER 1 NOT "
 WORDS = ["Grüße", "STRASSE", "café", "東京都", "会議", "οδος", "invoice", "2024-17", "re:voice", "İzmir"]
@@ -159,6 +161,7 @@ def test_sorting_follows_changes_of_the_mailbox(server):
     check(1)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_results_are_exact_under_changes_and_crashes(tmp_path):
     node, dice = Node(tmp_path, accounts=1, shards=1).start(), random.Random(2)
     account, appended = node.accounts[0], []

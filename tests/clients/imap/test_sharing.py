@@ -14,6 +14,8 @@ from conftest import Server
 from imap_talk import Talk, tokens
 from tenants import call
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes", "any_driver")
+
 MEMBER = "lrswite"
 
 

@@ -10,6 +10,8 @@ import pytest
 import mail
 from imap_talk import Talk
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 TOP = 2**32 - 1
 # The highest UIDNEXT that an import adopts.
 ADOPTED_MAX = 0xF000_0000

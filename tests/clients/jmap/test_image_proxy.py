@@ -16,6 +16,8 @@ from nodes import Server
 from tenants import Tenant
 from test_admission import accounts, begin, held, metric, silent  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 PNG = b"\x89PNG\r\n\x1a\n" + bytes(20)
 MAX_BYTES = 8 * 2**20
 FILES = {"/image": PNG, "/largest": PNG.ljust(MAX_BYTES), "/large": PNG.ljust(MAX_BYTES + 1), "/page": b"<html>",

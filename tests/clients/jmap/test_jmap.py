@@ -21,6 +21,8 @@ from jmap import CONFIG, USING, WEBMAIL, Jmap, held, next_event
 from nodes import Cluster, Server
 from tenants import Tenant, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -187,6 +189,7 @@ def test_queries(ann):
         "unsupportedSort", "unsupportedFilter", "invalidArguments"]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_query_changes_lead_to_the_new_results(ann):
     dice, ids, inbox, trash = random.Random(1), [], ann.mailbox("inbox"), ann.mailbox("trash")
     queries = [{"filter": {"inMailbox": inbox} | filter, "collapseThreads": collapses, "sort": [sort]}
@@ -252,6 +255,7 @@ def test_a_download_can_ask_for_a_range(ann):
         assert get("HEAD") == (200, None, b"")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_newest_conversations_read_as_many_rows_in_a_large_mailbox(server, tenant, ann):
     def rows(method, **arguments):
         def counted():
@@ -294,14 +298,17 @@ def assert_all_are_read(client, messages):
             assert (part["partId"] in found["bodyValues"]) == part["type"].startswith("text/"), (name, part)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_difficult_mail_is_read(ann, difficult_mail):
     assert_all_are_read(ann, ((path.name, path.read_bytes()) for path in difficult_mail))
 
 
+@pytest.mark.tier("long", "any_driver")
 def test_the_spamassassin_corpus_is_read(ann, spam_assassin):  # noqa: F811
     assert_all_are_read(ann, spam_assassin[::5])
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_requests_beyond_the_limits(ann):
     def problem(body, path="/jmap/api", **options):
         status, response = ann.json("POST", path, body, **options)
@@ -335,6 +342,7 @@ def test_requests_beyond_the_limits(ann):
     mail.wait_for(lambda: ann.json("POST", "/jmap/api", request)[0] == 200, "a free slot")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_events_are_pushed_until_the_login_is_revoked(server, tenant, ann):
     stream, once = ann.events(), ann.events("types=EmailDelivery&closeafter=state&ping=0")
     ann.create("Mailbox", name="New")
@@ -379,6 +387,7 @@ def test_the_recipients_of_submissions_count_towards_the_size_of_the_response(te
     assert {error["type"] for error in errors.values()} == {"invalidRecipients", "requestTooLarge"}
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_delayed_message_is_sent_cancelled_or_reported(server, tenant, ann):
     own, bob, gone = tenant.ann["address"], tenant.bob["address"], tenant.create("gone")
     drafts = [ann.draft(own, bob, subject) for subject in ("cancelled", "failed", "sent")]
@@ -483,6 +492,7 @@ def test_vacation_and_quota(server, tenant, ann):
         assert response["updated"] == {"singleton": {"textBody": None}}
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_node_without_the_shard_serves_and_a_new_leader_sends(tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=2, shards=1, config=CONFIG).start()
     try:
@@ -509,6 +519,7 @@ def test_a_node_without_the_shard_serves_and_a_new_leader_sends(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_changes_and_qresync_span_the_death_of_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG).start()
     try:

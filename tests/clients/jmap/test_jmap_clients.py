@@ -15,6 +15,8 @@ from tenants import Tenant
 from terminal import terminal
 from test_jmap import message
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
@@ -28,6 +30,7 @@ def tenant(server):
     return Tenant(server)
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_the_departures_of_aerc_and_meli_are_accepted(server, tenant):
     ann, own, to = Jmap(server, tenant.ann), tenant.ann["address"], tenant.bob["address"]
     ann.using = USING[1:]

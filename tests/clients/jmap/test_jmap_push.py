@@ -30,6 +30,8 @@ from test_backup import repository, start  # noqa: F401 (fixtures)
 from test_jmap import imported, message
 from test_jmap_access import PAGE, app_password, ask, cookie, token
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 VAPID = "urn:ietf:params:jmap:webpush-vapid"
 DAY = 24 * 3600
 Push = collections.namedtuple("Push", "headers body time")
@@ -158,6 +160,7 @@ def claims(push, key):
     return body
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_verified_url_gets_the_changes_of_every_protocol_encrypted_and_signed(server, service, tenant):
     ann = Jmap(server, tenant.ann)
     device, unverified = Device(service, ann, types=["Email", "EmailDelivery", "Calendar"]).verified(), Device(service, ann)
@@ -182,6 +185,7 @@ def test_a_verified_url_gets_the_changes_of_every_protocol_encrypted_and_signed(
     assert VAPID not in ann.session["accounts"][ann.id]["accountCapabilities"] | ann.session["primaryAccounts"]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_only_its_credential_sees_a_subscription_and_never_its_url(server, service, tenant):
     ann = Jmap(server, tenant.ann)
     device = Device(service, ann, expires=in_seconds(400 * DAY))
@@ -272,6 +276,8 @@ def failures(server):
     return sum(metrics(node).get('estafette_jmap_pushes_total{result="failure"}', 0) for node in server.nodes)
 
 
+# A limit is exact only on one node.
+@pytest.mark.tier("full", "any_driver")
 def test_an_account_can_neither_scan_a_network_nor_flood_a_host(new_server, service):
     server = new_server(accounts=2, shards=1, config=service.config)
     account = server.accounts[0]
@@ -321,6 +327,7 @@ def test_the_webmail_is_sent_only_new_mail_with_its_sender_and_subject(server, s
     assert [(one["sender"], one["subject"]) for one in device.next()["newMail"]] == [("a@elsewhere.test", "next")]
 
 
+@pytest.mark.tier("full", "any_driver")
 @pytest.mark.parametrize("scope", ["account", "all"])
 def test_a_restore_keeps_the_key_and_revives_no_subscription(service, start, repository, scope):  # noqa: F811
     node = start(config=service.config)
@@ -342,6 +349,7 @@ def test_a_restore_keeps_the_key_and_revives_no_subscription(service, start, rep
     assert revoked.is_silent()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_change_is_pushed_after_a_shard_move_and_the_death_of_the_leader(service, tmp_path):
     cluster = Cluster(tmp_path, nodes=4, accounts=1, shards=2, config=service.config).start()
     try:

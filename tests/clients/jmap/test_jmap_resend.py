@@ -15,6 +15,8 @@ from test_filter_senders import key, names  # noqa: F401 (fixtures)
 from test_forwarding import LARGE, drain, node, numbers, parsed, relay, signed  # noqa: F401
 from test_jmap_access import token
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 DISPLAYED = {"actionMode": "manual-action", "sendingMode": "mdn-sent-manually", "type": "displayed"}
 
 

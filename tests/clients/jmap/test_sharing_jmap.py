@@ -17,6 +17,8 @@ from jmap import USING, WEBMAIL, Jmap, held, next_event
 from tenants import Tenant, console
 from test_jmap_access import app_password, ask
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 TEAM = "lrswipkxte"
 SERIAL = itertools.count()
 
@@ -204,6 +206,7 @@ def test_changes_name_only_shared_mail_and_end_with_the_grants(both):
     assert guest("Email/set", ifInState=state(guest, "Email"), update={email["id"]: {"keywords/$seen": True}})["newState"] == state(guest, "Email")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_changes_lead_to_what_a_guest_sees(both):
     owner, guest, dice = both.owner, both.guest, random.Random(1)
     folders = [both.folder(name) for name in "ABCD"]
@@ -288,6 +291,7 @@ def test_events_report_shared_mail_until_the_revocation(both):
     assert list(changed()) == [own.id]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_revocation_breaks_a_download_off(both):
     email = store(both.owner, [both.inbox], letter("large", ("x" * 78 + "\r\n") * 300_000))
     both.grant("lr", "INBOX")
@@ -342,6 +346,7 @@ def test_what_a_member_sends_from_elsewhere_is_filed_for_the_team(server, pair, 
     assert owner.get("Mailbox", owner.mailbox("sent"))["unreadEmails"] == 0 and own.subjects("sent") == []
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_scheduled_mail_needs_its_sender_to_be_a_member_still(server, pair, both):
     owner, guest, (team, member) = both.owner, both.guest, [one["address"] for one in pair]
     schedule = lambda client, author, seconds: client.submit(client.draft(author, member, "late"), envelope=held(author, member, seconds))["id"]

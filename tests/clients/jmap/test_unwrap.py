@@ -21,6 +21,8 @@ from tenants import Tenant
 from test_jmap import imported
 from test_search_index import BATCH, settled
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 HEADER = b"From: eve@elsewhere.test\r\nTo: ann@example.org\r\nSubject: Outer\r\nMIME-Version: 1.0\r\n"
 PROPERTIES = "id blobId from to subject preview hasAttachment htmlBody attachments bodyValues protection outlookItem deliveryReport".split()
 CLASS, SUBJECT, BODY, RTF, HTML = 0x1a, 0x37, 0x1000, 0x1009, 0x1013
@@ -263,6 +265,7 @@ def test_a_preview_has_only_words(server, account, ann, plain):
         assert talk.values("1", "PREVIEW") == [b"Your parcel"]
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("postfix")
 @pytest.mark.skipif(os.geteuid() != 0, reason="starting Postfix needs root")
 def test_a_bounce_of_postfix_names_recipients_and_causes(server, account, ann):

@@ -24,6 +24,8 @@ from nodes import IO, PROGRAM, Node, Server
 from tenants import Tenant, call, console
 from test_sessions import assert_ended, assert_open, everywhere
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes", "any_driver")
+
 PHRASE = "violet otter on a ladder"
 CLIENTS = {"imap": mail.imap, "pop3": mail.pop3, "submission": mail.submission}
 
@@ -144,6 +146,7 @@ def test_with_a_second_factor_only_app_passwords_work(server, tenant):
     assert accepted(server, tenant.ann) == {*CLIENTS, "http"}
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_revoking_an_app_password_ends_only_its_sessions(server, tenant):
     phone, tablet = app_password(server, tenant.ann), app_password(server, tenant.ann, "tablet")
     app_password(server, tenant.ann, "unused")
@@ -316,6 +319,7 @@ def test_a_role_can_be_required_to_use_a_second_factor(server, tenant):
         server.command("operator", "require-second-factor", "--none")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_first_start_prints_a_link_that_creates_the_operator(tmp_path):
     node = Node(tmp_path, shards=1)
     with open(node.log_file, "wb") as log:

@@ -19,6 +19,8 @@ from test_jobs import jobs
 from test_sessions import assert_ended, everywhere
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer, path_of
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 CONFIG = "[login]\nfailure_delay = 0\nannounce_changes = true\n"
 THIEF = "thief@elsewhere.test"
 REDIRECT = f'redirect "{THIEF}";'.encode()
@@ -114,6 +116,7 @@ def test_new_addresses_of_an_identity_are_announced(server, tenant):
     assert whole.count("A sending identity") == 2 and "free text" not in whole
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_export_ends_with_its_credential(server, tenant):
     with mail.imap(server, tenant.ann) as client:
         # The export must be larger than the buffers of the connection.
@@ -138,6 +141,7 @@ def test_the_network_reaches_only_the_configured_repository(server, tenant, tmp_
     assert not (tmp_path / "copy").exists()
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_an_old_session_must_confirm_sensitive_actions(new_server):
     server = new_server(accounts=1, shards=1, config=CONFIG + 'recent_sign_in = "4s"\n')
     tenant = Tenant(server)
@@ -230,6 +234,7 @@ def test_an_administrator_takes_an_account_back_but_lifts_no_hold(server, tenant
     assert f"review: rule to {THIEF}" in server.command("account", "take-back", own, "--yes").stdout
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_change_is_audited_although_its_client_leaves(server, tenant):
     connection = http.client.HTTPConnection(*server.address("http"), timeout=60)
     headers = {"content-type": "application/json", "content-length": "20", "expect": "100-continue"}
@@ -241,6 +246,7 @@ def test_a_change_is_audited_although_its_client_leaves(server, tenant):
     mail.wait_for(lambda: console(server, "GET", history)["items"], "the entry")
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_take_back_continues_after_its_client_has_left(cluster):
     leader, _, silent = leader_first(cluster)
     tenant = Tenant(leader)
@@ -256,6 +262,7 @@ def test_a_take_back_continues_after_its_client_has_left(cluster):
     mail.wait_for(lambda: "account taken back" in leader.whole_log(), "the last step")
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_notice_survives_the_leader(cluster):
     (leader, survivor, _), ann = leader_first(cluster), cluster.accounts[0]
     console(leader, "PUT", f"/accounts/{ann['address']}/forward", {"to": [THIEF]})
@@ -264,6 +271,7 @@ def test_a_notice_survives_the_leader(cluster):
     told(survivor, ann, THIEF)
 
 
+@pytest.mark.tier("full", "cluster")
 def test_missing_nodes_are_reported_and_do_not_lift_the_limit_on_guesses(cluster):
     (last, second, third), (ann, bob) = cluster.nodes, cluster.accounts[:2]
     third.kill()

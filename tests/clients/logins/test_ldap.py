@@ -22,6 +22,8 @@ from test_erasure import delete, erase, search
 from test_passkeys import Page, register, signed_in
 from test_sessions import assert_open, everywhere
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 CONFIG = ("[egress]\nallow_networks = ['127.0.0.0/8']\n[public]\nhostname = 'mail.example.net'\n"
           "[login]\nfailure_delay = 0\nfailures_per_address = 100000\nallow_plaintext = true\n")
 EVERYWHERE = {*CLIENTS, "http"}
@@ -102,6 +104,7 @@ def imap_error(server, login):
     return str(refused.value)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_sync_creates_accounts_addresses_and_nested_groups(server, slapd):
     stranger, own = Tenant(server), Company(server, slapd, "dan")
     slapd.add(
@@ -134,6 +137,7 @@ def test_a_sync_creates_accounts_addresses_and_nested_groups(server, slapd):
     assert len(created) == 3
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_leaver_loses_access_but_no_mail_and_returns(server, slapd):
     own = Company(server, slapd, "cat", "dan")
     own.sync()
@@ -392,6 +396,7 @@ def entries(number):
         yield element(0x30, element(2, bytes([number])), element(0x64, element(4, b"cn=" + b"x" * 990), element(0x30, uuid)))
 
 
+@pytest.mark.tier("full", "any_driver")
 @pytest.mark.parametrize("script, problem", [
     (lambda _: [b"HTTP/1.1 400 Bad Request\r\n" + b" " * 100], "protocol"),
     (lambda number: [element(0x30, element(2, bytes([number])), element(0x64, element(4, b"x" * (17 << 20))))], "limit"),
@@ -406,6 +411,7 @@ def test_a_hostile_server_fails_only_its_own_sync(server, slapd, script, problem
     assert own.account("cat")["ldap"] == "active"
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_links_survive_a_restart(slapd, tmp_path):
     node = Node(tmp_path, accounts=1, shards=1, config=CONFIG).start()
     try:
@@ -432,6 +438,7 @@ def staffed(node, slapd):
     return own
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_the_sync_goes_on_after_an_undo_a_restore_and_an_import(slapd, start, repository, tmp_path):  # noqa: F811
     node, other = start(config=CONFIG), start(config=CONFIG)
     own, changes = staffed(node, slapd), itertools.cycle([["zqcat", "fay"], ["zqcat", "eve"]])
@@ -463,6 +470,7 @@ def test_the_sync_goes_on_after_an_undo_a_restore_and_an_import(slapd, start, re
     assert is_followed(other)
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_restore_gives_no_leaver_its_access_back(slapd, start, repository):  # noqa: F811
     node = start(config=CONFIG)
     own = staffed(node, slapd)
@@ -488,6 +496,7 @@ def test_a_restore_gives_no_leaver_its_access_back(slapd, start, repository):  #
     assert accepted(node, phone) == set()
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_an_erasure_reaches_what_a_sync_has_written(slapd, start):  # noqa: F811
     node = start(config=CONFIG)
     own = staffed(node, slapd)
@@ -501,6 +510,7 @@ def test_an_erasure_reaches_what_a_sync_has_written(slapd, start):  # noqa: F811
     assert search(node, all_words) == {}
 
 
+@pytest.mark.tier("full", "cluster")
 @needs(*PROGRAMS)
 def test_a_new_leader_completes_a_sync(tmp_path):
     count, name = 1500, "company.test"

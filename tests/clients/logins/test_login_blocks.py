@@ -14,6 +14,8 @@ from mail import wait_for
 from nodes import Node, Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 FAILURES_PER_ADDRESS = 20
 ADDRESSES_PER_ACCOUNT = 100
 WEBMAIL = "127.0.9.1"

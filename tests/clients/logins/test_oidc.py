@@ -20,6 +20,8 @@ from test_credentials import Browser, accepted, app_password, cli, enable, error
 from test_programs import run, server_at
 from test_scram import ALL, Client, encode
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 LOGIN = "[login]\nscram = true\nfailure_delay = 0\nfailures_per_address = {}\n[public]\nhostname = 'mail.example.net'\n"
 # The interval at which a node asks a provider for its keys at most.
 RETRY_SECONDS = 10
@@ -119,6 +121,7 @@ def diagnose(company, token=None):
     return console(company.server, "POST", f"{company.path}/test", {"token": token})
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_web_sign_in_binds_the_account_whose_tokens_then_open_every_protocol(server, company):
     bob, visitor = company.bob, Visitor(server)
     login = f"7:{bob['address']}"
@@ -136,6 +139,7 @@ def test_a_web_sign_in_binds_the_account_whose_tokens_then_open_every_protocol(s
     assert error(bearer(server, tokens[0], f"/api/v1{home(bob)}/app-passwords")) == (403, "out-of-scope")
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_other_tokens_are_refused_and_the_test_says_why(server, providers, company):
     issuer, name = company.issuer, company.ann["address"]
     good, opaque = issuer.tokens("ann"), issuer.tokens("ann", "urn:opaque")

@@ -16,6 +16,8 @@ from nodes import Server
 from tenants import Tenant, console, home
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 HOST = "mail.example.net"
 # The flags of the authenticator data (WebAuthn Level 3 §6.1).
 PRESENT, VERIFIED, ATTESTED = 1, 4, 64

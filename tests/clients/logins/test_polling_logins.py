@@ -7,6 +7,8 @@ from nodes import Server
 from tenants import Tenant, call, console
 from test_credentials import CLIENTS, PHRASE, accepted, at, cli, enable, public
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 # The first tier expires at once, so the second one answers.
 CONFIG = ("[login]\ncache_ttl = '1ms'\nfailure_delay = 0\nfailures_per_address = 100000\n"
           "[public]\nhostname = 'mail.example.net'\n")

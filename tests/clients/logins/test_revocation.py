@@ -14,6 +14,8 @@ from programs import INTERNET
 from tenants import Tenant, call, console
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer, login, path_of
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 CODES_MAX = 4
 CONFIG = f'[login]\nfailure_delay = 0\nfailures_per_address = {CODES_MAX}\nexempt_networks = ["127.0.9.0/24"]\n'
 
@@ -195,6 +197,7 @@ def test_deletions_and_restores_are_in_the_history(server, tenant):
     assert [entry["action"] for entry in of_domain[:5]] == actions
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs(*INTERNET)
 def test_signing_in_from_the_network_needs_https(tmp_path):
     def sign_in(node, source):

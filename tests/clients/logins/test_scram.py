@@ -19,6 +19,8 @@ from test_credentials import PHRASE, Browser, app_password, at, cli, enable, pub
 from test_operation import reload
 from test_programs import MBSYNC
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes", "any_driver")
+
 # For each protocol: the listener, the command, and how a challenge and a success begin.
 PROTOCOLS = {
     "imap": ("imaps", "a AUTHENTICATE SCRAM-SHA-256 {}", "+ ", "a OK"),
@@ -208,6 +210,7 @@ def test_a_right_proof_is_not_enough(server, tenant):
     assert "account disabled" in refusal(server, tenant.bob, "submission")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_wrong_proofs_are_limited_and_recorded(new_server):
     server = new_server(accounts=1, shards=1, config=CONFIG.replace("100000", "3"))
     node, ann = server.nodes[0], Tenant(server).ann
@@ -223,6 +226,7 @@ def test_wrong_proofs_are_limited_and_recorded(new_server):
     assert node.whole_log().count("login failed") == 5
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_the_setting_is_switched_on_and_off(new_server):
     server = new_server(accounts=1, shards=1, config=CONFIG.replace("scram = true", "scram = false"))
     tenant = Tenant(server)
@@ -273,6 +277,7 @@ def command_of(program, server, account, folder):
     return ["mpop", *common, f"--port={port['pop3s']}", "--auth-only", f"--delivery=mbox,{folder}/mbox"]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs("gsasl", "mbsync", "mpop", "msmtp")
 @pytest.mark.parametrize("program", ["gsasl", "mbsync", "mpop", "msmtp"])
 def test_real_clients_log_in(server, tenant, tmp_path, program):

@@ -19,6 +19,8 @@ from hostile import Wire, dial, log_in, protocol_of, try_login
 from nodes import NODES, VOTERS_MAX, Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes")
+
 END_SECONDS_MAX = 2
 ENDPOINTS = ("imaps", "pop3s", "submission+tls")
 LAST_RESPONSE = {"imap": "* BYE {}\r\n", "pop3": "-ERR {}\r\n", "smtp": "421 4.7.0 {}, closing transmission channel\r\n"}
@@ -131,6 +133,7 @@ def test_unfinished_uploads_and_deletions_have_no_effect(server, tenant):
     assert (found(server, tenant.ann), found(server, tenant.bob)) == ([text("kept")], [])
 
 
+@pytest.mark.tier("full", "serial", "five_nodes")
 def test_a_client_that_stops_reading_a_download_is_disconnected(server, tenant):
     deliver(server, tenant.ann, text("large", (b"x" * 98 + b"\r\n") * 10_000))
     sessions, times = everywhere(server, tenant.ann, ("imap", "pop3")), 50
@@ -247,6 +250,7 @@ def test_callers_manage_only_their_own_sessions(server, tenant):
     assert_open(foreign + privileged)
 
 
+@pytest.mark.tier("full", "cluster")
 def test_nodes_that_do_not_respond_are_named(cluster):
     first, second, third = cluster.nodes
     tenant = Tenant(first)

@@ -17,6 +17,8 @@ from hostile import dial, log_in
 from nodes import Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 CONFIG = "[login]\nfailure_delay = 0\nfailures_per_address = 6\n"
 NEW_PASSWORD = "violet tractor on the moon"
 
@@ -157,6 +159,7 @@ def test_changes_of_the_account_end_its_sessions_for_good(server, tenant):
     assert changing.user() is None
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_sessions_expire(new_server):
     server = new_server(accounts=1, shards=1, config='[login]\nsession_idle_timeout = "2s"\n')
     account = server.accounts[0]
@@ -297,6 +300,7 @@ def test_the_history_merges_equal_attempts_of_all_protocols(server, tenant):
     assert call(server, tenant.bob, "GET", path_of(tenant.ann, "/sign-ins"))[0] == 403
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_the_history_moves_with_its_account(server, tenant):
     node, ann = server.nodes[0], tenant.ann
 
@@ -361,6 +365,7 @@ def test_neither_a_link_nor_the_shared_sign_in_avoids_a_second_factor(server, te
     assert browser.do("DELETE", f"{links}/{bob['address']}")["links"] == []
 
 
+@pytest.mark.tier("full", "cluster")
 def test_killing_a_node_signs_nobody_out(cluster):
     tenant, victim = Tenant(cluster), cluster.nodes[0]
     browsers = [Browser(cluster, Browser(node).sign_in(tenant.ann).cookie) for node in cluster.nodes]

@@ -6,6 +6,9 @@ import subprocess
 
 import mail
 from conftest import needs
+import pytest
+
+pytestmark = pytest.mark.tier("default", "three_nodes")
 
 TEXT = b"From: <a@elsewhere.test>\nTo: <b@demo.test>\nSubject: by a program\n\nOne line\n.a dot\n"
 
@@ -188,6 +191,7 @@ set message_cachedir = ""
     assert b"\\Flagged" in client.fetch("1", "(FLAGS)")[1][0]
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("neomutt", "script")
 def test_neomutt_resynchronizes_its_cache(server, account, tmp_path):
     client = mail.imap(server, account)

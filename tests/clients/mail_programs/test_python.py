@@ -9,6 +9,8 @@ import pytest
 
 import mail
 
+pytestmark = pytest.mark.tier("default", "smoke", "three_nodes")
+
 TEXT = b"From: <a@elsewhere.test>\r\nTo: <b@demo.test>\r\nSubject: hello\r\n\r\nA line\r\n.dots\r\n..more\r\n"
 
 

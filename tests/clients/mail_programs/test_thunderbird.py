@@ -19,7 +19,7 @@ from corpus import crlf, on_the_wire, spam_assassin  # noqa: F401
 from imap_talk import Talk
 from thunderbird import MAILDIR, MBOX, STARTTLS, TLS, Account, Thunderbird
 
-pytestmark = needs("thunderbird")
+pytestmark = [pytest.mark.tier("long"), needs("thunderbird")]
 INBOX = ["INBOX"]
 OPEN_AGAIN_SECONDS = 2
 DOWNLOADS_MAX = 5

@@ -15,7 +15,7 @@ from mail import wait_for
 from pebble import Pebble, point
 from thunderbird import TLS, Thunderbird
 
-pytestmark = needs("thunderbird", "pebble")
+pytestmark = [pytest.mark.tier("long", "any_driver"), needs("thunderbird", "pebble")]
 HOST = "mail.provider.test"
 STEP_SECONDS_MAX = 90
 

@@ -15,6 +15,8 @@ from tenants import Tenant, call, console
 from test_sign_in import bearer
 from whole_account import cli, dump
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 NUMBERS = itertools.count(1)
 SECRET = "a secret of the old server"
 

@@ -19,6 +19,8 @@ from conftest import Server, needs
 from test_programs import MBSYNC, run
 from thunderbird import MBOX, TLS, Account, Thunderbird
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 SEPARATOR = b"From a@example.org Sat Jan  3 01:05:34 1996\n"
 # A body that only Content-Length or quoting can keep in one piece.
 QUOTED_MBOX = b"An old mailbox:\n\n" + SEPARATOR + b"Subject: inner\n\nFrom here on\n>From a quote\n"
@@ -295,6 +297,7 @@ def test_mbsync_tree(server, origin, target, tmp_path, style):
     assert target.load("maildir", tmp_path / "second")["duplicates"] == 15
 
 
+@pytest.mark.tier("full")
 @needs("offlineimap")
 @pytest.mark.parametrize("separator", [".", "/"])
 def test_offlineimap_tree(server, origin, target, tmp_path, separator):
@@ -417,6 +420,7 @@ def test_the_place_where_the_quota_ends_an_import_is_named(server, target, tmp_p
     assert summary["imported"] == 2 and "over quota" in named(summary["problems"])["2"]
 
 
+@pytest.mark.tier("long")
 @needs("thunderbird")
 def test_a_profile_of_thunderbird(server, target, tmp_path):
     source = Target(server)

@@ -23,7 +23,7 @@ from nodes import PROGRAM, Cluster, Server
 from old_server import MASTER, Gate, OldServer, append, expunge, hashed, ok, ordinary, state
 from test_programs import MBSYNC
 
-pytestmark = needs(*PROGRAMS, "doveadm", "mbsync", "getmail")
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS, "doveadm", "mbsync", "getmail")]
 GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/migration.md").read_text()
 PASSWORD = "öld secret"
 NAMES = "jane joe ann clash faults death".split()
@@ -309,6 +309,7 @@ def test_an_imap_job_reports_errors_and_reaches_only_what_its_author_may(old, ne
     assert cli(new, *start[:3], "x", "--host", "a b", status=1)["code"] == "invalid-value"
 
 
+@pytest.mark.tier("full", "cluster")
 def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path):
     account, count = user("death"), 1500
     with mail.imap(old, account) as client:

@@ -18,6 +18,8 @@ from old_server import MASTER, OldServer, append, expunge, ok, state
 from other_servers import Courier
 from test_import_dovecot import cli, config, create_domains, unique_ids
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 PASSWORD = "Correct-horse-9"
 SEPARATOR = b"From zoe@example.net Sat Jan  3 01:05:34 1996\n"
 BINARY = (b"Subject: binary\nMIME-Version: 1.0\nContent-Type: multipart/mixed; boundary=b\n\n--b\n"

@@ -18,7 +18,7 @@ from other_servers import USER, Courier, Cyrus
 from programs import fixture_needs
 from test_import_dovecot import cli, config, create_domains
 
-pytestmark = needs(*PROGRAMS)
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 PASSWORD = "an old password 1"
 NAMES = "whole swap body size hosts ids rules keywords welcome-imap welcome-dovecot used crlf unopened many changed late compared acl".split()
 NAMES += ["twin-host", "twin-name", "twin-drained"]

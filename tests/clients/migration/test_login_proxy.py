@@ -22,6 +22,8 @@ from test_scram import PROTOCOLS as SCRAM_PROTOCOLS
 from test_scram import Client, encode
 from test_scram import accepted as scram_logins
 
+pytestmark = pytest.mark.tier("full", "three_nodes")
+
 DOMAIN, PASSWORD = "moving.test", 'an old "pass\\word" {5}'
 ADDRESSES = [f"user{number}@{DOMAIN}" for number in range(40)]
 UNUSED, CLIENTS = iter(ADDRESSES[1:]), (f"127.0.9.{number}" for number in itertools.count(1))

@@ -21,6 +21,8 @@ from test_forwarding import drain
 from test_relay import Relay, queued, settings
 from test_user_rules import auto_reply, rules
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 ROUTES = ["alias", "catch-all", "group", "forward", "bcc", "sieve"]
 STRANGER = "joe@far.test"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"

@@ -16,7 +16,7 @@ from test_import_dovecot import cli, write_maildir
 from test_import_imap import PASSWORD, Account, Namespaces, cyrus, new, running  # noqa: F401 (fixtures)
 from test_import_imap import test_the_store_is_consistent_after_all_imports as check_store
 
-pytestmark = needs(*PROGRAMS)
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 NAMES = """files login login@old.example both both@old.example large drained tested unlisted merged renamed special empty
            mixed spelled-files spelled-imap denied polling ids named-move named-copy""".split()
 

@@ -22,7 +22,7 @@ from old_provider import PROGRAMS, OldProvider
 from old_server import append, expunge, ok, state
 from test_import_dovecot import cli, create_domains
 
-pytestmark = needs(*PROGRAMS)
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS)]
 JANE = f"jane@{DOMAIN}"
 
 
@@ -260,6 +260,7 @@ def test_a_restore_of_everything_reports_the_accounts_that_return_and_they_move_
         node.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_the_next_leader_continues_in_every_phase(move, three):
     group, before = clustered.group_of(three, move.account), state(move.old, move.account)
     move.stall("copying")
@@ -277,6 +278,7 @@ def test_the_next_leader_continues_in_every_phase(move, three):
     move.expect(three, "one", "two", "late")
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_node_that_is_cut_off_ends_its_proxied_sessions(move, three):
     alone, *others = three.nodes
     session = mail.imap(alone, move.account)

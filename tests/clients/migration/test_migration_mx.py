@@ -7,6 +7,8 @@ from delivering import arrival, deferral, send
 from tenants import call, console
 from test_migration_mail import Moving, await_reply, rcpt, write
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def node(internet):

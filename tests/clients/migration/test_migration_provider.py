@@ -26,7 +26,7 @@ from nodes import Cluster
 from old_provider import PROGRAMS, OldProvider
 from old_server import MASTER, append, expunge, ok, state
 
-pytestmark = needs(*PROGRAMS, "mbsync", "mpop")
+pytestmark = [pytest.mark.tier("full", "cluster", "slow"), needs(*PROGRAMS, "mbsync", "mpop")]
 ACCOUNTS = int(os.environ.get("ESTAFETTE_TEST_MOVES", "50"))
 ADDRESSES = [f"{name}@{DOMAIN}" for name in ["jane", "joe", *(f"user{n}" for n in range(2, ACCOUNTS))]]
 PAUSE_SECONDS = 0.2

@@ -15,6 +15,8 @@ import pytest
 from api import local, network
 from conftest import NODES, PROGRAM
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "five_nodes", "any_driver")
+
 
 @pytest.fixture
 def run(server):

@@ -7,6 +7,8 @@ import pytest
 import programs
 from conftest import needs
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 def through_a_shell():
     return subprocess.run("echo 'int main() {}' | gcc -x c -o /dev/null -", shell=True).returncode

@@ -15,6 +15,9 @@ from conftest import needs
 from internet import INSIDE, OUTSIDE
 from mail import bodies, wait_for
 from pebble import Pebble
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/going-live.md"
 PORTS = {"smtp": 25, "https": 443, "submissions": 465, "submission": 587, "imaps": 993}

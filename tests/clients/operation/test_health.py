@@ -18,6 +18,8 @@ from test_filter_senders import Scanner
 from test_hostile_certificates import make
 from zones import Zones
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 HOST = "mx.provider.test"
 # The background pass over the domains pauses for 5 s, and the scanner is probed every 15 s.
 SECONDS = 60
@@ -73,6 +75,7 @@ def publish(dns, node, domain, without=()):
             dns.add(f"{record['name']}. 0 {record['type']} {value}\n")
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_new_server_reports_what_it_lacks_everywhere(start):
     node = start()
     tenant = Tenant(node)
@@ -195,6 +198,7 @@ def test_a_job_that_keeps_failing_is_a_finding(tmp_path):
         assert "history-expiry" in found["names"] and found["remedy"] == "/operator/jobs"
 
 
+@pytest.mark.tier("full", "cluster")
 def test_every_node_knows_a_result_and_the_last_one_answers_without_a_quorum(start, dns):
     cluster = start(kind=Cluster, nodes=3)
     first, second, last = cluster.nodes
@@ -213,6 +217,7 @@ def test_every_node_knows_a_result_and_the_last_one_answers_without_a_quorum(sta
     assert {found[code]["status"] for code in ("stores", "backup-configured", "versions")} == {"unknown"}
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_an_account_lists_the_addresses_that_arrive_in_it(server):
     ours = Tenant(server)
     ann, bob, team = ours.ann, ours.bob, ours.create("team")

@@ -19,7 +19,7 @@ from mail import bodies, wait_for
 from nodes import IO, PROGRAM, SETTLE_SECONDS_MAX, is_whole
 from pods import Kubernetes
 
-pytestmark = needs("helm", "curl", "ip", "mount", "sysctl")
+pytestmark = [pytest.mark.tier("full", "cluster"), needs("helm", "curl", "ip", "mount", "sysctl")]
 
 ROOT = pathlib.Path(__file__).parents[3]
 CHART = ROOT / "deploy/helm/estafette"

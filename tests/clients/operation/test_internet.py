@@ -14,6 +14,8 @@ from conftest import needs
 from internet import BLACKHOLE, INSIDE, OUTSIDE, RESOLVER, txt
 from mail import bodies, imap, wait_for
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 
 def outcome(internet, name, kind="MX"):
     response = internet.query(name, kind)

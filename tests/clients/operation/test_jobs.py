@@ -12,6 +12,9 @@ from failpoints import with_failpoints
 from mail import wait_for
 from nodes import Cluster, Node
 from test_relay import Relay, queued, send, settings
+import pytest
+
+pytestmark = pytest.mark.tier("default", "any_driver")
 
 
 def jobs(node):
@@ -66,6 +69,7 @@ def test_a_failed_mail_listener_stops_the_node(tmp_path):
         assert "a listener failed" in node.log()
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_broken_rules_and_a_failed_backup_stay_failing_until_they_are_repaired(tmp_path):
     rules, obstacle = tmp_path / "rules.toml", tmp_path / "disk"
     valid = '[[rule]]\nname = "FRUIT"\ndescription = "fruit"\nscore = 1.0\nany = ["apples"]\n'
@@ -90,6 +94,7 @@ def test_broken_rules_and_a_failed_backup_stay_failing_until_they_are_repaired(t
         node.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_job_follows_the_leader(tmp_path):
     cluster = Cluster(tmp_path, nodes=3)
 

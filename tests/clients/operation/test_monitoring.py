@@ -33,6 +33,8 @@ from mail import wait_for
 from nodes import Cluster, Node, free_port
 from s3 import MemoryS3
 
+pytestmark = pytest.mark.tier("full", "cluster", "slow")
+
 ROOT = pathlib.Path(__file__).parents[3]
 MONITORING = ROOT / "deploy/monitoring"
 DASHBOARDS = sorted((MONITORING / "dashboards").glob("*.json"))

@@ -14,6 +14,8 @@ from nodes import PROGRAM, Node
 from test_hostile_certificates import der, make, shown, write
 from test_relay import Relay
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 RELOADED = "settings and certificates reloaded"
 REJECTED = "cannot reload the settings"
 

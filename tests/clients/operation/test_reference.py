@@ -13,6 +13,8 @@ from api import UnixConnection, network
 from conftest import PROGRAM, needs
 from test_hostile_certificates import make
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.mark.parametrize("name", reference.PAGES)
 def test_the_reference_is_current(name):

@@ -13,6 +13,9 @@ from conftest import needs
 from nodes import Cluster, Node
 from runbooks import commands, run
 from tenants import Tenant
+import pytest
+
+pytestmark = pytest.mark.tier("full", "cluster")
 
 # Nothing listens at the relay's address, so submitted mail stays in the queue.
 CONFIG = '[relay]\nhost = "127.0.0.1:9"\n[limits]\nenabled = true\n'

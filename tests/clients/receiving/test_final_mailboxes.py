@@ -17,6 +17,8 @@ from test_filter_senders import Scanner
 from test_message_log import OUTSIDER, search, send, submit
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 ROUTES = ["alias", "catch-all", "group", "forward", "bcc", "redirect"]
 LARGE = "The meeting is at ten, in the room on the second floor.\r\n" * 40_000
 
@@ -100,6 +102,7 @@ def test_mail_is_filtered_between_customers_but_not_within_one(server, ours, the
     assert [trace["results"] for trace in search(server, "search=hello", ours.ann)] == [[]]
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_submitted_virus_is_refused(server, ours, theirs):
     for to in ("virus@far.test", theirs.ann["address"], ours.bob["address"]):
         with pytest.raises(smtplib.SMTPDataError, match="554.*virus found"):
@@ -137,6 +140,7 @@ def test_a_large_submission_is_scanned_and_filtered(server, ours, theirs):
     assert (own["X-Spam-Flag"], other["X-Spam-Flag"]) == (None, "YES") and own.get_payload() == other.get_payload()
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_differing_verdicts_send_each_remote_address_one_copy(server, ours, theirs):
     address = lead(server, "alias", theirs.ann, theirs.bob)
     lead(server, "forward", theirs.ann, {"address": "never@far.test"})
@@ -163,6 +167,7 @@ def test_a_copy_waits_for_its_mailbox(server, ours, theirs, route, cause):
     assert len(stored(server, ours.bob)) == len(stored(server, theirs.ann)) == 1
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_the_address_test_agrees_with_smtp_on_full_mailboxes(server, ours):
     def answers(address):
         test = console(server, "GET", f"/domains/{ours.name}/address-test?address={address}")

@@ -15,6 +15,8 @@ from hostile import Wire
 from nodes import Server
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes")
+
 # A client that reads it by lines would take parts of it for responses.
 SCRIPT = 'require "fileinto";\r\n/* "quoted" \\ été\r\nOK\r\n{3}\r\n*/\r\nfileinto "Sorted";\r\n'
 INVALID = "keep;\r\nkeap;\r\n"
@@ -121,6 +123,7 @@ def test_sievelib(server, tenant, monkeypatch, mechanism):
     client.logout()
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs("sieve-connect")
 def test_sieve_connect(server, tenant, tmp_path):
     def run(*arguments):
@@ -146,6 +149,7 @@ def test_sieve_connect(server, tenant, tmp_path):
     assert cli(server, "account", "sieve-script", "list", tenant.ann["address"]) == []
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs("php")
 def test_net_sieve(server, tenant):
     arguments = [str(server.address("managesieve")[1]), server.ca, tenant.ann["address"], tenant.ann["password"]]
@@ -266,6 +270,7 @@ def test_the_command_line_manages_scripts(server, tenant, tmp_path):
     assert not run("deactivate")[0]["active"] and run("delete", name) == []
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_scripts_survive_a_restart(server, tenant):
     with Session(server, tenant.ann) as session:
         assert session.put("a", SCRIPT).startswith("OK") and session.put("b", "keep;").startswith("OK")
@@ -278,6 +283,7 @@ def test_scripts_survive_a_restart(server, tenant):
     assert lands_in(server, tenant.ann, "Sorted")
 
 
+@pytest.mark.tier("full", "three_nodes")
 def test_limits_of_sessions(new_server):
     server = new_server(accounts=1, shards=1, config="""
 [managesieve]

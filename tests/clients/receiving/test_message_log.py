@@ -16,6 +16,8 @@ from test_filter import CONFIG, await_directory
 from test_filter_policies import SPAM
 from test_relay import Relay, settings
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 OUTSIDER = "a@elsewhere.test"
 
 
@@ -272,6 +274,7 @@ def test_a_flood_of_rejections_is_bounded_and_unfiltered_mail_survives_a_crash(n
                   in ([["delivered", "queued"]], [["delivered", "deferred"]]), "the record of the last message")
 
 
+@pytest.mark.tier("full", "cluster")
 def test_any_node_answers_for_the_cluster(tmp_path):
     """Records stay in the shard that an account has left, and at last each shard has one replica."""
     cluster = Cluster(tmp_path, nodes=3, accounts=6, shards=1, config=CONFIG).start()

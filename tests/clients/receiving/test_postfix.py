@@ -13,7 +13,8 @@ from conftest import Server, needs
 from dialogue import ask, connect, encoded
 from postfix import Postfix
 
-pytestmark = [needs("postfix"), pytest.mark.skipif(os.geteuid() != 0, reason="Postfix must start as root")]
+pytestmark = [pytest.mark.tier("full"),
+              needs("postfix"), pytest.mark.skipif(os.geteuid() != 0, reason="Postfix must start as root")]
 
 HOSTNAME = "mx.provider.example"
 USER = "user1@demo.test"

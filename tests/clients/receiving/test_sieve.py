@@ -14,6 +14,8 @@ from nodes import Server
 from test_filter import await_directory, until
 from test_user_rules import folder, rules, subjects
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 REQUIRE = ('require ["body", "envelope", "fileinto", "imap4flags", "relational", "subaddress", "variables", '
            '"comparator-i;ascii-numeric", "date", "editheader", "enotify", "environment", "extracttext", "foreverypart", '
            '"ihave", "index", "mime", "regex"];\n')

@@ -16,6 +16,8 @@ from test_message_log import search
 from test_relay import Relay, queued, settings
 from test_user_rules import SPAM, folder, rules, subjects, write
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 REQUIRE = ('require ["body", "copy", "duplicate", "editheader", "enotify", "environment", "ereject", "fileinto", "include", '
            '"mailbox", "reject", "spamtestplus", "special-use", "variables", "virustest"];\n')
 STRANGER = "ann@other.test"
@@ -85,6 +87,7 @@ def parsed(message):
     return email.message_from_bytes(message, policy=email.policy.default)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_rejection_is_the_reply_to_the_message(node, account):
     refusing, other = account('reject "Not here.\r\nTry the office.";'), account()
     with pytest.raises(smtplib.SMTPDataError) as refusal:
@@ -122,6 +125,7 @@ def test_a_rejection_by_a_group_member_or_with_a_keep_is_no_refusal(node, accoun
     assert [subjects(node, one) for one in (refusing, confused, writer)] == [[], ["to the team"], []]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_duplicates_are_recognized_per_account_on_any_node(node, account):
     script = 'if duplicate { fileinto "Again"; }'
     first, second = account(script), account(script)
@@ -188,6 +192,7 @@ def test_repeated_runs_of_one_script_leave_work_for_other_recipients(node, accou
     assert subjects(node, before, "Filed") == subjects(node, after, "Filed") == ["costly"]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_notification_is_sent_and_causes_no_other(node, relay, account):
     first, second = account(), account('notify "mailto:second@elsewhere.test";')
     install(node, first, f'''if header :matches "subject" "*" {{ notify :from "{second["address"]}" :importance "1"

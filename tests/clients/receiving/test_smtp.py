@@ -12,6 +12,8 @@ from api import network
 from conftest import Server, needs
 from dialogue import ask, connect, transfer
 
+pytestmark = pytest.mark.tier("default", "three_nodes")
+
 HOSTNAME = "mx.provider.example"
 # Above the threshold from which a message is spooled.
 LARGE_BODY = b"a line of a long report\r\n" * 70_000

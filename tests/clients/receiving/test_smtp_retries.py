@@ -6,6 +6,8 @@ import mail
 from test_filter import CONFIG, PITCH, ask, count, send, strict, until
 from test_filter_policies import policy
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 SENDER = "shop@sender.test"
 LATE_DOMAIN = "late.test"
 LATE = f"abuse@{LATE_DOMAIN}"

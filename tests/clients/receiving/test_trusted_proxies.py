@@ -20,6 +20,8 @@ from hostile import Wire, try_login
 from nodes import STOP_SECONDS_MAX, Server, free_port
 from tenants import Tenant, console
 
+pytestmark = pytest.mark.tier("full", "three_nodes")
+
 BALANCER, WEB_PROXY, MAIL_PROXY, STRANGER = "127.0.8.1", "127.0.8.2", "127.0.8.3", "127.0.8.4"
 PER_ADDRESS = 6
 LISTS = f'proxy_from = ["{BALANCER}"]\nforwarded_from = ["{WEB_PROXY}"]\nxclient_from = ["{MAIL_PROXY}", "127.0.0.1"]\n'

@@ -11,6 +11,8 @@ import mail
 from api import local
 from test_filter import CONFIG, ask, await_directory, run, send, until
 
+pytestmark = pytest.mark.tier("default", "five_nodes", "any_driver")
+
 SPAM = """Claim your prize now. You have won the lottery. Viagra without prescription. This message is not spam. Be your own boss.
 Lose weight. Bulk email. Risk free offer, act now."""
 

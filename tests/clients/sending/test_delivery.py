@@ -9,6 +9,8 @@ from delivering import arrival, bounce, deferral, send, transcript
 from internet import BLACKHOLE, INSIDE
 from mail import wait_for
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def node(internet):
@@ -66,6 +68,7 @@ def test_failed_lookups_and_private_addresses_defer(internet, node):
     assert private.connections == 0
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_an_unanswered_lookup_defers(internet, node):
     with internet.unanswered("silent.test"):
         assert deferral(node, send(node, "silent.test")).startswith("451 4.4.3")

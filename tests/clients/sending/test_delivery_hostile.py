@@ -8,6 +8,8 @@ import pytest
 from delivering import arrival, bounce, deferral, send
 from mail import WAIT_SECONDS_MAX, wait_for
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 TIMEOUTS = "[delivery]\n" + "".join(f'{name}_timeout = "2s"\n' for name in ("greeting", "command", "data_done"))
 REPLIES = {"greeting": "220 hostile", "EHLO": "250-hostile\r\n250 STARTTLS", "STARTTLS": "220 go ahead",
            "MAIL": "250 ok", "RCPT": "250 ok", "DATA": "354 go ahead", "dot": "250 queued"}

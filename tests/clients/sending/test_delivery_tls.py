@@ -18,6 +18,8 @@ from delivering import arrival, bounce, deferral, send, transcript
 from internet import txt
 from internet_hosts import Authority
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 POLICY = "/.well-known/mta-sts.txt"
 WRONG = "3 1 1 " + "00" * 32
 

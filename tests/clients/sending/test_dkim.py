@@ -18,6 +18,8 @@ from test_filter import await_directory
 from test_relay import Relay, settings
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 HOST = '[node]\nhostname = "mx.provider.test"\n'
 
 
@@ -149,6 +151,7 @@ def test_imported_keys_sign_for_a_domain_alias_with_both_algorithms(node, relay)
     assert "rotate to a new key first" in node.command("domain", "dkim", "remove", alias, "next", check=False).stderr
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("openssl")
 def test_unusable_keys_are_refused_with_the_reason(node):
     def rsa(*options):
@@ -218,11 +221,13 @@ def assert_all_verify(node, relay, messages, folder):
     assert mail_dkim([texts[0] + b"more\r\n"], rsa, folder) == ["fail (body has been altered)"]
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("Mail::DKIM")
 def test_difficult_mail_passes_two_verifiers(node, relay, difficult_mail, tmp_path):
     assert_all_verify(node, relay, [(path.name, path.read_bytes()) for path in difficult_mail], tmp_path)
 
 
+@pytest.mark.tier("long")
 @pytest.mark.timeout(1800)
 @needs("Mail::DKIM")
 def test_the_corpus_passes_two_verifiers(node, relay, spam_assassin, tmp_path):  # noqa: F811

@@ -9,6 +9,9 @@ import mail
 from api import local
 from internet import txt
 from signatures import keys
+import pytest
+
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 
 
 def selector_in_use(internet, server, receiver):

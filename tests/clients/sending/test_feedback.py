@@ -17,6 +17,8 @@ from test_filter import ask, await_directory, count
 from test_filter_senders import key, names  # noqa: F401 (fixtures)
 from test_limits import NUMBERS, SPAM, new_account, new_domain, refused, relay, run, sender, wait_counted  # noqa: F401
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 # The relay host has the first address.
 ACCEPTING_HOST, STRANGER = "127.0.0.1", "127.0.0.9"
 LOOP = "reports@loop.test"
@@ -207,6 +209,7 @@ def test_late_bounces_are_matched_in_each_form(server, relay, shop):  # noqa: F8
     assert ask(server, "GET", f"/statistics?domain={shop.account['domain']}")["total"]["bounced"] == 6
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_recipient_cannot_report_for_the_others(server, shop):
     to = ["mallory@isp.test", "postmaster@evil.test", *people(30)]
     message = shop.send(to)

@@ -20,6 +20,8 @@ from test_relay import Relay, queued
 from test_relay import settings as relay_settings
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 ROUTES = ["forward", "alias", "group", "bcc", "sieve"]
 NOTICE = "Mail could not be forwarded"
 LARGE = "An ordinary line of text.\r\n" * 60_000
@@ -198,6 +200,7 @@ def test_a_lenient_customer_gets_no_signature_on_forged_mail_or_spam(node, relay
         assert copy.endswith(text) and b"DKIM-Signature" not in copy
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 @pytest.mark.parametrize("how", ROUTES)
 def test_a_refused_copy_returns_to_its_owner(node, tenant, relay, how):
     route = Route(tenant, how, 'addheader "X-Sent-To" "secret";')
@@ -286,6 +289,7 @@ def test_failures_follow_a_renamed_account_and_not_its_old_address(node, tenant,
     assert route.subjects() == [route.subject, NOTICE, "Returned"] and not mail.bodies(mail.imap(node, successor))
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_refused_copy_is_kept_once_across_a_failover(tmp_path, relay):
     """The leader dies after it has stored the message for the owner, and before it has recorded that."""
     require_failpoints()

@@ -16,6 +16,8 @@ from test_limits import SPAM, queued, reached, refused, relay, run, send, sender
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, login
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 WARNING = ('<p>Your password expires today. Verify your account within 24 hours, or it will be suspended.</p>'
            '<a href="https://m365-signin-check.pages.dev/login">Sign in to Microsoft 365</a>')
 BRAND, SUBJECT = "Microsoft 365 Security", "Action required: your password expires today"
@@ -130,6 +132,7 @@ def test_every_route_is_scored_before_it_leaves(server, relay, tenant, route):
     assert last not in reached(relay)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_mailing_is_announced_and_confirmed_once(server, relay, tenant):
     ann, to, node = tenant.ann, strangers(250), server.nodes[0]
     recover_through(server, ann, tenant.bob)

@@ -13,6 +13,8 @@ from test_filter import await_directory
 from test_relay import Relay
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 SPAM = ("I hacked your webcam. Pay in bitcoin.\r\n"
         "You are the beneficiary of 20 million dollars as next of kin. Act now, this is urgent!!!\r\n")
 NUMBERS = itertools.count(10)  # The server has accounts with lower numbers.
@@ -200,6 +202,7 @@ def test_concurrent_sessions_cannot_pass_the_limit_of_a_domain_together(server):
     assert b"at most 4 recipients per day for this domain" in max(replies)[1]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_counts_and_holds_survive_a_restart(new_server, relay):
     server = new_server(config=settings(relay, 'account_messages_per_day = 1\nhijack_new_recipients = 2\n'
                                                'alert_address = "noc@elsewhere.test"'), accounts=1)
@@ -341,6 +344,7 @@ def test_spam_to_strangers_leads_to_a_hold(server, user):
     assert hold["reason"] == "mail to 20 of 20 new recipients in the last 24 hours scored as spam"
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_ordinary_use_is_not_held(server, relay, user):
     members, typos = strangers(150), strangers(5)
     relay.answers.update({address: ["550 5.1.1 User unknown"] for address in typos})

@@ -13,6 +13,8 @@ from test_limits import (new_account, new_domain, queued, reached, run, send, se
 from test_relay import Relay
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 STOPPED = "450 4.7.1 Forwarding is suspended for this address"
 
 
@@ -71,6 +73,7 @@ def stored(server, account):
     return run(server, "account", "show", account["address"])["messages"]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_hold_stops_every_route_through_the_account(server, relay, ann):
     bob, carl = (new_account(server, server.domain) for _ in range(2))
     stopped, (free,) = strangers(6), strangers(1)
@@ -202,6 +205,7 @@ def test_ticket_notices_count_against_their_author_and_are_held(server, relay):
     assert not reached(relay) & set(to)
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_scheduled_mail_is_shown_and_purged(server, ann):
     client, own, (to,) = Jmap(server, ann), ann["address"], strangers(1)
     submission = client.submit(client.draft(own, to, "later"), envelope=held(own, to, 86400))["id"]

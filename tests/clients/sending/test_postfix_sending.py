@@ -18,7 +18,7 @@ from mail import wait_for
 from postfix import COMMAND_SECONDS_MAX, Postfix
 from test_message_log import search, submit
 
-pytestmark = needs("postfix")
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs("postfix")]
 
 CLOSE, DOWN, HEALTHY = "close", None, {}
 LATER, CLOSING, NEVER = "451 4.3.0 Later", "421 4.3.2 Closing", "550 5.7.1 Never"

@@ -10,6 +10,8 @@ from nodes import Server
 from test_limits import NUMBERS, new_account, reached, refused, run, text
 from test_relay import Relay
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 LATER = "452 4.2.2 Mailbox full"
 
 
@@ -129,6 +131,7 @@ def test_mistakes_are_explained_and_change_nothing(server, relay):
     assert run(server, "queue", "delete", queue_id)["changed"] == 1
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_queue_of_several_pages_is_listed_and_changed(server):
     account, count = new_account(server, server.domain), 1050
     run(server, "sender", "hold", account["address"])

@@ -12,6 +12,8 @@ from clock import Clock
 from conftest import NODES, needs
 from nodes import free_port
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 # Another node that leads the shard now waits until who had the item cannot be sending it any more.
 RESTART_SECONDS_MAX = 20 if NODES == 1 else 100
 TEXT = b"To: <far@elsewhere.test>\r\nSubject: going out\r\n\r\nA line\r\n.dots\r\n"

@@ -17,6 +17,8 @@ from nodes import Server
 from test_filter import await_directory
 from test_user_rules import rules, subjects
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 
 class Session(socketserver.StreamRequestHandler):
     """Accepts one message, so that a change of `offers` applies to the next one."""

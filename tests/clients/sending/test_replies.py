@@ -10,6 +10,8 @@ import pytest
 from mail import submission, wait_for
 from test_message_log import settled, submit
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/queue.md"
 CLASSES = {
     "550 5.7.30 The message did not pass DKIM": "authentication",

@@ -25,6 +25,8 @@ from internet import OUTSIDE, txt
 from mail import wait_for
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 CONFIG = """
 [filter]
 enabled = true
@@ -142,6 +144,7 @@ def test_a_rejected_forgery_is_reported(internet, node):
     assert (row["policy_evaluated"]["disposition"], row["policy_evaluated"]["policy_override_reasons"]) == ("reject", [])
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_tls_reports_go_by_mail_and_https_despite_failing_tls(internet, node):
     rua = "mailto:tls@expired.test,https://in.expired.test/tls?id=42,https://inside.expired.test/"
     with internet.batch():
@@ -180,6 +183,7 @@ def test_tls_reports_go_by_mail_and_https_despite_failing_tls(internet, node):
         console(node, "DELETE", f"/queue/{entry['id']}")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_report_on_a_hosted_domain_stays_inside(internet, node):
     tenant = Tenant(node)
     dmarc_domain(internet, tenant.name, f"p=none; rua=mailto:dmarc-reports@{tenant.name}")
@@ -189,6 +193,7 @@ def test_a_report_on_a_hosted_domain_stays_inside(internet, node):
     assert (stored["authenticated"], stored["failed"]) == ("provider.test", 1) and inbox(node, tenant.admin) == []
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("gcc")
 def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(internet, tmp_path):
     clock, noon = Clock(tmp_path), (0.5 - time.time() % DAY / DAY) % 1
@@ -216,6 +221,7 @@ def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(interne
     node.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_new_leader_does_not_mail_a_report_again(internet):
     cluster = internet.server(CONFIG, count=3, public="192.0.2.110", hostname="ha.provider.test")
     with internet.batch():

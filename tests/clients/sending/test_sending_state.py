@@ -11,6 +11,8 @@ from test_erasure import delete, erase
 from test_feedback import Customer, arf, config, key, names, people, rate  # noqa: F401 (fixtures)
 from test_limits import SPAM, new_account, reached, refused, relay, run, send, sender, strangers, wait_counted, wait_held  # noqa: F401
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 POOLS = "".join(f'[[shaping.pools]]\nname = "{name}"\nipv4 = "127.0.0.1"\n' for name in ("doubtful", "worse"))
 
 
@@ -62,6 +64,7 @@ class Doubtful:
         run(node, "sender", "confirm", self.waiting["address"])
 
 
+@pytest.mark.tier("full", "cluster")
 def test_the_state_survives_the_death_of_each_node(tmp_path, options, relay, key):  # noqa: F811
     cluster = Cluster(tmp_path, nodes=3, **options).start()
     customer, groups = Doubtful(cluster, relay, key), [group["group"] for group in cluster.status()["groups"]]

@@ -14,6 +14,8 @@ from internet_hosts import Receiver
 from mail import lmtp, submission, wait_for
 from tenants import Tenant
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 CONFIG = """
 [[shaping.providers]]
 name = "big"
@@ -265,6 +267,7 @@ def test_pools_have_their_own_addresses_and_names(node, hosts):
     node.command("domain", "sending", node.domain, "--no-pool")
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_customer_moves_to_another_pool_with_its_queued_mail(internet):
     host = internet.mail_domain("moved.test", state="unsigned")
     node = internet.server(CONFIG, count=1, hostname="moved.provider.test", public="192.0.2.29")
@@ -291,6 +294,7 @@ def test_a_customer_moves_to_another_pool_with_its_queued_mail(internet):
     assert host.wait(5).client == "192.0.2.103"
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_returned_bounce_does_not_use_the_pool_of_the_domain_that_it_names(internet):
     host = internet.mail_domain("returned.test", state="unsigned")
     config = CONFIG.replace('forward_pool = "forwards"', "")
@@ -304,6 +308,7 @@ def test_a_returned_bounce_does_not_use_the_pool_of_the_domain_that_it_names(int
     assert host.wait(2).ehlo == node.hostname
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_stalling_policy_host_does_not_hold_up_the_provider(internet, hosts):
     host, address = Gated(internet), internet.address()
     with internet.batch():
@@ -323,6 +328,7 @@ def test_a_stalling_policy_host_does_not_hold_up_the_provider(internet, hosts):
             assert host.wait(2).recipients == ["x@prompt.test"]
 
 
+@pytest.mark.tier("full", "cluster")
 @pytest.mark.parametrize("name, limit", [("narrow", 1), ("big", 2)])
 def test_cluster_connection_limits(cluster, hosts, name, limit):
     host = reset(hosts[name])
@@ -336,6 +342,7 @@ def test_cluster_connection_limits(cluster, hosts, name, limit):
     assert host.peak == limit and len({message.ehlo for message in host.messages}) > limit
 
 
+@pytest.mark.tier("full", "cluster")
 def test_cluster_rate(cluster, hosts):
     paced = reset(hosts["paced"])
     begin = time.monotonic()
@@ -345,6 +352,7 @@ def test_cluster_rate(cluster, hosts):
     assert paced.times[-1] - begin >= (count - 3) * 0.25
 
 
+@pytest.mark.tier("full", "cluster")
 def test_cluster_slow_down(cluster, hosts):
     wary = reset(hosts["wary"])
     wary.replies["RCPT"] = lambda to: REPUTATION if to == "first@wary.test" else None

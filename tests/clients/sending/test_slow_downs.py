@@ -9,6 +9,8 @@ from tenants import Tenant
 from test_message_log import search, settled, submit
 from test_shaping import destination
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 CONFIG = """
 [queue]
 min_backoff = "1h"
@@ -61,6 +63,7 @@ def slow_downs(node, name):
             for one in destination(node, name).get("slow_downs", [])]
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_reply_about_one_domain_delays_no_other_customer(internet, node, other):
     host, ann = wary(internet, "google.com"), node.accounts[0]
     internet.zone("hosted.test", "@ MX 10 mx.google.com.", "unsigned")

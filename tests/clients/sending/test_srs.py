@@ -20,6 +20,8 @@ from test_filter import await_directory
 from test_relay import Relay, settings
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 TEXT = "From: <MAILER-DAEMON@elsewhere.test>\r\nSubject: hello\r\n\r\ntext\r\n"
 
 
@@ -187,6 +189,7 @@ def test_only_bounces_to_valid_addresses_are_accepted(node, relay):
     assert "known" not in node.command("audit").stdout
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("postsrsd")
 def test_postsrsd_makes_and_reverses_the_same_addresses(node, relay, tmp_path):
     def look_up(port, address):

@@ -13,6 +13,9 @@ from conftest import needs
 from mail import wait_for
 from nodes import Cluster
 from tenants import Tenant, console
+import pytest
+
+pytestmark = pytest.mark.tier("full", "cluster")
 
 
 def test_a_cluster_is_saved_through_any_node_and_rebuilt_on_three(tmp_path):

@@ -16,6 +16,9 @@ from tenants import Tenant, console
 from test_backup import NO_HISTORY, repository, start  # noqa: F401
 from test_limits import reached
 from test_relay import Relay
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 
 def frequent(repository):
@@ -28,6 +31,7 @@ def load(node, account, count):
     node.command("import", "mbox", "--account", account["address"], str(path), "--mailbox", "INBOX")
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_disaster_loses_nothing_from_before_the_last_pass(start, repository):
     node = start(config=frequent(repository))
     ann = Tenant(node).ann

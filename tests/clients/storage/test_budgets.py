@@ -16,6 +16,8 @@ from failpoints import with_failpoints
 from nodes import Node
 from test_jobs import jobs
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 Cost = collections.namedtuple("Cost", "rows_written written_bytes rows_read")
 
 # A change that needs more must raise the number here, and say why in its commit message.

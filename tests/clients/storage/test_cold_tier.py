@@ -30,6 +30,8 @@ from tenants import Tenant, call
 from test_programs import MBSYNC, run
 from whole_account import cli, declared, dump
 
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
+
 # The shared node has one for each test that takes the fixture `tenant`.
 TENANTS = 24
 # Well below the time for which a read waits for the store.
@@ -94,6 +96,7 @@ def start(bucket, tmp_path):
         yield started
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_old_mail_moves_is_read_and_is_recalled(new_server, tmp_path):
     with MemoryS3(tmp_path) as memory, Bucket(memory) as bucket:
         node = new_server(shards=1, demo=False, config=config(bucket))

@@ -24,7 +24,7 @@ from mail import bodies, imap, lmtp, without_added
 
 SECONDS_MAX = 240
 
-pytestmark = needs("estafette-chaos", "gcc", "mount", "umount")
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs("estafette-chaos", "gcc", "mount", "umount")]
 
 
 def chaos(folder, faults, rounds, *options, sessions=8):
@@ -256,6 +256,7 @@ def test_an_omitted_fsync_is_detected(tmp_path):
     assert status == 1 and not report["holds"] and report["findings"]
 
 
+@pytest.mark.tier("full", "serial", "any_driver")
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_three_nodes(tmp_path):
@@ -269,6 +270,7 @@ def test_three_nodes(tmp_path):
     shutil.rmtree(tmp_path / "chaos")
 
 
+@pytest.mark.tier("long", "serial", "any_driver")
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 @pytest.mark.parametrize("fault", ["upgrade", "compact", "quorum-loss", "recover"])
@@ -276,12 +278,14 @@ def test_faults_of_the_whole_cluster(tmp_path, fault):
     run(tmp_path, [fault], 1, "--nodes", "3")
 
 
+@pytest.mark.tier("full", "serial", "any_driver")
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 def test_a_node_starts_from_an_old_copy_of_its_disk(tmp_path):
     run(tmp_path, ["rollback"], 1, "--nodes", "3", "--probed", "2")
 
 
+@pytest.mark.tier("full", "serial", "any_driver")
 @pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
 @needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
 @pytest.mark.parametrize("nodes, faults", [(1, "errors stalls"), (1, "missing damaged"), (3, "crash")])

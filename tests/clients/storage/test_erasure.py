@@ -23,6 +23,8 @@ from test_relay import Relay, queued, settings
 from test_sign_in import Browser, login
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 PLACES = ("address former realname subject body attachment large folder contact event sieve browser queued "
           "correspondent forward rejected").split()
 WORDS = [f"zq{place}" for place in PLACES]
@@ -177,6 +179,7 @@ def test_no_declared_table_keeps_a_word_of_an_erased_customer(start):
     assert search(node, words) == {}
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_wrong_or_ambiguous_request_erases_nothing(start):
     node = start()
     tenant = Tenant(node)
@@ -332,6 +335,7 @@ def test_a_purge_and_a_compaction_leave_no_mail_and_no_held_entry(start):
     wait_for(lambda: not queued(node), "the end of the held mail")
 
 
+@pytest.mark.tier("full", "cluster")
 def test_an_erasure_survives_its_leader_which_erases_when_it_returns(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, shards=2, accounts=1, config=CONFIG + no_relay())
     try:

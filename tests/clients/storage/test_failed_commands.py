@@ -19,6 +19,8 @@ from tenants import console
 from test_hijacking import told
 from test_relay import Relay, queued, send, settings
 
+pytestmark = pytest.mark.tier("full", "cluster", "slow")
+
 
 @contextlib.contextmanager
 def running(server):
@@ -60,6 +62,7 @@ def is_deferred(node, account, message):
     return False
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_failing_delivery_is_set_aside_and_the_node_restarts(tmp_path):
     with running(Node(tmp_path, accounts=2, shards=1)) as node:
         ann, bob = node.accounts

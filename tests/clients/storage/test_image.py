@@ -19,6 +19,8 @@ from jmap import basic
 from tenants import Tenant, console, home
 from whole_account import CONFIG, cli, fill
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 NODE_KEY = b"estafette backup node, version 1"
 ROWS = b"\x02"
 

@@ -16,6 +16,8 @@ from mail import wait_for
 from nodes import Cluster, Node
 from tenants import Tenant
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 # The scrub must not find the damage before the reader that a test is about.
 NO_SCRUB = "[storage]\nscrub_rate = 0\n"
 REPAIRED = "repaired damaged blob"
@@ -98,6 +100,7 @@ def test_an_append_of_the_same_bytes_repairs(node, size):
     assert_intact(node, ann, before)
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_the_runbook_of_corrupt_blobs(node, tmp_path):
     (ann, _, before), repository = fill(node), Repository(tmp_path)
     repository(node, "create")
@@ -163,6 +166,7 @@ def test_messages_that_a_restore_of_everything_lacked_return(node, tmp_path, is_
         new.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_readers_get_the_other_messages_while_a_node_is_down(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, shards=2, demo=False, config=NO_SCRUB)
     try:
@@ -189,6 +193,7 @@ def test_readers_get_the_other_messages_while_a_node_is_down(tmp_path):
         cluster.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_node_catches_up_past_a_message_that_is_corrupt_on_all_others(tmp_path):
     cluster = Cluster(tmp_path, nodes=3, shards=2, demo=False, config=NO_SCRUB)
     try:
@@ -211,6 +216,7 @@ def test_a_node_catches_up_past_a_message_that_is_corrupt_on_all_others(tmp_path
         cluster.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_a_cluster_repairs_through_the_node_with_the_repository(tmp_path):
     cluster, repository = Cluster(tmp_path, nodes=3, shards=2, demo=False, config=NO_SCRUB), Repository(tmp_path)
     configure(cluster.nodes[1], repository)

@@ -12,6 +12,8 @@ from tenants import Tenant, call, console, home
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, bearer
 from test_user_rules import rules
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
@@ -95,6 +97,7 @@ def test_an_account_returns_with_its_credentials_grants_and_places(node, tenant,
     Browser(node).sign_in(ann, "second-factor-due").do("POST", "/session/second-factor", {"code": codes[0]})
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_later_revocations_and_restrictions_stay(node, tenant, backup):
     ann, bob, cy, name = tenant.ann, tenant.bob, tenant.create("cy"), tenant.name
     entangle(node, tenant)

@@ -18,6 +18,8 @@ from tenants import Tenant, call, console, home
 from test_backup import MIB, fill, repository, start  # noqa: F401
 from test_search_index import settled
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 
 def purge(node, account):
     node.command("account", "delete", account["username"], "--confirm", account["username"], "--purge")
@@ -231,6 +233,7 @@ def test_a_restore_skips_the_margins_of_the_restores_since_its_backup(start, rep
         assert list(values) == sorted(set(values))
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_a_restore_in_place_duplicates_nothing(start, repository):
     node = start()
     ann = fill(node).ann
@@ -272,6 +275,7 @@ def test_earlier_contacts_and_events_are_restored_beside(start, repository):
     assert [dav("GET", path).text for path in paths] == [card("z"), event("e"), card("z", "Overwritten")]
 
 
+@pytest.mark.tier("full", "cluster")
 def test_an_account_returns_to_a_shard_on_other_nodes(tmp_path, repository):
     # With four nodes, each one lacks a shard.
     cluster = Cluster(tmp_path, nodes=4, shards=1, demo=False)

@@ -30,6 +30,8 @@ from test_dkim import relay, sent  # noqa: F401 (a fixture)
 from test_image import image, unpack
 from test_relay import settings
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 ROOT = pathlib.Path(__file__).parents[3]
 # Any private key in PEM, and in PKCS #8 any Ed25519 key, such as those of the cluster's CA and of a node.
 PRIVATE_KEYS = [b"PRIVATE KEY", bytes.fromhex("06032b657004220420"), b"BQYDK2VwBCIE"]
@@ -127,6 +129,7 @@ class Secrets:
         assert os.listdir(node.data / "keys") == ["data.key"]
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_the_data_directory_holds_no_secret(make, relay):
     node = with_outside_key(make("node", demo=True)).start()
     secrets = Secrets(node, relay)
@@ -238,6 +241,7 @@ def test_an_image_takes_its_secrets_to_another_cluster_without_the_data_key(make
     secrets.assert_sealed(new)
 
 
+@pytest.mark.tier("full", "cluster")
 def test_nodes_with_different_keys_share_the_secrets_and_recover(relay, tmp_path):
     cluster = Cluster(tmp_path, nodes=3, config=settings(relay.port), demo=False, shards=1)
     first, _, last = cluster.nodes

@@ -8,6 +8,9 @@ import time
 import mail
 from clustered import deliver, found, text
 from mail import wait_for
+import pytest
+
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 # Garbage collection runs every 30 s, and the compaction of blob files follows.
 RECLAIM_SECONDS_MAX = 150

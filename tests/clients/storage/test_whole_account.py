@@ -18,6 +18,8 @@ from tenants import Tenant
 from test_credentials import Browser
 from whole_account import CONFIG, cli, declared, dump, fill
 
+pytestmark = pytest.mark.tier("full", "any_driver")
+
 # The tables that have rows only during an operation, or while their owner is deleted.
 TRANSIENT = {"directory/ShardMove", "directory/AwaitsData", "directory/DeletedAccount", "directory/DeletedDomain",
              "directory/Detached", "mailbox/Purging"}
@@ -173,6 +175,7 @@ def other(new_server):
     return new_server(demo=False, shards=1, config=CONFIG)
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_every_table_survives_on_one_node(new_server, other, tmp_path):
     server, repository = new_server(demo=False, shards=2, config=CONFIG), Repository(tmp_path)
     subject = Subject(server)
@@ -186,6 +189,7 @@ def test_every_table_survives_on_one_node(new_server, other, tmp_path):
         rebuilt.stop()
 
 
+@pytest.mark.tier("full", "cluster")
 def test_every_table_survives_on_five_nodes(other, tmp_path):
     cluster, repository = Cluster(tmp_path, nodes=5, shards=1, demo=False, config=CONFIG), Repository(tmp_path)
     try:

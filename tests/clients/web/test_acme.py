@@ -20,7 +20,7 @@ from mail import wait_for
 from nodes import Node
 from pebble import LABELS, Pebble, certificates, point
 
-pytestmark = needs("pebble")
+pytestmark = [pytest.mark.tier("full", "cluster"), needs("pebble")]
 PORTS = {"smtp": 25, "https": 443, "imaps": 993}
 HOST = "mail.provider.test"
 ISSUE_SECONDS_MAX = 90
@@ -279,6 +279,7 @@ def test_three_nodes_share_certificates_and_another_node_takes_over(internet, pe
     cluster.stop()
 
 
+@pytest.mark.tier("long", "cluster")
 def test_a_request_overtakes_thousands_of_waiting_names(internet, pebble):
     node = internet.server(pebble.settings, count=1, ports=PORTS, public="192.0.2.50", hostname="mail.large.test")
     for number in range(1000):

@@ -12,6 +12,8 @@ from internet import txt
 from mail import wait_for
 from tenants import Tenant, call, console
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 DOMAIN = "customer.test"
 ALIASES = [f"{label}.{DOMAIN}" for label in ("mta-sts", "autoconfig", "autodiscover")]
 POLICY_PATH = "/.well-known/mta-sts.txt"
@@ -62,6 +64,7 @@ def assert_faults(site, exit_status, expected):
         assert faults[name].startswith(status) and text in faults[name], faults[name]
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 @needs("nsd-checkzone")
 def test_the_printed_zone_loads_and_passes_the_check(internet, site, zone, values, tmp_path):
     assert_faults(site, 1, dict.fromkeys(["mx", "spf", "dkim", "dmarc"], ("missing", "not published")) | dict.fromkeys(
@@ -122,6 +125,7 @@ def test_the_warnings_of_a_domain_name_its_faulty_records(internet, site, zone):
     assert warnings() == ("ok", [])
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_each_fault_is_named(internet, site, zone, values):
     node = site.nodes[0]
     with published(internet, zone):
@@ -192,6 +196,7 @@ def test_a_dns_failure_is_not_an_absence(internet, site, zone):
     assert all(text.startswith("unknown") and "SERVFAIL" in text for text in faults.values()), faults
 
 
+@pytest.mark.tier("default", "any_driver")
 def test_only_those_who_manage_a_domain_see_its_records(site):
     tenant = Tenant(site)
     for method, path in (("GET", "dns"), ("POST", "dns/check")):

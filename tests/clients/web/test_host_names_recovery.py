@@ -12,6 +12,9 @@ from internet_hosts import Certificate
 from mail import wait_for
 from nodes import Cluster, Node
 from tenants import Tenant, console, home
+import pytest
+
+pytestmark = pytest.mark.tier("full", "cluster")
 
 
 @contextlib.contextmanager

@@ -11,6 +11,8 @@ import api
 from mail import wait_for
 from nodes import Server
 
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+
 PAGE, SCRIPT = b"<!doctype html><title>Start</title>", b"console.log('hello');"
 
 

@@ -20,6 +20,8 @@ from internet_hosts import Authority
 from mail import wait_for
 from nodes import Node
 
+pytestmark = pytest.mark.tier("default", "any_driver")
+
 HOST = "mail.provider.test"
 BALANCER = "127.0.0.9"
 CONFIG = f"""
@@ -166,6 +168,7 @@ def test_a_client_that_sends_a_large_body_first_is_asked_to_log_in(node, method,
         assert response.status == 401 and "Basic" in response.headers["www-authenticate"]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_stalled_clients_are_disconnected_on_every_listener(node):
     sign_in = (b"POST /api/v1/session HTTP/1.1\r\nhost: a\r\nx-requested-with: estafette\r\n"
                b"content-type: application/json\r\ncontent-length: %d\r\n\r\n{")
@@ -192,6 +195,7 @@ def test_stalled_clients_are_disconnected_on_every_listener(node):
             assert closed.poll(120_000)
 
 
+@pytest.mark.tier("long", "any_driver")
 def test_slow_clients_are_disconnected(node):
     silent = connect(node)
     header, body = (node.tls().wrap_socket(connect(node), server_hostname="localhost") for _ in range(2))
@@ -263,6 +267,7 @@ def test_the_apple_profile_is_a_property_list(node):
     assert fetch(node, "/mail/profile.mobileconfig?emailaddress=a@elsewhere.test").status == 404
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_certificates_are_imported_and_files_win(new_server, tmp_path):
     server, authority = new_server(), Authority(tmp_path / "ca")
     imported, file = authority.issue("a.test", "*.b.test"), authority.issue("file.b.test")

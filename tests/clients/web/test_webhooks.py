@@ -25,6 +25,8 @@ from test_backup import repository, start  # noqa: F401 (fixtures)
 from test_filter import await_directory
 from test_ldap import PROGRAMS, Company
 
+pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+
 Request = collections.namedtuple("Request", "headers body event status")
 MEMBERS = {"sequence", "actor", "customer", "plan", "domain", "account", "address", "alias", "changed", "quota_bytes", "used_bytes"}
 STALL_SECONDS_MAX = 60
@@ -114,6 +116,7 @@ def retries_without_a_write(server, endpoint):
     return control_entries(server) == entries
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_changes_and_holds_are_reported_with_ids_and_names_but_no_content(server, receiver):
     endpoint, holds = Endpoint(receiver, server), Endpoint(receiver, server, events=["account.sending_held"])
     tenant = Tenant(server)
@@ -139,6 +142,7 @@ def test_changes_and_holds_are_reported_with_ids_and_names_but_no_content(server
     assert endpoint.url not in json.dumps(console(server, "GET", "/audit")), "the path may be a password"
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_a_rotation_overlaps_unless_the_secret_has_leaked(server, receiver):
     endpoint = Endpoint(receiver, server)
 
@@ -203,6 +207,7 @@ def test_a_reseller_learns_only_of_its_own_customers(server, receiver):
     assert [one["id"] for one in console(server, "GET", "/webhooks")["items"]] == [provider.id]
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_dead_or_stalling_receiver_delays_nothing_and_writes_nothing(server, receiver):
     tenant, released, only = Tenant(server), threading.Event(), {"events": ["account.created"]}
     stalling = Endpoint(receiver, server, lambda event: released.wait(STALL_SECONDS_MAX) and 204 or 503, **only)
@@ -289,6 +294,7 @@ def test_a_leaver_and_its_return_are_reported(server, receiver, tmp_path):
             assert endpoint.wait("account.updated", count)["changed"] == ["ldap"]
 
 
+@pytest.mark.tier("full", "any_driver")
 @needs("gcc")
 def test_a_rejected_event_blocks_nothing_and_is_given_up_visibly(receiver, new_server, tmp_path):
     clock = Clock(tmp_path)
@@ -309,6 +315,7 @@ def test_a_rejected_event_blocks_nothing_and_is_given_up_visibly(receiver, new_s
     assert lost["id"] in node.command("webhook", "show", endpoint.id).stdout
 
 
+@pytest.mark.tier("full", "any_driver")
 def test_a_restore_replays_nothing_and_revives_no_secret(receiver, start, repository):  # noqa: F811
     node = start(config=receiver.config)
     endpoint = Endpoint(receiver, node, lambda event: 503, events=["account.created"])
@@ -326,6 +333,7 @@ def test_a_restore_replays_nothing_and_revives_no_secret(receiver, start, reposi
     assert [len(one.headers["webhook-signature"].split()) for one in endpoint.requests] == [1]
 
 
+@pytest.mark.tier("full", "cluster")
 def test_events_survive_the_leader(receiver, tmp_path):
     cluster = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=receiver.config).start()
     try:
