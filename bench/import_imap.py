@@ -114,7 +114,8 @@ def estafette(folder, old, distance):
         rows = [f"{one['address']},u{number},{PASSWORD}\n" for number, one in enumerate(node.accounts)]
         (folder / "logins").write_text("account,login,password\n" + "".join(rows))
         stat = pathlib.Path(f"/proc/{node.process.pid}/stat")
-        used = lambda: sum(map(int, stat.read_text().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+        def used():
+            return sum(map(int, stat.read_text().split()[13:15])) / os.sysconf("SC_CLK_TCK")
         os.sync()
         start, before = time.monotonic(), used()
         jobs = run(PROGRAM, "import", "imap", "--host", "127.0.0.1", "--port", distance.port, "--csv", folder / "logins",
@@ -135,7 +136,8 @@ def mbsync(folder, old, distance):
         settings.write_text(MBSYNC.format(port=distance.port, user=near.name, password=PASSWORD, ca=old.folder / "cert.pem", folder=near))
         run("mbsync", "-c", settings, "-a")
 
-    used = lambda: sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    def used():
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     os.sync()
     start, before = time.monotonic(), used()
     with concurrent.futures.ThreadPoolExecutor(distance.peak) as pool:

@@ -15,7 +15,8 @@ from nodes import Server
 from tenants import Tenant, call, console, home
 from test_filter import await_directory
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
-from test_relay import Relay, settings as relay_settings
+from test_relay import Relay
+from test_relay import settings as relay_settings
 
 pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 
@@ -76,7 +77,8 @@ def send(server, sender, to, author=None):
 
 
 def holds(server, accounts, counts):
-    stored = lambda: [console(server, "GET", home(one))["messages"] for one in accounts]
+    def stored():
+        return [console(server, "GET", home(one))["messages"] for one in accounts]
     mail.wait_for(lambda: sum(stored()) >= sum(counts), "the deliveries")
     assert stored() == counts
 
@@ -90,7 +92,8 @@ def test_only_the_domain_writes_to_everyone(server, tenant):
         client = Jmap(server, account)
         assert ("id" in client.submit(client.draft(account["address"], everyone, "By JMAP"))) == is_sent
     holds(server, [ann], [2])
-    test = lambda sender: console(server, "GET", f"/domains/{tenant.name}/address-test?address=all&sender={sender}")
+    def test(sender):
+        return console(server, "GET", f"/domains/{tenant.name}/address-test?address=all&sender={sender}")
     refused = test("joe@good.test")
     assert (refused["verdict"], [(step["outcome"], step["writers"]) for step in refused["steps"]]) == ("restricted", [("restricted", "domain")])
     assert test("ann")["verdict"] == "accepted"
@@ -206,7 +209,8 @@ def test_aliases_are_imported_in_any_order_and_their_export_changes_nothing(serv
     assert found["postmaster"]["destinations"] == f"admin@{tenant.name}"
     assert (found["staff"]["writers"], found["staff"]["allowed_senders"]) == ("listed", f"'@good.test ann@{tenant.name}")
     file.write_text(exported)
-    again = lambda: sorted(row["action"] for row in json.loads(server.command("alias", "import", tenant.name, str(file), "--json").stdout))
+    def again():
+        return sorted(row["action"] for row in json.loads(server.command("alias", "import", tenant.name, str(file), "--json").stdout))
     assert again() == ["keep"] * 6
     change(server, "DELETE", f"/aliases/staff@{tenant.name}")
     assert again() == ["create"] + ["keep"] * 5
@@ -230,7 +234,8 @@ def test_a_domain_is_created_with_its_language_and_a_readable_prefix(server):
         assert b"Content-Language: fr" in mail.wait_for(lambda: mail.bodies(client), "the welcome mail")[0]
     below = {"name": "shop.café.test", "subdomain_of": "café.test", "administrator": "cafe0001"}
     assert change(server, "POST", "/domains", below)["domain"]["language"] is None
-    language = lambda: console(server, "GET", "/domains/shop.xn--caf-dma.test/sending")["language"]
+    def language():
+        return console(server, "GET", "/domains/shop.xn--caf-dma.test/sending")["language"]
     assert language() == "fr"
     server.command("domain", "change", "café.test", "--language", "default")
     await_directory(server)
@@ -264,7 +269,8 @@ def test_a_rule_of_the_form_ignores_the_case_of_all_letters(server, tenant):
 
 def test_the_commands_confirm_what_they_have_set(server, tenant, tmp_path):
     address, file = f"all@{tenant.name}", tmp_path / "aliases.csv"
-    said = lambda *words: server.command("alias", *words).stdout.splitlines()[-1]
+    def said(*words):
+        return server.command("alias", *words).stdout.splitlines()[-1]
     everyone = f"{address} expands to everyone in the domain"
     assert said("create", address, "--everyone", "yes", "--writers", "domain") == f"{everyone}; writers: domain"
     assert said("change", address, "--allow", tenant.ann["username"]) == f"{everyone}; writers: ann@{tenant.name}"

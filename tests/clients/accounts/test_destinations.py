@@ -38,7 +38,8 @@ def undo(server, account):
 
 def reached(server, address, *accounts):
     """Delivers a message, and returns how many copies each of `accounts` gets."""
-    counts = lambda: [console(server, "GET", home(account))["messages"] for account in accounts]
+    def counts():
+        return [console(server, "GET", home(account))["messages"] for account in accounts]
     before = counts()
     with mail.lmtp(server) as client:
         client.sendmail("a@elsewhere.test", [address], f"Subject: {address} {before}\r\n\r\ntext\r\n")
@@ -115,7 +116,8 @@ def test_a_mistyped_destination_is_refused_and_a_dead_one_is_marked(server, tena
 
 def test_an_owner_takes_neither_a_former_name_nor_any_that_it_likes(server, tenant):
     ann, bob = tenant.ann, tenant.bob
-    take = lambda **body: call(server, bob, "POST", f"{home(bob)}/disposable-aliases", body)[1].get("code")
+    def take(**body):
+        return call(server, bob, "POST", f"{home(bob)}/disposable-aliases", body)[1].get("code")
     alias(tenant, "hr", ann["address"])
     console(server, "POST", "/aliases", {"address": f"partner@{server.domain}", "destinations": [f"listed@{tenant.name}"]})
     delete(server, ann)

@@ -4,10 +4,11 @@ import concurrent.futures
 import json
 import smtplib
 
+import pytest
+
 from backups import Repository
 from clustered import deliver, found, text
 from mail import wait_for
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 

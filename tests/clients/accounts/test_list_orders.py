@@ -1,7 +1,8 @@
 """Tests the order and the cursors of the queue, the message log, the quarantine and the tickets."""
 
-import mail
 import pytest
+
+import mail
 from nodes import Server
 from tenants import Tenant, call, console
 from test_filter import CONFIG, await_directory, send

@@ -3,10 +3,11 @@
 import email
 import email.policy
 
+import pytest
+
 import mail
 from tenants import Tenant, call, console
 from test_filter import await_directory
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 

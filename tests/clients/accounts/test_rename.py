@@ -97,7 +97,8 @@ def test_identities_follow(server, tenant):
 
 
 def test_subscriptions_follow(server, tenant):
-    name = lambda: f'"Other Users/{tenant.bob["address"]}/Team"'
+    def name():
+        return f'"Other Users/{tenant.bob["address"]}/Team"'
     with mail.imap(server, tenant.bob) as bob:
         bob.create("Team")
         assert bob.setacl("Team", tenant.ann["address"], "lr")[0] == "OK"

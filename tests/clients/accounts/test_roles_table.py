@@ -123,7 +123,7 @@ class World:
             basic({"username": name, "password": PHRASE}) for name in ("chief", "agency", "desk")
         )
 
-    @functools.cache
+    @functools.cache  # noqa: B019 (the object lasts as long as the tests of this file)
     def delegate(self, *rights):
         account = create(self.ours, "-".join(("with", *rights)))
         console(self.server, "PUT", f"/domains/{self.ours.name}/delegates/{account['username']}", {"rights": rights})

@@ -11,8 +11,7 @@ import time
 import pytest
 
 import mail
-from clustered import (FAILOVER_SECONDS_MAX, Senders, advice, deliver, equal, found, group_of, leader,
-                       nothing_lost_or_doubled, text)
+from clustered import FAILOVER_SECONDS_MAX, Senders, advice, deliver, equal, found, group_of, leader, nothing_lost_or_doubled, text
 from imap_talk import Talk
 from mail import wait_for
 

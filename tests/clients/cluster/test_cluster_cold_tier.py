@@ -8,8 +8,27 @@ import pytest
 from backups import expunge, folders
 from clustered import RECONCILE_SECONDS_MAX, Senders, equal, group_of, leader, nothing_lost_or_doubled
 from cold import GRACE_SECONDS, Bucket, collect_garbage, move_out, tier
-from cold_mail import (MIB, NO_HISTORY, assert_listed_locally, bucket, config, is_readable, letters, listing, only,  # noqa: F401
-                       packs_of, pause_at, read, restart, s3, store, sweep, wait_idle, wait_store, with_attachment)
+from cold_mail import (  # noqa: F401
+    MIB,
+    NO_HISTORY,
+    assert_listed_locally,
+    bucket,
+    config,
+    is_readable,
+    letters,
+    listing,
+    only,
+    packs_of,
+    pause_at,
+    read,
+    restart,
+    s3,
+    store,
+    sweep,
+    wait_idle,
+    wait_store,
+    with_attachment,
+)
 from mail import wait_for
 from nodes import Cluster
 from tenants import Tenant
@@ -106,7 +125,8 @@ def test_the_next_leader_completes_a_move(cluster, step):
     has_arrived = pause_at(victim, step)
     victim.stop()
     victim.start().environment = {}
-    led = lambda: [group["group"] for group in cluster.settle().status()["groups"] if group["leader"] == 1 and group["group"].startswith("shard-")]
+    def led():
+        return [group["group"] for group in cluster.settle().status()["groups"] if group["leader"] == 1 and group["group"].startswith("shard-")]
     group, account = wait_for(led, "a shard for the node", RECONCILE_SECONDS_MAX)[0], Tenant(cluster).ann
     if group_of(cluster, account) != group:
         move(cluster, account, group.removeprefix("shard-"))

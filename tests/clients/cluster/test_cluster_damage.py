@@ -3,10 +3,11 @@
 
 import os
 
+import pytest
+
 from clustered import CONFIG, advice, deliver, found, text
 from mail import wait_for
 from nodes import Cluster
-import pytest
 
 pytestmark = pytest.mark.tier("full", "cluster")
 

@@ -16,7 +16,8 @@ from imap_talk import Talk
 from jmap import Jmap
 from nodes import Cluster, Node
 from tenants import Tenant, console, home
-from test_filter import CONFIG as FILTER, await_directory, send
+from test_filter import CONFIG as FILTER
+from test_filter import await_directory, send
 from test_filter_policies import SPAM
 from test_history import History, expunge
 from test_own_account import rule
@@ -80,7 +81,7 @@ def after_snapshot(folder, **environment):
         accounts = {name: tenant.create(name) for name in READERS}
         shard = console(first, "GET", home(tenant.ann))["shard"]
         first.command("cluster", "set", "--auto-rebalance", "false")
-        for name, account in accounts.items():
+        for account in accounts.values():
             if console(first, "GET", home(account))["shard"] != shard:
                 first.command("cluster", "migrate", account["username"], "--to", str(shard))
             console(first, "PATCH", f"{home(account)}/filter", {"threshold": 3, "mode": "quarantine"})

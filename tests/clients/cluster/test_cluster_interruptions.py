@@ -132,7 +132,8 @@ def test_an_erasure_continues_after_kills_while_it_clears_rows_and_files(three):
     victim.start()
     elected(cluster)
     wait_for(lambda: not progress(other, erasure)["pending_groups"], "the last group", 60)
-    tables = lambda: set(other.data.glob("store/db/*.sst"))
+    def tables():
+        return set(other.data.glob("store/db/*.sst"))
     old = tables()
     pause_when(other, lambda: tables() - old)
     cluster.kill()
@@ -153,7 +154,8 @@ def test_another_node_completes_a_pass_whose_node_was_killed(three, repository):
     lock = repository.path / "locks" / "0123456789abcdef.exclusive"
     lock.touch()
     append(second, ann, "Bulk", *(message(number, MIB) for number in range(20)))
-    large = lambda: [path for path in repository.objects("packs") if not path.suffix and path.stat().st_size > 4 * MIB]
+    def large():
+        return [path for path in repository.objects("packs") if not path.suffix and path.stat().st_size > 4 * MIB]
     assert not large()
     lock.unlink()
     pause_when(first, large)

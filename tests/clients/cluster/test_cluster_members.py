@@ -1,7 +1,7 @@
 """Tests cluster membership: join tokens, foreign nodes, and adding and removing nodes."""
 
-import imaplib
 import base64
+import imaplib
 import json
 import re
 import socket
@@ -112,8 +112,10 @@ def request_join(address, token, public_key, retry_secret, advertised=b"127.0.0.
 def test_a_replayed_join_yields_neither_the_data_key_nor_a_second_member(stranger):
     """The attacker has the used token and the public key, which the node's certificate shows."""
     token = stranger.start().command("cluster", "init").stdout.strip()
-    status = lambda: json.loads(stranger.command("cluster", "status", "--json").stdout)
-    members = lambda: [node["address"] for node in status()["nodes"]]
+    def status():
+        return json.loads(stranger.command("cluster", "status", "--json").stdout)
+    def members():
+        return [node["address"] for node in status()["nodes"]]
     [address], public_key, retry_secret, guess = members(), b"p" * 32, b"r" * 32, bytes(32)
     # The node itself may repeat its request, because the response can be lost.
     for _ in range(2):

@@ -38,7 +38,8 @@ def lost(tmp_path_factory):
     repository, cluster = Repository(folder), Cluster(folder, nodes=5, shards=1, demo=False)
     first, second, *_ = cluster.nodes
     first.config_file.write_text(first.config_file.read_text() + repository.settings(interval="500ms"))
-    lacked = lambda: {group["group"] for group in cluster.status()["groups"] if 1 not in [one["node"] for one in group["members"]]}
+    def lacked():
+        return {group["group"] for group in cluster.status()["groups"] if 1 not in [one["node"] for one in group["members"]]}
     try:
         cluster.start()
         wait_for(lambda: len(lacked()) == 2, "an even placement", clustered.RECONCILE_SECONDS_MAX)
@@ -184,8 +185,9 @@ def stale(tmp_path_factory):
     folder = tmp_path_factory.mktemp("stale")
     repository, cluster = Repository(folder), Cluster(folder, nodes=5, shards=1, demo=False)
     first = cluster.nodes[0]
-    held = lambda node: {group["group"] for group in cluster.status()["groups"]
-                         if group["group"].startswith("shard-") and node.number in [one["node"] for one in group["members"]]}
+    def held(node):
+        return {group["group"] for group in cluster.status()["groups"]
+                             if group["group"].startswith("shard-") and node.number in [one["node"] for one in group["members"]]}
     try:
         cluster.start()
         wait_for(lambda: len(held(first)) == 3, "an even placement", clustered.RECONCILE_SECONDS_MAX)
@@ -205,7 +207,8 @@ def stale(tmp_path_factory):
                 client.ehlo("far.test")
                 client.mail("zqrejected@far.test")
                 assert client.rcpt(f"zqformer@{tenant.name}")[0] == 550
-        traces = lambda: console(first, "GET", f"/traces?domain={tenant.name}")["items"]
+        def traces():
+            return console(first, "GET", f"/traces?domain={tenant.name}")["items"]
         wait_for(lambda: sum("zqrejected" in str(one) for one in traces()) == 5, "the records of the rejections")
         first.stop()
         cluster.nodes.remove(first)
@@ -257,7 +260,8 @@ def test_a_damaged_backup_replaces_no_replica(stale, tmp_path):
     node, damaged = Node(tmp_path, demo=False, number=1, shards=1), tmp_path / "repository"
     copy(stale.first.data, node.data)
     copy(stale.repository.path, damaged)
-    plan = lambda: outcome(node.command("cluster", "recover", "--config", node.config_file, "--dry-run", "--json"))["shards"]
+    def plan():
+        return outcome(node.command("cluster", "recover", "--config", node.config_file, "--dry-run", "--json"))["shards"]
     before = plan()
     for pack in stale.repository.objects("packs"):
         flip(damaged / "packs" / pack.name)

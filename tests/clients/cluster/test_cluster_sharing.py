@@ -11,6 +11,9 @@ from mail import wait_for
 from nodes import Cluster
 from test_sharing import *  # noqa: F403 (the tests, which then use the fixtures below)
 from test_sharing_jmap import *  # noqa: F403
+
+# isort: split
+# These come last, because test_sharing_jmap has some of the same names.
 from test_sharing import MEMBER, contents, idle, listed, run, text
 
 pytestmark = pytest.mark.tier("full", "cluster")

@@ -11,8 +11,7 @@ import time
 
 import pytest
 
-from clustered import (CONFIG, RECONCILE_SECONDS_MAX, Senders, advice, configure, deliver, equal, found,
-                       nothing_lost_or_doubled, text)
+from clustered import CONFIG, RECONCILE_SECONDS_MAX, Senders, advice, configure, deliver, equal, found, nothing_lost_or_doubled, text
 from cold import STORAGE, move_out
 from cold_mail import MIB, assert_listed_locally, bucket, letters, listing, only, read, s3, store, with_attachment  # noqa: F401
 from mail import wait_for

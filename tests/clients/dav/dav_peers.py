@@ -8,7 +8,7 @@ import zoneinfo
 
 # The pinned package tzdata is newer than the rules of the operating system.
 zoneinfo.reset_tzpath([])
-UTC = datetime.timezone.utc
+UTC = datetime.UTC
 
 
 def instances(texts, start, end):
@@ -22,7 +22,8 @@ def instances(texts, start, end):
         return time.astimezone(UTC).strftime("%Y%m%dT%H%M%SZ") if time.tzinfo else time.strftime("%Y%m%dT%H%M%S")
 
     start, end = (datetime.datetime.fromisoformat(time) for time in (start, end))
-    found = lambda text: recurring_ical_events.of(icalendar.Calendar.from_ical(text)).between(start, end)
+    def found(text):
+        return recurring_ical_events.of(icalendar.Calendar.from_ical(text)).between(start, end)
     return {name: sorted([written(one.start), str(one["SUMMARY"])] for one in found(text)) for name, text in texts.items()}
 
 
@@ -70,7 +71,8 @@ def caldav_meeting(organizer, guests, outsider):
 
     ann, bob, eve = (principal_of(**login) for login in (organizer, *guests))
     start, seen = datetime.datetime(2090, 3, 1, 10, tzinfo=zoneinfo.ZoneInfo("Europe/Paris")), {}
-    copy = lambda principal: principal.calendars()[0].event_by_uid("tea")
+    def copy(principal):
+        return principal.calendars()[0].event_by_uid("tea")
 
     def take(principal):
         (message,) = principal.schedule_inbox().get_items()
@@ -80,7 +82,8 @@ def caldav_meeting(organizer, guests, outsider):
     def busy():
         addresses = [bob.get_vcal_address(), eve.get_vcal_address(), f"mailto:{outsider}"]
         found = ann.freebusy_request(start.replace(hour=0), start.replace(hour=23), addresses)
-        periods = lambda one: [[period.params["FBTYPE"], period.start.hour] for period in filter(None, [one.icalendar_component.get("FREEBUSY")])]
+        def periods(one):
+            return [[period.params["FBTYPE"], period.start.hour] for period in filter(None, [one.icalendar_component.get("FREEBUSY")])]
         return [periods(found[one]) if one in found else found["errors"][one] for one in addresses]
 
     event = ann.calendars()[0].save_with_invites(meeting_text("tea", start), [bob, eve])

@@ -93,8 +93,10 @@ def test_bad_objects_and_requests_change_nothing(ann):
 
 def test_collections_and_synchronization(ann):
     url, colour = ann.calendars + "work/", '<calendar-color xmlns="http://apple.com/ns/ical/">#123456</calendar-color>'
-    make = lambda: ann.xml("MKCALENDAR", url, "C:mkcalendar", "<D:set><D:prop><D:displayname>Work</D:displayname></D:prop></D:set>")
-    patch = lambda content: ann.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
+    def make():
+        return ann.xml("MKCALENDAR", url, "C:mkcalendar", "<D:set><D:prop><D:displayname>Work</D:displayname></D:prop></D:set>")
+    def patch(content):
+        return ann.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
     assert (make().status, make().status) == (201, 405)
     assert "200 OK" in patch(colour) and "424" in patch("<D:displayname>No</D:displayname><D:getetag>x</D:getetag>")
     found = ann.find(url, "<D:displayname/>" + colour, "0")["work"]
@@ -126,7 +128,8 @@ def test_expansion_has_current_zones_and_is_bounded(ann):
 
 
 def test_lengths_across_a_clock_change_and_a_change_of_all_later_instances(ann):
-    paris = lambda name, time: f"{name};TZID=Europe/Paris:202703{time}00"
+    def paris(name, time):
+        return f"{name};TZID=Europe/Paris:202703{time}00"
     first, rule = paris("DTSTART", "26T1200"), "RRULE:FREQ=DAILY;COUNT=3"
     ann.put(ann.calendar + "exact", event("exact", rule, paris("DTEND", "27T1200"), start=first))
     ann.put(ann.calendar + "nominal", event("nominal", rule, "DURATION:P1D", start=first))
@@ -189,7 +192,8 @@ def test_the_directory_lists_the_domain_until_it_is_switched_off(server, tenant,
     ((name, found),) = ann.multistatus("REPORT", url, "A:addressbook-query", search)[0].items()
     assert f"FN:Zoé\\; Z\r\nEMAIL:zoe@{tenant.name}" in found.findtext(".//{*}address-data")
     assert ann("PUT", url + "a", card("a")).status == ann("DELETE", url + name).status == 403
-    switch = lambda account: call(server, account, "PATCH", f"/domains/{tenant.name}", {"address_book": False})
+    def switch(account):
+        return call(server, account, "PATCH", f"/domains/{tenant.name}", {"address_book": False})
     assert switch(tenant.ann)[0] in (403, 404) and ann("GET", url + name).status == 200
     assert switch(tenant.admin)[1]["domain"]["address_book"] is False
     assert "directory" not in ann.find(ann.books) and ann("GET", url + name).status == 404
@@ -219,7 +223,8 @@ def test_a_token_is_invalid_in_a_later_account_with_the_same_address(server, ten
 def test_a_disabled_account_and_a_suspended_domain_have_no_access(server, tenant):
     for account, path, change in (tenant.ann, f"/accounts/{tenant.ann['address']}", "disabled"), (tenant.bob, f"/domains/{tenant.name}", "suspended"):
         logins = None, app_password(server, account, "dav"), token(server, account, areas=["dav"]), cookie(server, account) | PAGE
-        statuses = lambda: {Dav(server, account, headers)("PROPFIND", "/dav/").status for headers in logins}
+        def statuses():
+            return {Dav(server, account, headers)("PROPFIND", "/dav/").status for headers in logins}
         assert statuses() == {207}
         console(server, "PATCH", path, {change: True})
         assert statuses() <= {401, 403}

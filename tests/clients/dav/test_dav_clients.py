@@ -85,7 +85,8 @@ def test_python_caldav_syncs_both_ways(server, tenant, ann):
 
 def test_python_caldav_invites_answers_moves_cancels_and_asks_for_busy_times(server, tenant):
     eve, outsider = tenant.create("eve"), Tenant(server).ann
-    seen = peer("caldav_meeting", organizer=login(server, tenant.ann), guests=[login(server, tenant.bob, 1), login(server, eve, 2)], outsider=outsider["address"])
+    seen = peer("caldav_meeting", organizer=login(server, tenant.ann), guests=[login(server, tenant.bob, 1), login(server, eve, 2)],
+                outsider=outsider["address"])
     unknown = "3.7;Invalid calendar user"
     assert seen == {
         "busy when invited": [[["BUSY-TENTATIVE", 9]], [["BUSY-TENTATIVE", 9]], unknown],
@@ -147,7 +148,8 @@ def generated(uid, rng):
     if step and not end:
         master += [line("EXDATE", step * rng.randrange(20, 40)), line("RDATE", 3, 24 if zone == "date" else 5)]
         for number in rng.sample(range(20), 2):
-            overrides += component(uid, "SUMMARY:moved", "SEQUENCE:1", line("RECURRENCE-ID", step * number), start=line("DTSTART", step * number + rng.randrange(-40, 40), 7))
+            overrides += component(uid, "SUMMARY:moved", "SEQUENCE:1", line("RECURRENCE-ID", step * number),
+                                   start=line("DTSTART", step * number + rng.randrange(-40, 40), 7))
     return calendar(*PRIVATE_ZONE * (zone == "Private"), *component(uid, *master, start=line("DTSTART")), *overrides)
 
 
@@ -158,9 +160,11 @@ def test_recurrence_agrees_with_recurring_ical_events(ann):
         ann.put(ann.calendar + name, text)
     theirs = peer("instances", texts=texts, start="2026-09-01T12:00:00+00:00", end="2028-01-01T12:00:00+00:00")
     expanded = ann.expand("20260901T120000Z", "20280101T120000Z")
-    pair = lambda text: [re.search(r"DTSTART.*:(\w+)", text)[1], re.search(r"SUMMARY:(\w+)", text)[1]]
+    def pair(text):
+        return [re.search(r"DTSTART.*:(\w+)", text)[1], re.search(r"SUMMARY:(\w+)", text)[1]]
     ours = {name: sorted(map(pair, expanded.get(name, "").split("BEGIN:VEVENT")[1:])) for name in texts}
-    only = lambda these, those: [one for one in these if one not in those][:5]
+    def only(these, those):
+        return [one for one in these if one not in those][:5]
     wrong = [(texts[name], only(ours[name], theirs[name]), only(theirs[name], ours[name])) for name in texts if ours[name] != theirs[name]]
     assert not wrong, "\n".join(map(str, [len(wrong), *wrong[:12]]))
     print(sum(map(len, ours.values())), "instances")

@@ -80,7 +80,8 @@ def test_an_object_without_a_uid_keeps_the_one_that_it_was_given(ann):
 
 def test_a_post_to_the_home_repairs_a_text_and_stores_nothing(ann):
     legs = [line for day in "12" for line in component("", "SUMMARY:Köln", start=f"DTSTART;TZID=GMT+0200:2027-03-0{day}T081800")]
-    post = lambda: ann("POST", ann.calendars, calendar("METHOD:PUBLISH", *legs).encode("latin-1"), content_type="text/calendar; charset=iso-8859-1")
+    def post():
+        return ann("POST", ann.calendars, calendar("METHOD:PUBLISH", *legs).encode("latin-1"), content_type="text/calendar; charset=iso-8859-1")
     response = post()
     assert response.status == 200 and response.text == post().text and ann.used() == 0
     assert len(set(re.findall(r"UID:(\S+)", response.text))) == 2
@@ -158,7 +159,8 @@ def test_the_size_limit_is_a_setting_and_holds_the_invitations_too(new_server):
     node = new_server(accounts=2, config='[dav]\nmax_object_size = "20MiB"\n[relay]\nhost = "127.0.0.1:1"\n')
     account, guest = node.accounts[1], {"address": "guest@elsewhere.test"}
     client = Dav(node, account)
-    large = lambda uid, mib, *lines: event(uid, "DURATION:PT1H", "ATTACH:" + "x" * int(mib * 2**20), *lines)
+    def large(uid, mib, *lines):
+        return event(uid, "DURATION:PT1H", "ATTACH:" + "x" * int(mib * 2**20), *lines)
     assert found(client, client.calendar, "C:max-resource-size") == str(20 * 2**20)
     client.put(client.calendar + "a", large("a", 19.9))
     client.put(client.calendar + "b", large("b", 10, *meeting(account, guest)))
@@ -226,10 +228,13 @@ def test_principals_are_found_as_far_as_the_directory_shows_them(server, tenant,
     hidden = tenant.create("zoltan")
     console(server, "PATCH", home(hidden), {"disabled": True})
     wanted = f"<D:prop {APPLE}><D:displayname/><S:email-address-set/><C:calendar-user-address-set/><D:quota-used-bytes/></D:prop>"
-    term = lambda name, text: f"<D:property-search><D:prop {APPLE}><{name}/></D:prop><D:match>{text}</D:match></D:property-search>"
-    search = lambda *terms: ann.multistatus("REPORT", "/dav/principals/", "D:principal-property-search", "".join(terms) + wanted)[0]
+    def term(name, text):
+        return f"<D:property-search><D:prop {APPLE}><{name}/></D:prop><D:match>{text}</D:match></D:property-search>"
+    def search(*terms):
+        return ann.multistatus("REPORT", "/dav/principals/", "D:principal-property-search", "".join(terms) + wanted)[0]
     tokens = f'<S:calendarserver-principal-search {APPLE} context="attendee"><S:search-token>zoe</S:search-token></S:calendarserver-principal-search>'
-    principal = lambda account: ann("PROPFIND", f"/dav/principals/{account['address']}/", depth="0")
+    def principal(account):
+        return ann("PROPFIND", f"/dav/principals/{account['address']}/", depth="0")
     (one,) = search(term("C:calendar-user-address-set", f"mailto:{zoe['address']}")).values()
     assert [one.findtext(f".//{{*}}{name}") for name in ("displayname", "email-address", "quota-used-bytes")] == ["Zoé Martin", zoe["address"], ""]
     assert list(search(term("D:displayname", "ZO"))) == [zoe["address"]]

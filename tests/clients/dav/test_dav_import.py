@@ -10,6 +10,8 @@ import subprocess
 import time
 import types
 
+import pytest
+
 import mail
 from clustered import group_of, leader
 from conftest import needs
@@ -24,7 +26,6 @@ from test_dav_clients import PROGRAMS
 from test_import_dovecot import cli
 from test_migration_moves import JANE, move  # noqa: F401 (fixtures)
 from web_site import WebSite
-import pytest
 
 pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 
@@ -78,7 +79,8 @@ def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
         *component("tea", "SUMMARY:Thé"), *component("bad", "SUMMARY:Broken", start="DTSTART:soon"),
         *component("weekly", "RECURRENCE-ID;TZID=Used:20900308T100000", *parties, start="DTSTART:20900309T100000Z"),
     ).encode("latin-1"))
-    run = lambda *options: cli(server, "import", "calendar", path, "--account", tenant.ann["address"], *options, status=1)
+    def run(*options):
+        return cli(server, "import", "calendar", path, "--account", tenant.ann["address"], *options, status=1)
     assert counts(run("--dry-run")) == {"added": 2} and texts(ann, ann.calendar) == {}
     result = run()
     assert (counts(result), codes(result)) == ({"added": 2}, ["invalid"]) and "Broken" in result["problems"][0]["what"]
@@ -91,7 +93,8 @@ def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
     bob = Dav(server, tenant.bob)
     assert mail.wait_for(lambda: list(bob.sync(bob.calendar)[0])) == ["new.ics"]
     with mail.imap(server, tenant.bob) as client:
-        invitations = lambda uid: client.select("INBOX") and client.search(None, "BODY", f"UID:{uid}")[1][0].split()
+        def invitations(uid):
+            return client.select("INBOX") and client.search(None, "BODY", f"UID:{uid}")[1][0].split()
         mail.wait_for(lambda: invitations("new"), "the invitation")
         assert invitations("weekly") == []
 
@@ -135,7 +138,8 @@ def test_folders_become_collections(server, tenant, ann, tmp_path):
 
 def test_an_export_is_imported_as_it_was(server, tenant, ann, tmp_path):
     for name in "work", "empty":
-        ann.xml("MKCALENDAR", f"{ann.calendars}{name}/", "C:mkcalendar", f"<D:set><D:prop><D:displayname>My {name}</D:displayname>{COLOUR % '#010203'}</D:prop></D:set>")
+        ann.xml("MKCALENDAR", f"{ann.calendars}{name}/", "C:mkcalendar",
+                f"<D:set><D:prop><D:displayname>My {name}</D:displayname>{COLOUR % '#010203'}</D:prop></D:set>")
     ann.put(ann.calendars + "work/w.ics", calendar("X-WR-CALNAME:Kept", *component("w")))
     ann.put(ann.calendar + "a.ics", event("a")), ann.put(ann.book + "z.vcf", card("z"))
     server.command("export", tenant.ann["address"], str(tmp_path / "ann.tar"))
@@ -160,7 +164,8 @@ def test_owners_import_within_their_quota_and_behind_the_guard(server, tenant, a
     assert [upload(one, card(uid)) for one, uid in [(stranger.admin, "x"), (tenant.bob, "y"), (tenant.ann, "a"), (tenant.admin, "b")]] == [403, 403, 200, 200]
     assert sorted(texts(ann, ann.book)) == ["a.vcf", "b.vcf"]
     with WebSite() as site:
-        ask = lambda url: call(server, tenant.ann, "POST", home(tenant.ann) + "/dav-import/server", {"url": url, "login": "a", "password": "b"})[1]
+        def ask(url):
+            return call(server, tenant.ann, "POST", home(tenant.ann) + "/dav-import/server", {"url": url, "login": "a", "password": "b"})[1]
         assert ask(site.url)["code"] == ask("https://a:b@example.org/")["code"] == "invalid-dav-url"
         assert "not a public address" in ask(site.url.replace("http", "https"))["message"] and site.requests == []
         assert "too-many-dav-imports" in [ask("https://127.0.0.1/")["code"] for _ in range(31)]
@@ -189,7 +194,8 @@ def test_the_password_stays_with_its_origin(server, tenant):
 def test_an_incomplete_source_deletes_nothing(server, tenant, ann):
     with WebSite() as site:
         kind = "<D:resourcetype><D:collection/><C:calendar/></D:resourcetype>"
-        listing = lambda *names: multistatus({"/home/one/": kind} | {f"/home/one/{name}": "" for name in names})
+        def listing(*names):
+            return multistatus({"/home/one/": kind} | {f"/home/one/{name}": "" for name in names})
         site.pages |= {
             "/p": multistatus({"/p": "<C:calendar-home-set><D:href>/home/</D:href></C:calendar-home-set>"}),
             "/home/": multistatus({"/home/": "<D:owner><D:href>/p</D:href></D:owner>", "/home/one/": kind,
@@ -197,7 +203,8 @@ def test_an_incomplete_source_deletes_nothing(server, tenant, ann):
             # Without a report, each object is fetched by itself.
             "/home/one/": lambda request: listing("a", "b") if request.command == "PROPFIND" else (501, {}, ""),
             "/home/one/a": event("a"), "/home/one/b": event("b")}
-        run = lambda status: copy(server, tenant.ann, site.url + "/p", "a", "b", status=status)
+        def run(status):
+            return copy(server, tenant.ann, site.url + "/p", "a", "b", status=status)
         result = run(0)
         assert (counts(result), sorted(one["code"] for one in result["notes"])) == ({"added": 2}, ["no-service", "not-owned"])
         for path in "/home/one/b", "/home/one/":
@@ -215,7 +222,8 @@ def test_an_account_is_copied_from_another_estafette(server, tenant, ann):
     assert copy(server, account, url, tenant.ann["address"], "wrong", status=1)["code"] == "dav-login-rejected"
     assert counts(copy(server, account, url, tenant.ann["address"], tenant.ann["password"])) == {"added": 3}
     new = Dav(server, account)
-    assert [texts(new, one) for one in (new.calendar, new.calendars + "work/", new.book)] == [texts(ann, one) for one in (ann.calendar, ann.calendars + "work/", ann.book)]
+    assert [texts(new, one) for one in (new.calendar, new.calendars + "work/", new.book)] \
+        == [texts(ann, one) for one in (ann.calendar, ann.calendars + "work/", ann.book)]
     assert list(new.find(new.books))[1:] == ["default", "collected", "directory"] and looks(new, new.calendars + "work/")[0] == "Office"
 
 
@@ -254,7 +262,8 @@ def radicale(folder, login, password):
 @needs("dav-clients")
 def test_an_account_follows_radicale(server, tenant, ann, tmp_path):
     with radicale(tmp_path, "old", "secret") as old:
-        run = lambda *options: counts(copy(server, tenant.ann, old.url, "old", "secret", *options))
+        def run(*options):
+            return counts(copy(server, tenant.ann, old.url, "old", "secret", *options))
         for number in range(120):
             old.request("PUT", f"one/{number}.ics", event(number))
         assert run("--dry-run") == {"added": 123} and list(ann.find(ann.calendars))[1:] == ["default", "inbox", "outbox"]

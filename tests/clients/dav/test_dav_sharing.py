@@ -29,7 +29,8 @@ def shared(client, url=None):
 
 def privileges(client, url):
     (found,) = client.find(url, "<D:current-user-privilege-set/>", "0").values()
-    return {one[0].tag.removeprefix("{DAV:}") for one in found.findall(".//{DAV:}privilege")} & {"read", "write", "bind", "unbind", "write-content", "write-properties"}
+    names = {one[0].tag.removeprefix("{DAV:}") for one in found.findall(".//{DAV:}privilege")}
+    return names & {"read", "write", "bind", "unbind", "write-content", "write-properties"}
 
 
 @pytest.mark.tier("default", "three_nodes", "any_driver")
@@ -68,7 +69,8 @@ def test_an_address_book_is_listed_last_and_each_user_has_its_own_properties(ser
     (book,), (url,) = shared(bob, bob.books), shared(bob)
     bob.put(book + "a.vcf", card("a"))
     assert ann("GET", ann.book + "a.vcf").status == 200 and list(bob.find(bob.books))[1] == "default"
-    patch = lambda client, url, content: client.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
+    def patch(client, url, content):
+        return client.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
 
     def shown(client, url, depth="0"):
         found = list(client.find(url, "<D:displayname/>" + COLOUR % "", depth).values())[-1]

@@ -109,7 +109,8 @@ def test_a_feed_is_a_read_only_calendar(server, tenant, ann, site):
                     "DTEND:20900302T000000Z", parties[0], f"ATTENDEE:mailto:{tenant.ann['address']}", "END:VFREEBUSY")
     answer = ann("POST", ann.calendars + "outbox/", busy, content_type="text/calendar").text
     assert "2.0;" in answer and "FBTYPE" not in answer
-    patch = lambda content: ann.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
+    def patch(content):
+        return ann.xml("PROPPATCH", url, "D:propertyupdate", f"<D:set><D:prop>{content}</D:prop></D:set>").text
     assert "200 OK" in patch("<D:displayname>Football</D:displayname>") and "403" in patch(SOURCE % "https://example.org/")
     assert ann.find(url, "<D:displayname/>", "0")["feed"].findtext(".//{DAV:}displayname") == "Football" and len(titles(ann)) == 2
     assert ann.used() > 0 and ann("DELETE", url).status == 204 and ann.used() == 0

@@ -49,7 +49,8 @@ def press(client, subject, button):
 
 def test_thunderbird_syncs_both_ways(server, tenant, ann, client):
     ann.put(ann.book + "a.vcf", card("a", "server card")), ann.put(ann.calendar + "a.ics", event("a", "SUMMARY:server event"))
-    texts = lambda url: "".join(ann("GET", url + name).text for name in list(ann.find(url))[1:])
+    def texts(url):
+        return "".join(ann("GET", url + name).text for name in list(ann.find(url))[1:])
     assert subscribe(client, server, tenant) == ["Contacts", "Collected recipients", "Directory", "Calendar"]
     mail.wait_for(lambda: client.run("synchronize()") == ["server card", "server event"], "the first synchronization")
     client.run("addContact(...given)", card("b", "client card"))
@@ -64,7 +65,8 @@ def test_thunderbird_asks_for_busy_times_invites_moves_and_cancels(server, tenan
     bob.put(bob.calendar + "own.ics", event("own", "DURATION:PT1H", start="DTSTART:20900301T080000Z"))
     subscribe(client, server, tenant)
     invite(client, "a", tenant.bob)
-    busy = lambda one: client.run("busyTimes(...given)", one["address"], "20900301T000000Z", "20900302T000000Z")
+    def busy(one):
+        return client.run("busyTimes(...given)", one["address"], "20900301T000000Z", "20900302T000000Z")
     assert [busy(one) for one in (tenant.ann, tenant.bob, outsider)] == [[["BUSY", 10, 11]], [["BUSY", 8, 9], ["BUSY_TENTATIVE", 10, 11]], []]
     answer(bob, tenant.bob, "ACCEPTED")
     assert client.run("agenda()")["a"]["answers"] == {"bob": "ACCEPTED"}
@@ -88,7 +90,8 @@ def test_thunderbird_asks_for_busy_times_invites_moves_and_cancels(server, tenan
 
 def test_thunderbird_answers_a_colleague_and_an_outsider(server, tenant, ann, bob, client):
     subscribe(client, server, tenant)
-    state = lambda uid: party(bob, f"{bob.calendar}{uid}.ics", tenant.ann)
+    def state(uid):
+        return party(bob, f"{bob.calendar}{uid}.ics", tenant.ann)
     bob.put(bob.calendar + "a.ics", hour("a", *meeting(tenant.bob, tenant.ann)))
     assert client.run("agenda()") == {"a": {"hour": 10, "status": None, "answers": {"ann": "NEEDS-ACTION"}}}
     press(client, "Invitation: a", "Accept")

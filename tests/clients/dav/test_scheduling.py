@@ -145,7 +145,8 @@ def test_an_attendee_declines_one_instance_and_then_all(server, tenant, ann):
     lines = "RRULE:FREQ=DAILY", f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
     ann.put(url, event("a", *lines), schedule_reply="F"), bob.put(bob.calendar + "a", event("a", *lines), schedule_reply="F")
     bob.put(bob.calendar + "a", event("a", *lines, "EXDATE:20900302T100000Z"))
-    answers = lambda: re.findall(r"PARTSTAT=(\w+)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a.ics"]))
+    def answers():
+        return re.findall(r"PARTSTAT=(\w+)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a.ics"]))
     mail.wait_for(lambda: answers() == ["ACCEPTED", "DECLINED", "ACCEPTED"], "the reply for one instance")
     bob("DELETE", bob.calendar + "a")
     mail.wait_for(lambda: answers() == ["DECLINED"] * 3, "the reply for the series")
@@ -153,7 +154,8 @@ def test_an_attendee_declines_one_instance_and_then_all(server, tenant, ann):
 
 def test_nothing_is_sent_for_imports_past_events_or_a_client_that_sends(server, tenant, ann):
     organizer, attendee = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE:mailto:{tenant.bob['address']}"
-    by_client = lambda line: line.replace(":", ";SCHEDULE-AGENT=CLIENT:", 1)
+    def by_client(line):
+        return line.replace(":", ";SCHEDULE-AGENT=CLIENT:", 1)
     for name, text, headers in [
         ("import", event("import", organizer, attendee), {"schedule_reply": "F"}),
         ("past", event("past", organizer, attendee, start="DTSTART:20200101T100000Z"), {}),
@@ -202,7 +204,8 @@ def test_a_reply_from_outside_counts_only_if_its_domain_is_authenticated(new_ser
         with mail.smtp(node) as client:
             client.ehlo("mail.good.test")
             client.sendmail("a@plain.test", [account["address"]], text if "forged" in author else dkim.sign(text, b"key", b"good.test", key[0]) + text)
-    accepted = lambda: re.findall(r"ACCEPTED.*mailto:(\S+)", unfolded(ann("GET", ann.calendar + "a").text))
+    def accepted():
+        return re.findall(r"ACCEPTED.*mailto:(\S+)", unfolded(ann("GET", ann.calendar + "a").text))
     mail.wait_for(lambda: people[2] in accepted(), "the genuine reply")
     assert accepted() == people[2:] and len(received(node, account)) == 3
 
@@ -248,7 +251,8 @@ def test_an_answer_for_the_series_reaches_an_instance_that_another_attendee_has_
     eve = tenant.create("eve")
     people = f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, eve))
     ann.put(ann.calendar + "a", event("a", "RRULE:FREQ=DAILY;COUNT=2", *people), schedule_reply="F")
-    answers = lambda: " ".join(re.findall(r"PARTSTAT=(\w)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a"])))
+    def answers():
+        return " ".join(re.findall(r"PARTSTAT=(\w)", unfolded(ann.expand("20900301T000000Z", "20900304T000000Z")["a"])))
     for author, answer, expected in [
         (eve, ["DECLINED", "RECURRENCE-ID:20900302T100000Z"], "N N N D"),
         (tenant.bob, ["ACCEPTED"], "A N A D"),
@@ -279,8 +283,9 @@ def test_an_answer_to_the_last_revision_that_the_guest_was_sent_counts(server, t
     edit(ann, "SEQUENCE:0", f"SEQUENCE:1\r\nATTENDEE:mailto:{tenant.bob['address']}")
     edit(ann, "SEQUENCE:1", "SEQUENCE:2\r\nCATEGORIES:mine")
     assert len(received(server, outsider)) == 1
-    reply = lambda status: mail_message(server, outsider, tenant.ann, "REPLY", *component(
-        "a", "SEQUENCE:0", meeting(tenant.ann)[0], f"ATTENDEE;PARTSTAT={status}:mailto:{outsider['address']}"))
+    def reply(status):
+        return mail_message(server, outsider, tenant.ann, "REPLY", *component(
+            "a", "SEQUENCE:0", meeting(tenant.ann)[0], f"ATTENDEE;PARTSTAT={status}:mailto:{outsider['address']}"))
     reply("ACCEPTED")
     mail.wait_for(lambda: "ACCEPTED" in party(ann, ann.calendar + "a.ics", outsider), "the answer")
     edit(ann, "DTSTART:20900301T10", "DTSTART:20900301T09")
@@ -340,7 +345,8 @@ def test_a_mailed_invitation_that_is_added_over_its_unseen_copy_is_an_answer(ser
     ann.put(url, event("a", "SUMMARY:Tea", *meeting(tenant.ann, tenant.bob))), bob.put(bob.calendar + "own.ics", event("own"))
     plain = re.sub(r"METHOD.*\n", "", received(server, tenant.bob)[0][1]).replace("NEEDS-ACTION", "ACCEPTED").replace("END:VEVENT", alarm)
     marked = plain.replace("ORGANIZER", "ORGANIZER;SCHEDULE-AGENT=CLIENT")
-    add = lambda name, text, client=bob: client("PUT", client.calendar + name, text, if_none_match="*").status
+    def add(name, text, client=bob):
+        return client("PUT", client.calendar + name, text, if_none_match="*").status
     assert [add("a.ics", plain), add("own.ics", marked), add("a.ics", marked, ann), add("a.ics", marked.replace("ACCEPTED", "NEEDS-ACTION"))] == [412] * 4
     edit(ann, "SUMMARY:Tea", "SUMMARY:Coffee")
     assert add("b.ics", marked) == 201 and "ACCEPTED" in party(ann, url, tenant.bob) and copy(bob) is None
@@ -372,7 +378,8 @@ def test_an_alias_of_one_person_answers_as_that_alias(server, tenant, ann, bob):
 
 
 def test_a_change_of_one_occurrence_is_sent_for_that_occurrence(server, tenant, ann, bob):
-    paris = lambda name, day: f"{name};TZID=Europe/Paris:209003{day:02}T100000"
+    def paris(name, day):
+        return f"{name};TZID=Europe/Paris:209003{day:02}T100000"
     people = "SUMMARY:Tea", "DURATION:PT1H", *meeting(tenant.ann, tenant.bob)
     ann.put(ann.calendar + "a.ics", event("a", "RRULE:FREQ=WEEKLY;COUNT=3", *people, start=paris("DTSTART", 1)))
     answer(bob, tenant.bob, "ACCEPTED")
@@ -417,7 +424,8 @@ def test_comments_delegates_and_proposals_are_carried_through(server, tenant, an
     assert post(ann, "METHOD:DECLINECOUNTER", *proposal) == {tenant.bob["address"]: ("1.1", "")}
     assert ann("POST", ann.calendars + "outbox/", calendar("METHOD:COUNTER", *proposal)).status == 403
     assert received(server, tenant.ann)[1][0] == "New time proposed: Tea" and "20900302" not in copy(ann)
-    delegation = lambda to: f'DELEGATED;DELEGATED-TO="mailto:{to["address"]}"'
+    def delegation(to):
+        return f'DELEGATED;DELEGATED-TO="mailto:{to["address"]}"'
     answer(bob, tenant.bob, delegation(eve))
     assert f'DELEGATED-FROM="mailto:{tenant.bob["address"]}"' in party(ann, url, eve)
     assert [subject for subject, _ in received(server, eve)] == ["Invitation: Tea"]
@@ -445,7 +453,8 @@ def test_the_schedule_tag_outlasts_answers_and_they_are_merged(server, tenant, a
 @pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_only_colleagues_get_busy_times(server, tenant, ann, bob):
     other = Tenant(server)
-    at = lambda uid, hour, *lines: event(uid, "DURATION:PT1H", "SUMMARY:secret", *lines, start=f"DTSTART:20900301T{hour:02}0000Z")
+    def at(uid, hour, *lines):
+        return event(uid, "DURATION:PT1H", "SUMMARY:secret", *lines, start=f"DTSTART:20900301T{hour:02}0000Z")
     bob.put(bob.calendar + "own", at("own", 8)), bob.put(bob.calendar + "free", at("free", 6, "TRANSP:TRANSPARENT"))
     for uid, hour in ("a", 10), ("b", 12), ("c", 14):
         ann.put(f"{ann.calendar}{uid}.ics", at(uid, hour, *meeting(tenant.ann, tenant.bob)))
@@ -482,9 +491,11 @@ def test_another_customer_is_an_outsider_and_only_the_organizer_changes_a_meetin
 
 
 def test_invitations_go_to_the_chosen_calendar(server, tenant, ann, bob):
-    choose = lambda url: bob.xml("PROPPATCH", bob.calendars + "inbox/", "D:propertyupdate", "<D:set><D:prop>"
-                                 f"<C:schedule-default-calendar-URL><D:href>{url}</D:href></C:schedule-default-calendar-URL></D:prop></D:set>").text
-    chosen = lambda: bob.find(bob.calendars + "inbox/", "<C:schedule-default-calendar-URL/>", "0")["inbox"].findtext(".//{DAV:}prop//{DAV:}href")
+    def choose(url):
+        return bob.xml("PROPPATCH", bob.calendars + "inbox/", "D:propertyupdate", "<D:set><D:prop>"
+                                     f"<C:schedule-default-calendar-URL><D:href>{url}</D:href></C:schedule-default-calendar-URL></D:prop></D:set>").text
+    def chosen():
+        return bob.find(bob.calendars + "inbox/", "<C:schedule-default-calendar-URL/>", "0")["inbox"].findtext(".//{DAV:}prop//{DAV:}href")
     work = bob.calendars + "work/"
     assert "403" in choose(work) and "403" in choose(ann.calendar)
     assert bob("MKCALENDAR", work).status == 201 and "200 OK" in choose(work) and chosen() == work

@@ -112,7 +112,8 @@ def test_replies_cannot_fill_the_list_of_guests(server, tenant, ann):
         mail_message(server, author, tenant.ann, "REPLY", *component("a", meeting(tenant.ann)[0], line, f"COMMENT:{comment}"))
         mail.wait_for(lambda: comment in copy(ann), "the answer")
 
-    invited = lambda: re.findall("ATTENDEE.*DELEGATED-FROM.*:mailto:(.*)\r", copy(ann))
+    def invited():
+        return re.findall("ATTENDEE.*DELEGATED-FROM.*:mailto:(.*)\r", copy(ann))
     reply(guest, "DELEGATED", "1@example.net"), reply(guest, "ACCEPTED"), reply(guest, "DELEGATED", stranger["address"])
     reply(stranger, "DELEGATED", "2@example.net"), reply(guest, "DELEGATED", "3@example.net")
     assert invited() == ["3@example.net"]
@@ -131,9 +132,11 @@ def test_a_member_is_not_invited_again_when_a_client_drops_its_parameters(server
 
 def test_all_later_occurrences_are_cancelled_together(server, tenant, ann, bob):
     outsider, series = Tenant(server).ann, ("RRULE:FREQ=DAILY;COUNT=4", "DURATION:PT1H")
-    rest = lambda uid, *people: component(uid, "RECURRENCE-ID;RANGE=THISANDFUTURE:20900302T100000Z", "STATUS:CANCELLED",
-                                          "SEQUENCE:1", *people, start="DTSTART:20900302T100000Z")
-    days = lambda name: [one for one in bob.expand("20900301T000000Z", "20900401T000000Z")[name].split("BEGIN:VEVENT")[1:] if "CANCELLED" not in one]
+    def rest(uid, *people):
+        return component(uid, "RECURRENCE-ID;RANGE=THISANDFUTURE:20900302T100000Z", "STATUS:CANCELLED",
+                                              "SEQUENCE:1", *people, start="DTSTART:20900302T100000Z")
+    def days(name):
+        return [one for one in bob.expand("20900301T000000Z", "20900401T000000Z")[name].split("BEGIN:VEVENT")[1:] if "CANCELLED" not in one]
     people = meeting(tenant.ann, tenant.bob)
     ann.put(ann.calendar + "a.ics", event("a", *series, *people))
     ann.put(ann.calendar + "a.ics", calendar(*component("a", *series, *people), *rest("a", *people)))
@@ -154,7 +157,8 @@ def test_a_guest_who_keeps_one_occurrence_gets_it_with_a_higher_sequence(server,
 
 def test_the_work_of_comparing_two_versions_is_bounded(server, tenant, ann, bob):
     organizer, url = "ORGANIZER:mailto:o@example.net", ann.calendar + "a.ics"
-    overrides = lambda uid, *lines: [line for _ in range(500) for line in component(uid, "RECURRENCE-ID:20900302T100000Z", *lines)]
+    def overrides(uid, *lines):
+        return [line for _ in range(500) for line in component(uid, "RECURRENCE-ID:20900302T100000Z", *lines)]
     crowd = [f"ATTENDEE:mailto:{number}@example.net" for number in range(1000)]
     tag = ann.put(url, event("a", "RRULE:FREQ=DAILY", organizer, *crowd)).headers["schedule-tag"]
     refusal = ann("PUT", url, calendar(*overrides("a", organizer)), if_schedule_tag_match=tag)
@@ -178,7 +182,8 @@ def test_a_large_meeting_invites_and_updates_in_one_change(new_server):
     tenant = Tenant(new_server(accounts=1))
     ann, bob = (Dav(tenant.server, one) for one in (tenant.ann, tenant.bob))
     eve, url = tenant.create("eve"), ann.calendar + "a.ics"
-    text = lambda *lines: event("a", "RRULE:FREQ=DAILY", "ATTACH:" + "x" * 8_500_000, *lines)
+    def text(*lines):
+        return event("a", "RRULE:FREQ=DAILY", "ATTACH:" + "x" * 8_500_000, *lines)
     ann.put(url, text("SUMMARY:Tea", *meeting(tenant.ann, tenant.bob)), schedule_reply="F")
     ann.put(url, text("SUMMARY:Coffee", *meeting(tenant.ann, tenant.bob, eve)))
     mail.wait_for(lambda: copy(ann).count("STATUS=1.2") == 2, "both messages", 60)

@@ -150,7 +150,8 @@ def test_bulk_mail_has_no_score_during_dns_failures_until_users_complain(new_ser
         return next((finding for finding in findings if finding["stage"] == "bulk"), None)
 
     last = [bulk_of(number) for number in range(7)][-1]
-    assert (last["effect"], last["description"]) == ("failed", "7 recipients received this or a near-identical message, and a DNS error prevented authentication of the sender")
+    assert (last["effect"], last["description"]) == (
+        "failed", "7 recipients received this or a near-identical message, and a DNS error prevented authentication of the sender")
     assert [count(node, person, "INBOX") for person in node.accounts[:7]] == [1] * 7
     for person in node.accounts[:3]:
         with mail.imap(node, person) as client:

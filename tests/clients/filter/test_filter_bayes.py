@@ -4,13 +4,14 @@ import json
 import random
 import statistics
 
+import pytest
+
 import mail
 from api import metrics
 from clock import Clock
 from conftest import needs
 from corpus import spam_assassin  # noqa: F401 (a fixture)
 from test_filter import CONFIG, ask, count, run, until
-import pytest
 
 pytestmark = pytest.mark.tier("default", "any_driver")
 

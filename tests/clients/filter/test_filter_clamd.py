@@ -6,8 +6,9 @@ import subprocess
 import time
 from email.message import EmailMessage
 
-import mail
 import pytest
+
+import mail
 from programs import fixture_needs
 from test_filter import ask, count, until
 

@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from api import local
-from test_filter import CONFIG, PITCH, ask, count, await_directory, run, send, strict, until
+from test_filter import CONFIG, PITCH, ask, await_directory, count, run, send, strict, until
 
 pytestmark = pytest.mark.tier("default", "five_nodes", "any_driver")
 

@@ -19,8 +19,8 @@ import pytest
 
 import mail
 from nodes import Server
-from test_filter import ask, count, await_directory, until
-from test_filter_senders import TEMPLATE, key, names  # noqa: F401: fixtures
+from test_filter import ask, await_directory, count, until
+from test_filter_senders import TEMPLATE, key, names  # noqa: F401 (fixtures)
 from test_limits import reached, run, wait_counted, wait_held
 from test_relay import Relay
 

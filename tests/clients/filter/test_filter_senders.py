@@ -13,7 +13,7 @@ import pytest
 import mail
 from api import metrics
 from programs import fixture_needs
-from test_filter import count, until, ask
+from test_filter import ask, count, until
 
 pytestmark = pytest.mark.tier("default", "any_driver")
 

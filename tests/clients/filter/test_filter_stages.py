@@ -18,7 +18,7 @@ import mail
 import test_relay
 from api import metrics
 from nodes import Node, Server
-from test_filter import CONFIG, PITCH, ask, count, await_directory, png, run, send, strict, until
+from test_filter import CONFIG, PITCH, ask, await_directory, count, png, run, send, strict, until
 from test_filter_policies import SPAM, policy
 from test_filter_senders import settings
 from test_large import memory_kib
@@ -307,7 +307,8 @@ def test_the_recipient_as_the_sender_decides_alone_but_a_null_sender_does_not(ne
     person = node.accounts[1]
     ask(node, "PATCH", f"/accounts/{person['username']}/filter", {"threshold": 15.0})
     await_directory(node)
-    for sender, says in (("", "the envelope sender is null, but the message is not marked as a bounce or auto-reply"), (person["address"], "the envelope sender is the recipient's own address and is not authenticated")):
+    for sender, says in (("", "the envelope sender is null, but the message is not marked as a bounce or auto-reply"),
+                         (person["address"], "the envelope sender is the recipient's own address and is not authenticated")):
         is_junk, found = scanned(node, person, "See you at lunch", sender=sender)
         assert is_junk == bool(sender) and found["envelope_sender"] == says
     is_junk, found = scanned(node, person, "I am away", sender="", extra="Auto-Submitted: auto-replied\r\n")

@@ -4,6 +4,8 @@ import itertools
 import re
 import time
 
+import pytest
+
 from api import metrics
 from clock import Clock
 from clustered import group_of, leader
@@ -15,7 +17,6 @@ from test_filter import CONFIG, await_directory, send, until
 from test_filter_policies import SPAM
 from test_filter_settings import change
 from test_notices import inbox
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
@@ -90,7 +91,8 @@ def test_a_new_leader_repeats_no_digest(tmp_path):
         first.kill()
         others = [node for node in cluster.nodes if node is not first]
         wait_for(lambda: leader(cluster, group_of(others[0], ann)) is not first, "a new leader", DIGEST_SECONDS_MAX)
-        is_repeated = lambda: any(metrics(node)["estafette_quarantine_digests_total"] for node in others)
+        def is_repeated():
+            return any(metrics(node)["estafette_quarantine_digests_total"] for node in others)
         assert pass_hours_until(is_repeated), "the new leader did not repeat the day"
         assert len(inbox(others[0], ann)) == 1
     finally:

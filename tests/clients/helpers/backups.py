@@ -63,7 +63,8 @@ class Repository:
 def next_pass(node, seconds=90):
     """Waits until the continuous backup has everything that was acknowledged before the call."""
     now = time.time()
-    is_current = lambda: metrics(node).get("estafette_backup_continuous_timestamp_seconds", 0) > now
+    def is_current():
+        return metrics(node).get("estafette_backup_continuous_timestamp_seconds", 0) > now
     mail.wait_for(lambda: time.sleep(0.1) or is_current(), "a pass of the continuous backup", seconds)
 
 
@@ -102,7 +103,8 @@ def folders(node, account):
                 continue
             validity = int(client.response("UIDVALIDITY")[1][0])
             parts = client.fetch("1:*", "(UID FLAGS INTERNALDATE BODY.PEEK[])")[1] if int(count) else []
-            field = lambda pattern, head: re.search(pattern, head.decode())[1]
+            def field(pattern, head):
+                return re.search(pattern, head.decode())[1]
             found[name] = validity, [
                 (int(field(r"UID (\d+)", head)), set(field(r"FLAGS \((.*?)\)", head).split()) - {r"\Recent"},
                  field(r'INTERNALDATE (".*?")', head), body)

@@ -59,7 +59,8 @@ class Dav:
         response = self.xml(*request, **headers)
         assert response.status == 207, response.text
         root = tree.fromstring(response.text)
-        name = lambda one: one.findtext("{DAV:}href").rstrip("/").rsplit("/", 1)[1]
+        def name(one):
+            return one.findtext("{DAV:}href").rstrip("/").rsplit("/", 1)[1]
         return {name(one): one for one in root.findall("{DAV:}response")}, root.findtext("{DAV:}sync-token")
 
     def find(self, path, properties="<D:getetag/>", depth="1"):

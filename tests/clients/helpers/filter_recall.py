@@ -16,8 +16,7 @@ import tempfile
 import time
 
 # The tests of the filter import `conftest` and the tests of other subjects.
-CLIENTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path += [str(folder) for folder in (CLIENTS, *CLIENTS.glob("*/"))]
+sys.path.extend(str(folder) for folder in pathlib.Path(__file__).resolve().parents[1].glob("**/"))
 
 from api import metrics
 from nodes import Cluster
@@ -41,7 +40,8 @@ def measure(three, dice, campaign):
         send(three.nodes[number % 3], person["address"], f"offer {campaign}", f"Dear {person['username']}, " + offer)
         time.sleep(0.2 if number < COPIES - 1 else 0)
     sent = time.monotonic()
-    gone = lambda: all(count(node, person, "Junk") == campaign for node in three.nodes for person in people)
+    def gone():
+        return all(count(node, person, "Junk") == campaign for node in three.nodes for person in people)
     assert until(gone, 30), three.nodes[0].log()
     return time.monotonic() - sent
 

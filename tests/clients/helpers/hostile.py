@@ -115,7 +115,7 @@ class Wire:
                 self._push()
                 received = self.socket.recv(65536)
                 if not received:
-                    raise ConnectionError("the connection ended within the handshake")
+                    raise ConnectionError("the connection ended within the handshake") from None
                 self.incoming.write(received)
         self._push()
         return self

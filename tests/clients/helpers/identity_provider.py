@@ -82,10 +82,10 @@ class Issuer:
     def control(self, action, **body):
         return json.loads(self.request(f"{self.url}/control/{action}", json.dumps(body))[1])
 
-    def sign(self, sub, alg="RS256", key=None, publish=False, header={}, **claims):
+    def sign(self, sub, alg="RS256", key=None, publish=False, header=None, **claims):
         """Returns an access token with other claims. A `key` that is not published makes a false signature."""
         key = key or alg
-        header = {"alg": alg, "typ": "at+jwt", "kid": key, **header}
+        header = {"alg": alg, "typ": "at+jwt", "kid": key, **(header or {})}
         claims = {"iss": self.url, "sub": sub, "aud": AUDIENCE, "exp": int(time.time()) + 600, "scope": "mail", **claims}
         return self.control("sign", header=header, claims=claims, key=key, publish=publish)
 

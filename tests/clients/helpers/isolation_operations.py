@@ -11,8 +11,27 @@ import functools
 import random
 
 from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
-from isolation_model import (ACCEPTED, CUSTOMERS, DEFERRED, DOMAINS, LIVE, MIGRATING, PREPARING, REFUSED, SHARED, Account,
-                             Alias, Destination, Model, Recipient, Skip, customer_of, domain_of, is_postmaster, require)
+from isolation_model import (
+    ACCEPTED,
+    CUSTOMERS,
+    DEFERRED,
+    DOMAINS,
+    LIVE,
+    MIGRATING,
+    PREPARING,
+    REFUSED,
+    SHARED,
+    Account,
+    Alias,
+    Destination,
+    Model,
+    Recipient,
+    Skip,
+    customer_of,
+    domain_of,
+    is_postmaster,
+    require,
+)
 
 NAMES = ["ann", "bob", "carl", "dora", "emil", "fay"]
 ACCOUNTS_MAX = 10

@@ -151,7 +151,7 @@ class Node:
             status = self.process.wait(STOP_SECONDS_MAX)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise RuntimeError(f"the server did not stop in time:\n{self.log()}")
+            raise RuntimeError(f"the server did not stop in time:\n{self.log()}") from None
         self.process = None
         assert status == 0, f"the server ended with {status}:\n{self.log()}"
         self.no_panic()

@@ -84,7 +84,8 @@ def state(server, account):
         for name, raw in names(ok(client.list())).items():
             count = int(ok(client.select(f'"{raw}"', readonly=True))[0])
             # Courier reports UIDNEXT only in STATUS.
-            asked = lambda code: re.search(rb"(\d+)\)$", ok(client.status(f'"{raw}"', f"({code})"))[0])[1]
+            def asked(code):
+                return re.search(rb"(\d+)\)$", ok(client.status(f'"{raw}"', f"({code})"))[0])[1]
             numbers = [int(client.response(code)[1][0] or asked(code)) for code in ("UIDVALIDITY", "UIDNEXT")]
             parts = ok(client.fetch("1:*", "(UID FLAGS INTERNALDATE BODY.PEEK[])")) if count else []
             messages = {

@@ -85,7 +85,8 @@ def test_changed_files_are_used_without_a_restart_and_broken_ones_never(new_serv
     server = new_server(config=config, accounts=1)
     chain, key = made["second"]
     pid, old = server.process.pid, der(chain)
-    show = lambda: shown(server, "pop3s", "mail.example.net")
+    def show():
+        return shown(server, "pop3s", "mail.example.net")
     assert show() == old
     context = ssl.create_default_context(cafile=str(chain))
     opened = Wire(server.address("submissions")).start_tls(context, "mail.example.net")

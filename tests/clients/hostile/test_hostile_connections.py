@@ -18,8 +18,25 @@ import pytest
 
 import mail
 from conftest import Server
-from hostile import (ANSWER_SECONDS_MAX, COMMAND_SECONDS, CONFIG, ENDPOINTS, GREETING, LISTENERS, START_TLS, GoodClient,
-                     Wire, deliver, descriptors, dial, healthy, log_in, maildrop, memory, protocol_of)
+from hostile import (
+    ANSWER_SECONDS_MAX,
+    COMMAND_SECONDS,
+    CONFIG,
+    ENDPOINTS,
+    GREETING,
+    LISTENERS,
+    START_TLS,
+    GoodClient,
+    Wire,
+    deliver,
+    descriptors,
+    dial,
+    healthy,
+    log_in,
+    maildrop,
+    memory,
+    protocol_of,
+)
 
 pytestmark = pytest.mark.tier("default")
 
@@ -371,7 +388,7 @@ def test_input_before_the_handshake_is_discarded(node, account, endpoint):
 
 
 def test_a_second_handshake_is_refused(node):
-    for endpoint, (listener, protocol, tls) in ENDPOINTS.items():
+    for endpoint, (_, protocol, tls) in ENDPOINTS.items():
         if tls is not None:
             with dial(node, endpoint) as wire:
                 got = wire.ask(START_TLS[protocol])

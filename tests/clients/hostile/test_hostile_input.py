@@ -9,8 +9,7 @@ import time
 import pytest
 
 from conftest import Server
-from hostile import (CONFIG, ENDPOINTS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory,
-                     protocol_of)
+from hostile import CONFIG, ENDPOINTS, MESSAGE_BYTES_MAX, GoodClient, deliver, dial, healthy, log_in, maildrop, memory, protocol_of
 from mail import wait_for
 
 pytestmark = pytest.mark.tier("default")

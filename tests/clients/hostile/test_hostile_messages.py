@@ -13,8 +13,7 @@ import pytest
 
 import mail
 from conftest import Server
-from hostile import (ANSWER_SECONDS_MAX, CONFIG, HEADER_BYTES_MAX, MESSAGE_BYTES_MAX, SWALLOW_BYTES, GoodClient,
-                     deliver, dial, healthy, log_in, maildrop, memory)
+from hostile import ANSWER_SECONDS_MAX, CONFIG, HEADER_BYTES_MAX, MESSAGE_BYTES_MAX, SWALLOW_BYTES, GoodClient, deliver, dial, healthy, log_in, maildrop, memory
 
 pytestmark = pytest.mark.tier("default")
 

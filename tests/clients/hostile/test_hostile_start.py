@@ -20,8 +20,8 @@ import pytest
 
 import mail
 from conftest import IO, PROGRAM, Server, needs
-from nodes import START_SECONDS_MAX, free_offset
 from hostile import CONFIG, ENDPOINTS, Wire, deliver, descriptors, dial, healthy, log_in, maildrop
+from nodes import START_SECONDS_MAX, free_offset
 
 pytestmark = pytest.mark.tier("default")
 

@@ -13,6 +13,7 @@ import socket
 import time
 
 import pytest
+
 from mail import wait_for
 
 pytestmark = pytest.mark.tier("full", "serial")

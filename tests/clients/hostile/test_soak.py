@@ -7,8 +7,9 @@
 import json
 import subprocess
 
-from conftest import IO, PROGRAM, beside, needs
 import pytest
+
+from conftest import IO, PROGRAM, beside, needs
 
 SECONDS_MAX = 300
 STATES = {"greeting", "handshake", "STARTTLS", "LOGIN", "AUTH", "literal", "DATA", "BDAT", "IDLE", "FETCH unread",

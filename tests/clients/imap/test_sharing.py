@@ -263,7 +263,8 @@ def test_the_quota_of_the_owner_applies(server, pair, team):
 
 def test_grants_follow_a_folder_and_not_its_name(server, pair, team):
     owner, guest, root = team.owner, team.guest, team.root
-    selectable = lambda: sorted(name[len(root) + 1:] for name, flags in listed(guest).items() if r"\Noselect" not in flags)
+    def selectable():
+        return sorted(name[len(root) + 1:] for name, flags in listed(guest).items() if r"\Noselect" not in flags)
     owner.ok("CREATE Team")
     team.grant("Team", "lrk")
     guest.ok(f'CREATE "{root}/Team/a/b"')
@@ -330,7 +331,8 @@ def test_a_guest_cannot_rename_the_inbox_under_any_spelling(team):
 def test_operators_share_a_team_mailbox(server, pair, team):
     ann, bob = pair[0]["username"], pair[1]["address"]
     owner, guest, root = team.owner, team.guest, team.root
-    acl = lambda verb, *more: [(one["kind"], one["mailbox"], one["rights"]) for one in run(server, "account", "acl", verb, ann, bob, *more)]
+    def acl(verb, *more):
+        return [(one["kind"], one["mailbox"], one["rights"]) for one in run(server, "account", "acl", verb, ann, bob, *more)]
     assert acl("set", "lrk") == [("mail", "*", "lrk")]
     owner.ok("CREATE Later")
     guest.ok(f'CREATE "{root}/Top"')

@@ -123,7 +123,8 @@ def test_hidden_mail_looks_like_missing_mail(both):
         assert guest("Email/import", emails={"a": {"blobId": blob, "mailboxIds": {shared: True}}})["notCreated"]
     assert b"needle" in guest.download(second["blobId"]).read()
     assert owner.download(guest.upload(b"mine")).status == 404
-    refusal = lambda id, patch: guest("Email/set", update={id: patch})["notUpdated"][id]
+    def refusal(id, patch):
+        return guest("Email/set", update={id: patch})["notUpdated"][id]
     assert refusal(first["id"], {"keywords/$seen": True}) == refusal("M999", {"keywords/$seen": True})
     assert refusal(second["id"], {f"mailboxIds/{both.inbox}": True}) == refusal(second["id"], {"mailboxIds/F999": True})
     assert guest.destroy("Email", first["id"]) == guest.destroy("Mailbox", secret) == "notFound"
@@ -212,8 +213,10 @@ def test_changes_lead_to_what_a_guest_sees(both):
     folders = [both.folder(name) for name in "ABCD"]
     for name in "AB":
         both.grant("lr", name)
-    read = lambda kind, **more: {one["id"]: one for one in guest(f"{kind}/get", **more)["list"]}
-    look = lambda: {"Email": read("Email", properties=["mailboxIds", "keywords"]), "Thread": read("Thread")}
+    def read(kind, **more):
+        return {one["id"]: one for one in guest(f"{kind}/get", **more)["list"]}
+    def look():
+        return {"Email": read("Email", properties=["mailboxIds", "keywords"]), "Thread": read("Thread")}
     emails, before, ever = [], look(), set()
     for _ in range(25):
         states = {kind: state(guest, kind) for kind in before}
@@ -241,7 +244,8 @@ def test_one_request_mixes_accounts_and_copies_between_them(both):
     content, mine = letter("large", "line\r\n" * 100_000), own.mailbox("inbox")
     email = store(owner, [both.inbox], content, "$flagged")
     both.grant("lrswikte")
-    result = lambda index, name, path: {"resultOf": str(index), "name": name, "path": path}
+    def result(index, name, path):
+        return {"resultOf": str(index), "name": name, "path": path}
     responses = own.request(
         ("Email/query", {"accountId": guest.id}),
         ("Core/echo", {"#ids": result(0, "Email/query", "/ids")}),
@@ -349,7 +353,8 @@ def test_what_a_member_sends_from_elsewhere_is_filed_for_the_team(server, pair, 
 @pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_scheduled_mail_needs_its_sender_to_be_a_member_still(server, pair, both):
     owner, guest, (team, member) = both.owner, both.guest, [one["address"] for one in pair]
-    schedule = lambda client, author, seconds: client.submit(client.draft(author, member, "late"), envelope=held(author, member, seconds))["id"]
+    def schedule(client, author, seconds):
+        return client.submit(client.draft(author, member, "late"), envelope=held(author, member, seconds))["id"]
     owners = schedule(owner, team, 3600)
     both.grant("p")
     both.grant("lrswi", "Drafts")

@@ -12,7 +12,7 @@ import mail
 from api import local, metrics
 from clustered import leader
 from conftest import needs
-from ldap_servers import (BASE, FAILURES_MAX, LIMITED, SECRET, Scripted, Slapd, element, group, password_of, person, unit)
+from ldap_servers import BASE, FAILURES_MAX, LIMITED, SECRET, Scripted, Slapd, element, group, password_of, person, unit
 from nodes import Cluster, Node, Server
 from programs import fixture_needs
 from tenants import Tenant, call, console
@@ -273,7 +273,8 @@ def test_an_ldap_account_has_no_local_password_until_it_is_released(server, slap
     for method, rest, body in [("PUT", "password", {"password": PHRASE}), ("POST", "invitation", {}), ("PATCH", "password", {"must_change": True})]:
         assert error(call(server, own.admin, method, f"{home}/{rest}", body)) == (409, "ldap-password")
     browser = Browser(server, cat)
-    confirm = lambda password: browser.call("POST", f"{home}/app-passwords", {"name": "n", "current_password": password})
+    def confirm(password):
+        return browser.call("POST", f"{home}/app-passwords", {"name": "n", "current_password": password})
     assert error(confirm("wrong")) == (422, "wrong-password") and confirm(cat["password"])[0] == 201
     code, _ = enable(server, cat)
     assert accepted(server, cat) == set() and accepted(server, app_password(server, cat)) == set(CLIENTS)
@@ -297,7 +298,8 @@ def test_an_outdated_password_does_not_lock_the_entry(server, slapd):
     with ThreadPoolExecutor(4) as pool:
         assert all("AUTHENTICATIONFAILED" in text for text in pool.map(lambda _: imap_error(node, future), range(3 * FAILURES_MAX)))
     assert len(slapd.values(own.dn("cat"), "pwdFailureTime")) == 1
-    binds = lambda: metrics(node).get('estafette_ldap_password_checks_total{result="accepted"}', 0)
+    def binds():
+        return metrics(node).get('estafette_ldap_password_checks_total{result="accepted"}', 0)
     before = binds()
     assert accepted(node, cat) == EVERYWHERE and binds() == before + 1
     # The time of a password change is in seconds.
@@ -313,7 +315,8 @@ def test_an_unchanged_sync_writes_nothing_and_a_short_listing_disables_nobody(se
     assert dry["listed"] == first["listed"] and ("plan-limit", "user619") in first["listed"]
     console(server, "PATCH", f"/customers/{own.name}", {"extra_mailboxes": 1000, "extra_storage_bytes": 1 << 50})
     assert own.sync()["listed"] >= {("create", "user619"), ("update-alias", "all")}
-    index = lambda: max(one["last"] for node in server.nodes for one in console(node, "GET", "/status")["groups"] if one["name"] == "control")
+    def index():
+        return max(one["last"] for node in server.nodes for one in console(node, "GET", "/status")["groups"] if one["name"] == "control")
     # Other jobs write to the log now and then.
     assert any((index(), own.sync()["listed"]) == (index(), {("not-adopted", "ann")}) for _ in range(3))
     own.configure(bind_dn=LIMITED)
@@ -348,7 +351,8 @@ def test_settings_are_checked_and_the_bind_password_stays_with_its_server(server
     for change, route in itertools.product([{"url": "ldaps://127.0.0.2"}, {"bind_dn": LIMITED}, {"ca_certificate": ""}], [("PUT",), ("POST", "/test")]):
         status, response = ask(*route, password=None, **change)
         assert (status, response["code"], response["field"]) == (409, "ldap-bind-password-required", "bind_password")
-    test = lambda **more: ask("POST", "/test", **more)[1]
+    def test(**more):
+        return ask("POST", "/test", **more)[1]
     assert test(password=None)["users"] == test(url=f"ldap://127.0.0.1:{slapd.port}")["users"] == [own.at("cat")]
     untrusted = test(ca_certificate="")
     assert test(ca_certificate="", pinned_certificate=untrusted["certificate"].upper())["failure"] is None

@@ -4,9 +4,10 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
 import mail
 from conftest import needs
-import pytest
 
 pytestmark = pytest.mark.tier("default", "three_nodes")
 

@@ -145,7 +145,8 @@ def test_an_operator_inherits_no_other_setting_from_a_customer(server):
 
 def test_a_customer_reaches_only_the_standard_ports_of_smtp(server):
     domain = Moving(server)
-    change = lambda **body: call(server, domain.admin, "PATCH", f"/domains/{domain.name}/migration/server", body)[1].get("code")
+    def change(**body):
+        return call(server, domain.admin, "PATCH", f"/domains/{domain.name}/migration/server", body)[1].get("code")
     assert change(host="old.test", smtp_port=6379) == change(host="old.test", submission={"port": 25}) == "old-server-port"
     assert change(host="old.test", security="starttls") is None
     domain("server", "--smtp-port", 2525)
@@ -280,8 +281,10 @@ def test_the_commands_test_a_real_server_and_move_its_accounts(new_server, tmp_p
     ann, bob, eve = (f"{name}@real.test" for name in ("ann", "bob", "eve"))
     with OldProvider("real.test", {ann: SECRET, bob: SECRET}) as old:
         server = new_server(demo=False, shards=1, config=f'[egress]\nca = "{old.folder}/cert.pem"\n')
-        run = lambda command, *more, **options: cli(server, "migration", command, "real.test", *more, **options)
-        fails = lambda command, *more: server.command("migration", command, "real.test", *map(str, more), check=False)
+        def run(command, *more, **options):
+            return cli(server, "migration", command, "real.test", *more, **options)
+        def fails(command, *more):
+            return server.command("migration", command, "real.test", *map(str, more), check=False)
         cli(server, "domain", "create", "real.test", "--plan", "large", "--state", "migrating")
         for address in (ann, bob, eve):
             console(server, "POST", "/accounts", {"address": address})
@@ -314,7 +317,8 @@ def test_given_passwords_are_learned_and_a_deletion_ends_the_wait_for_a_collecti
     ann, bob = "ann@real.test", "bob@real.test"
     with OldProvider("real.test", {ann: SECRET, bob: SECRET}) as old:
         server = new_server(demo=False, shards=1, config=f'[egress]\nca = "{old.folder}/cert.pem"\n')
-        run = lambda command, *more, **options: cli(server, "migration", command, "real.test", *more, **options)
+        def run(command, *more, **options):
+            return cli(server, "migration", command, "real.test", *more, **options)
         cli(server, "domain", "create", "real.test", "--plan", "large", "--state", "migrating")
         for address in (ann, bob):
             console(server, "POST", "/accounts", {"address": address})

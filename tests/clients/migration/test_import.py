@@ -13,8 +13,9 @@ import re
 import subprocess
 import tempfile
 
-import mail
 import pytest
+
+import mail
 from conftest import Server, needs
 from test_programs import MBSYNC, run
 from thunderbird import MBOX, TLS, Account, Thunderbird

@@ -178,7 +178,8 @@ def unique_ids(server, account):
 
 def test_clients_of_dovecot_download_nothing_after_an_import(old, new, difficult_mail, tmp_path):
     jane, near, maildir = user("jane"), tmp_path / "near", old.maildir("jane")
-    copy = lambda: follow(new, "Mail from a Maildir of Dovecot", tmp_path, [("/var/vmail/jane/Maildir", maildir)])
+    def copy():
+        return follow(new, "Mail from a Maildir of Dovecot", tmp_path, [("/var/vmail/jane/Maildir", maildir)])
     fill(old, jane, ordinary(difficult_mail))
     # Dovecot creates its special-use folders only when they are opened.
     state(old, jane)
@@ -265,8 +266,9 @@ def test_imap_jobs_copy_everything_in_two_passes(old, new, difficult_mail, tmp_p
     (tmp_path / "password.txt").write_text(joe["password"] + "\n")
     (tmp_path / "master.txt").write_text(MASTER[1] + "\n")
     (tmp_path / "accounts.csv").write_text("account;login\njoe@example.org;\n")
-    ended = lambda: wait_for(lambda: (job := cli(new, "import", "imap", "show", joe["address"]))["state"] not in ("waiting", "running") and job,
-                             "the end of the job", 120)
+    def ended():
+        return wait_for(lambda: (job := cli(new, "import", "imap", "show", joe["address"]))["state"] not in ("waiting", "running") and job,
+                                 "the end of the job", 120)
     follow(new, "Mail from an IMAP server", tmp_path, [("--host old.example.org", " ".join(old.host()))])
     job = ended()
     assert (job["state"], job["added"], job["done"], job["has_password"]) == ("done", 0, job["total"], False), job
@@ -300,8 +302,9 @@ def test_an_imap_job_reports_errors_and_reaches_only_what_its_author_may(old, ne
 
     cli(new, "account", "create", "boss@example.org", "--role", "domain-administrator", "--password-stdin", input="a boss 123")
     request = {"host": "127.0.0.1", "port": old.ports["imaps"], "account": faults["address"], "password": faults["password"]}
-    post = lambda **more: api.network(new, ("boss@example.org", "a boss 123"), "POST", "/api/v1/imap-imports",
-                                      request | more)[1]["items"][0]["error"]
+    def post(**more):
+        return api.network(new, ("boss@example.org", "a boss 123"), "POST", "/api/v1/imap-imports",
+                                          request | more)[1]["items"][0]["error"]
     assert "not a public address" in post(test=True)["message"]
     assert post(security="none")["code"] == post(account=new.accounts[0]["address"])["code"] == "not-allowed"
     assert post() is None
@@ -321,8 +324,10 @@ def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path)
     try:
         create_domains(cluster, "example.org")
         cli(cluster, "import", "passwd", old.folder / "users")
-        job = lambda verb="show": cli(cluster, "import", "imap", verb, account["address"])
-        keys = lambda: [len(list((node.data / "import-keys").glob("*"))) for node in cluster.nodes if node.runs]
+        def job(verb="show"):
+            return cli(cluster, "import", "imap", verb, account["address"])
+        def keys():
+            return [len(list((node.data / "import-keys").glob("*"))) for node in cluster.nodes if node.runs]
         cli(cluster, "import", "imap", "--host", "localhost", "--port", gate.port, "--account", account["address"],
             "--password-stdin", input=account["password"])
         wait_for(lambda: keys() == [1, 1, 1], "the spreading of the key")
@@ -336,7 +341,8 @@ def test_an_imap_job_is_paused_and_survives_the_death_of_its_node(old, tmp_path)
         wait_for(lambda: job()["done"] > before, "further progress", 60)
         clustered.leader(cluster, clustered.group_of(cluster, account)).kill()
         gate.opened.set()
-        shown = lambda: cluster.command("import", "imap", "show", account["address"], "--json", check=False).stdout
+        def shown():
+            return cluster.command("import", "imap", "show", account["address"], "--json", check=False).stdout
         wait_for(lambda: '"state": "done"' in shown(), "the end of the job", 120)
         assert state(cluster, account) == state(old, account)
         wait_for(lambda: keys() == [0, 0], "the removal of the key")
@@ -353,12 +359,14 @@ def test_every_scheme_works_and_is_upgraded_without_ending_a_session(new, tmp_pa
     bad = {"cram": hashed("CRAM-MD5", PASSWORD), "locked": "!" + hashes["yescrypt"],
            "costly": "{SHA512-CRYPT}$6$rounds=2000000$salt$" + "a" * 86}
     (tmp_path / "users").write_text("".join(f"{name}:{value}\n" for name, value in (hashes | bad).items()))
-    run = lambda *more: {row["entry"]: row["action"] for row in
-                         cli(new, "import", "passwd", tmp_path / "users", "--domain", "example.net", *more, status=1)}
+    def run(*more):
+        return {row["entry"]: row["action"] for row in
+                             cli(new, "import", "passwd", tmp_path / "users", "--domain", "example.net", *more, status=1)}
     expected = dict.fromkeys(hashes, "create the account, set the password") | dict.fromkeys(bad)
     assert run("--dry-run") == expected and run() == expected
     assert "awaits its first login" in run("--dry-run")["ssha"]
-    me = lambda name, password: api.network(new, (f"{name}@example.net", password), "GET", "/api/v1/me")[0]
+    def me(name, password):
+        return api.network(new, (f"{name}@example.net", password), "GET", "/api/v1/me")[0]
     session = mail.pop3(new, {"username": "sha512-crypt@example.net", "password": PASSWORD})
     assert [name for name in hashes if (me(name, "x" + PASSWORD), me(name, PASSWORD)) != (401, 200)] == []
     wait_for(lambda: set(run("--dry-run").values()) == {"keep the Argon2id hash", None}, "the upgrades", 60)

@@ -92,7 +92,8 @@ def test_a_restriction_is_kept_or_reported(new, passwd):
 
 
 def test_accounts_replace_untouched_default_aliases_but_not_the_administrator(new, passwd):
-    edit = lambda method, path, body=None: api.local(new, method, f"/api/v1/aliases{path}", body)[0]
+    def edit(method, path, body=None):
+        return api.local(new, method, f"/api/v1/aliases{path}", body)[0]
     assert edit("PATCH", "/webmaster@example.net", {"add": [new.accounts[0]["address"]]}) == 200
     assert edit("POST", "", {"address": "root@example.net", "destinations": ["postmaster@example.net"]}) == 201
     names = [f"{name}@example.net" for name in ("postmaster", "abuse", "webmaster", "admin")]
@@ -238,7 +239,8 @@ def test_a_maildir_of_courier_keeps_its_uids_keywords_and_unique_ids(new, held):
             append(client, name, text(1), text(2), text(3), flags=r"(\Seen project $Label1)")
             expunge(client, name, "1")
         ok(client.uid("STORE", "3", "-FLAGS", "(project)"))
-    copy = lambda: cli(new, "import", "dovecot", old.maildir(joe["address"]), "--account", joe["address"])["added"]
+    def copy():
+        return cli(new, "import", "dovecot", old.maildir(joe["address"]), "--account", joe["address"])["added"]
     assert copy() == 4
     with old.imap(joe) as client:
         append(client, "INBOX", text("later"))
@@ -261,7 +263,8 @@ def upload(server, account, content, mailbox="INBOX"):
 
 def test_an_owner_uploads_files_and_gets_nothing_twice(new, tmp_path):
     ann, large = create(new, "ann"), text("large", b"0123456789\r\n" * 100_000)
-    counts = lambda *arguments: {name: count for name, count in upload(new, ann, *arguments).items() if count}
+    def counts(*arguments):
+        return {name: count for name, count in upload(new, ann, *arguments).items() if count}
     content = mbox(b"Status: RO\r\n" + text(1), large, text(2), text(2))
     assert [counts(content, "Old") for _ in range(2)] == [{"imported": 3, "too_large": 1}, {"duplicates": 3, "too_large": 1}]
     (tmp_path / "mbox").write_bytes(content)
@@ -285,7 +288,8 @@ def test_an_upload_stops_at_the_quota_and_can_be_repeated(new):
 
 def test_an_abandoned_upload_holds_only_its_own_place_and_stores_no_fragment(new):
     eve, other, node, content = create(new, "eve"), create(new, "other"), new.nodes[0], mbox(text(1), text(2))
-    used = lambda: api.metrics(node).get('estafette_admission_used_ratio{pool="file-imports"}')
+    def used():
+        return api.metrics(node).get('estafette_admission_used_ratio{pool="file-imports"}')
     with contextlib.closing(api.UnixConnection(node.data / "control.sock")) as connection:
         connection.request("POST", f"/api/v1/accounts/{eve['address']}/messages/file", content[:-5],
                            {"content-type": "application/octet-stream", "content-length": len(content)})

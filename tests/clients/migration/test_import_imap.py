@@ -296,7 +296,8 @@ def test_folders_are_excluded_and_mapped(dovecot, new):
     rules = ["--exclude", "Lists", "--exclude", "T*1", "--map", "Work.2024=Past/Year", "--map", "Outgoing=Sent"]
     left_out, unused = account.copy(*rules, "--exclude", "Typo")["notes"]
     assert left_out.endswith(": Lists/a, Tmp1, Virtual/All") and unused.endswith(": Typo")
-    counts = lambda: {name: len(messages) for name, messages in account.bodies().items()}
+    def counts():
+        return {name: len(messages) for name, messages in account.bodies().items()}
     expected = {"Lists2": 1, "Past/Year/May": 1, "Sent": 2}
     assert counts() == expected
     # Leaving a folder out removes no copy.

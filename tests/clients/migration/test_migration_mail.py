@@ -460,6 +460,7 @@ def test_a_route_that_only_covers_a_hosted_domain_is_reported(new_server):
     node = new_server(config="".join(f'[[relay.routes]]\n{rule}\nhost = "127.0.0.1:9"\n' for rule in rules))
     for name in ("named.wide.test", "covered.wide.test", "narrow.test"):
         console(node, "POST", "/domains", {"name": name, "plan": "large"})
-    warnings = lambda: "".join(line for line in node.nodes[0].whole_log().splitlines() if "has no effect" in line)
+    def warnings():
+        return "".join(line for line in node.nodes[0].whole_log().splitlines() if "has no effect" in line)
     mail.wait_for(lambda: "covered.wide.test" in warnings() and "narrow.test" in warnings(), "the warnings")
     assert "named.wide.test" not in warnings() and warnings().count("covered.wide.test") == 1

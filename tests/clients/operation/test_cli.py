@@ -1,17 +1,20 @@
 """Tests every CLI command against a running server, with both text and JSON output."""
 
 import base64
+import imaplib
 import json
 import mailbox
 import os
 import pathlib
 import re
 import signal
+import smtplib
 import subprocess
 import time
 
-import mail
 import pytest
+
+import mail
 from api import local, network
 from conftest import NODES, PROGRAM
 
@@ -119,7 +122,7 @@ def test_accounts(server, run, refused, domain):
     assert new != password
     mail.imap(server, {"username": username, "password": new}).logout()
     assert run("account", "disable", username)["disabled"]
-    with pytest.raises(Exception):
+    with pytest.raises(imaplib.IMAP4.error):
         mail.imap(server, {"username": username, "password": new})
     assert not run("account", "enable", username)["disabled"]
     assert run("account", "lock", username)["locked"]
@@ -215,7 +218,7 @@ def test_deleting_an_account_removes_its_mail(server, run, refused, domain):
     assert "no such account" in refused("mailbox", "list", username)
     with mail.lmtp(server) as client:
         client.sendmail("a@elsewhere.test", [f"admin@{name}"], "Subject: x\n\ntext\n")
-        with pytest.raises(Exception):
+        with pytest.raises(smtplib.SMTPRecipientsRefused):
             client.sendmail("a@elsewhere.test", [f"gone@{name}"], "Subject: x\n\ntext\n")
 
 
@@ -361,7 +364,8 @@ def test_api_permissions_over_the_network(server, run, domain):
     made = run("account", "create", f"owner@{name}")
     owner = (made["account"]["username"], made["password"])
     other = server.accounts[0]
-    get = lambda login, path: network(server, login, "GET", f"/api/v1{path}")
+    def get(login, path):
+        return network(server, login, "GET", f"/api/v1{path}")
     assert get(None, "/me")[0] == 401
     assert get((owner[0], "wrong"), "/me") == (401, {"code": "authentication-failed", "message": "invalid username or password"})
     assert get((f"owner@{name}", owner[1]), "/me")[1]["username"] == owner[0]
@@ -377,7 +381,8 @@ def test_api_permissions_over_the_network(server, run, domain):
     for path in (f"/domains/{server.domain}", f"/accounts/{other['username']}", "/status", "/queue", "/audit",
                  "/domains/not-here.test"):
         assert get(administrator, path)[0] == 403, path
-    change = lambda login, path, body: network(server, login, "PATCH", f"/api/v1{path}", body)
+    def change(login, path, body):
+        return network(server, login, "PATCH", f"/api/v1{path}", body)
     assert change(owner, f"/accounts/{owner[0]}", {"quota": "unlimited"})[0] == 403
     assert change(administrator, f"/accounts/{owner[0]}", {"real_name": "By the administrator"})[0] == 200
     assert change(administrator, f"/accounts/{owner[0]}", {"role": "operator"})[0] == 403

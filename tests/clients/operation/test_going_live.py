@@ -11,11 +11,12 @@ import shlex
 import smtplib
 import socket
 
+import pytest
+
 from conftest import needs
 from internet import INSIDE, OUTSIDE
 from mail import bodies, wait_for
 from pebble import Pebble
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 

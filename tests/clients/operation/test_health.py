@@ -268,5 +268,6 @@ def test_counterparts_that_cannot_be_reached_are_findings_until_they_are_removed
     console(node, "DELETE", f"/webhooks/{webhook['webhook']['id']}")
     for path in (f"/customers/{name}/ldap", f"/customers/{name}/oidc", "/oidc"):
         console(node, "DELETE", path)
-    failing = lambda: [code for code, check in checks(node).items() if code in expected and check["status"] != "passed"]
+    def failing():
+        return [code for code, check in checks(node).items() if code in expected and check["status"] != "passed"]
     wait_for(lambda: not failing() or time.sleep(0.2), "the findings to end", SECONDS)

@@ -6,13 +6,13 @@ import signal
 import socket
 import time
 
+import pytest
 
 from api import metrics
 from failpoints import with_failpoints
 from mail import wait_for
 from nodes import Cluster, Node
 from test_relay import Relay, queued, send, settings
-import pytest
 
 pytestmark = pytest.mark.tier("default", "any_driver")
 

@@ -7,13 +7,14 @@ import json
 import shutil
 import subprocess
 
+import pytest
+
 import mail
 from backups import Repository, append, message
 from conftest import needs
 from nodes import Cluster, Node
 from runbooks import commands, run
 from tenants import Tenant
-import pytest
 
 pytestmark = pytest.mark.tier("full", "cluster")
 

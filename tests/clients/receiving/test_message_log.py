@@ -291,7 +291,8 @@ def test_any_node_answers_for_the_cluster(tmp_path):
             assert console(node, "GET", f"/statistics?account={mover['username']}")["total"]["received"] == 2
 
         cluster.command("cluster", "set", "--replicas", "1")
-        shard_groups = lambda: [group for group in cluster.status()["groups"] if group["group"].startswith("shard-")]
+        def shard_groups():
+            return [group for group in cluster.status()["groups"] if group["group"].startswith("shard-")]
         mail.wait_for(lambda: all(len(group["members"]) == 1 for group in shard_groups()), "single replicas", 120)
         for node in cluster.nodes:
             mail.wait_for(lambda: [trace["id"] for trace in search(node, "")] == ids[::-1], "the whole log")

@@ -253,7 +253,8 @@ def test_each_recipient_has_its_own_copies_sent(node, people):
                     "From: a@x.test\r\nTo: the@team.test\r\nSubject: both\r\nDate: Fri, 18 Dec 2026 10:00:00 +0000\r\n"
                     "Message-ID: <both@x.test>\r\n\r\nThe meeting is at ten.\r\n")
     client.quit()
-    sent_to = lambda: {recipient["address"] for item in ask(node, "GET", "/queue")["items"] for recipient in item["recipients"]}
+    def sent_to():
+        return {recipient["address"] for item in ask(node, "GET", "/queue")["items"] for recipient in item["recipients"]}
     assert until(lambda: {"one@outside.test", "two@outside.test"} <= sent_to()), sent_to()
     # Spam is not copied to others by who has none of it filtered.
     send(node, other["address"], "spam", SPAM, sender="x@other.test")
@@ -393,7 +394,8 @@ def test_spam_to_the_bare_postmaster_stays_with_the_forwarding_account(node):
     administrator = ask(node, "GET", f"/domains/{node.domain}")["domain"]["administrator"]
     path = f"/accounts/{administrator}/forward"
     ask(node, "PUT", path, {"to": ["o@outside.test"], "keep_copy": False})
-    junk = lambda: sum(one["messages"] for one in ask(node, "GET", f"/accounts/{administrator}/mailboxes")["items"] if one["name"] == "Junk")
+    def junk():
+        return sum(one["messages"] for one in ask(node, "GET", f"/accounts/{administrator}/mailboxes")["items"] if one["name"] == "Junk")
     before = junk()
     try:
         client = mail.smtp(node)

@@ -4,12 +4,12 @@ import concurrent.futures
 
 import dkim
 import dns.rdatatype
+import pytest
 
 import mail
 from api import local
 from internet import txt
 from signatures import keys
-import pytest
 
 pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 

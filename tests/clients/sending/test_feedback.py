@@ -6,10 +6,11 @@ import pathlib
 import re
 import smtplib
 
-import api
 import dkim
-import mail
 import pytest
+
+import api
+import mail
 from conftest import needs
 from nodes import Server
 from postfix import Postfix

@@ -5,9 +5,10 @@ import json
 import smtplib
 import threading
 
+import pytest
+
 import api
 import mail
-import pytest
 from nodes import Server
 from test_filter import await_directory
 from test_relay import Relay

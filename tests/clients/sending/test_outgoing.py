@@ -2,14 +2,14 @@
 
 import smtplib
 
-import mail
 import pytest
+
+import mail
 from jmap import Jmap, held
 from nodes import Server
 from tenants import call, console
 from test_filter import await_directory
-from test_limits import (new_account, new_domain, queued, reached, run, send, sender, strangers, text, wait_counted,
-                         wait_held)
+from test_limits import new_account, new_domain, queued, reached, run, send, sender, strangers, text, wait_counted, wait_held
 from test_relay import Relay
 from test_user_rules import rules
 

@@ -3,9 +3,10 @@
 import re
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 import api
 import mail
-import pytest
 from nodes import Server
 from test_limits import NUMBERS, new_account, reached, refused, run, text
 from test_relay import Relay

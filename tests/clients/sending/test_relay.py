@@ -6,8 +6,9 @@ import socket
 import threading
 import time
 
-import mail
 import pytest
+
+import mail
 from clock import Clock
 from conftest import NODES, needs
 from nodes import free_port

@@ -295,8 +295,9 @@ def test_a_purged_account_returns_with_its_settings_and_restrictions(start, repo
     console(node, "PATCH", f"{path}/preferences", {"language": "fr"})
     (tmp_path / "prices.txt").write_text("an attachment of auto-replies")
     node.command("account", "file", "add", bob["address"], str(tmp_path / "prices.txt"))
-    settings = lambda: [console(node, "GET", path)["addresses"], node.command("account", "file", "list", bob["address"]).stdout,
-                        *(console(node, "GET", f"{path}/{part}") for part in ("permissions", "preferences"))]
+    def settings():
+        return [console(node, "GET", path)["addresses"], node.command("account", "file", "list", bob["address"]).stdout,
+                            *(console(node, "GET", f"{path}/{part}") for part in ("permissions", "preferences"))]
     before = settings()
     repository(node, "create")
     node.command("account", "delete", bob["username"], "--confirm", bob["username"], "--purge")
@@ -314,7 +315,8 @@ def test_an_owner_reaches_only_the_own_mail(start, repository):
     def finish(who, base, action, body):
         status, job = call(node, who, "POST", f"{base}/{action}", body)
         assert status == 200, job
-        look = lambda: call(node, who, "GET", f"{base}/jobs/{job['id']}")[1]
+        def look():
+            return call(node, who, "GET", f"{base}/jobs/{job['id']}")[1]
         return wait_for(lambda: (now := look())["state"] in ("done", "failed") and now, "the end of the job", 60)
 
     node.command("backup", "create")
@@ -346,8 +348,9 @@ def test_the_audit_log_names_the_mail_that_an_operator_reaches(start, repository
     for action, body in [("browse", {"account": cy["address"]}), ("browse", {"account": "purged@example.org"}),
                          ("restore", {"account": ann["address"], "into": bob["address"]})]:
         assert call(node, operator, "POST", f"/backups/{action}", body)[0] == 200
-    seen = lambda who: [one["action"] for one in call(node, who, "GET", f"/accounts/{who['username']}/history")[1]["items"]
-                        if one["actor"] == operator["username"]]
+    def seen(who):
+        return [one["action"] for one in call(node, who, "GET", f"/accounts/{who['username']}/history")[1]["items"]
+                            if one["actor"] == operator["username"]]
     assert [seen(who) for who in (cy, ann, bob)] == [["account.open"], ["account.open"], ["account.contents"]]
     assert "read purged@example.org" in json.dumps(console(node, "GET", "/audit"))
 
@@ -429,7 +432,8 @@ def test_standard_tools_read_a_pack(start, repository):
     node, text = start(), message("plain")
     append(node, Tenant(node).ann, "INBOX", text)
     repository(node, "create")
-    read = lambda path: subprocess.run(f"age -d -i {repository.key} {path} | zstd -d", shell=True, capture_output=True).stdout
+    def read(path):
+        return subprocess.run(f"age -d -i {repository.key} {path} | zstd -d", shell=True, capture_output=True).stdout
     assert sum(text in read(path) for path in repository.objects("packs")) == 1
 
 
@@ -475,7 +479,8 @@ def test_a_kill_during_a_backup_or_a_prune_damages_nothing(start, repository):
     ann = fill(node).ann
     first = repository(node, "create")["backup"]
     append(node, ann, "Bulk", *(message(n, MIB) for n in range(36)))
-    finished = lambda: {path for path in repository.objects("packs") if not path.suffix}
+    def finished():
+        return {path for path in repository.objects("packs") if not path.suffix}
     old = finished()
     kill_when(node, repository, ["create"], lambda: finished() - old)
     assert [one["id"] for one in repository.offline("list")] == [first]
@@ -533,7 +538,8 @@ def test_the_schedule_verifies_prunes_and_reports(start, repository, tmp_path):
                  environment=clock.environment)
     for day in range(3):
         clock.ahead(day)
-        done = lambda: metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}') == day + 1
+        def done():
+            return metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}') == day + 1
         wait_for(done, "the scheduled backup", 90)
     listed = console(node, "GET", "/backups")
     assert [(one["scheduled"], one["state"]) for one in listed["items"]] == [(True, "verified")] * 2
@@ -541,7 +547,8 @@ def test_the_schedule_verifies_prunes_and_reports(start, repository, tmp_path):
     assert 0 < listed["next_ms"] - newest < 86_400_000
     node.stop()
     name = "estafette_backup_last_verified_timestamp_seconds"
-    wait_for(lambda node=start(node): metrics(node).get(name) == newest // 1000, "the gauge", 90)
+    start(node)
+    wait_for(lambda: metrics(node).get(name) == newest // 1000, "the gauge", 90)
     assert console(node, "GET", "/backups")["jobs"] == []
 
 
@@ -631,8 +638,10 @@ def test_commands_of_root_leave_the_data_directory_to_its_owner(start, repositor
     node, owner = start(), (4321, 4322)
     repository(node, "create")
     node.stop()
-    owner_of = lambda path: (path.lstat().st_uid, path.lstat().st_gid)
-    strays = lambda data: [path for path in data.rglob("*") if owner_of(path) != owner and not path.name.endswith("link")]
+    def owner_of(path):
+        return (path.lstat().st_uid, path.lstat().st_gid)
+    def strays(data):
+        return [path for path in data.rglob("*") if owner_of(path) != owner and not path.name.endswith("link")]
     (empty := tmp_path / "empty").mkdir()
     for path in [empty, node.data, *node.data.rglob("*")]:
         os.lchown(path, *owner)

@@ -5,6 +5,8 @@ import os
 import shutil
 import time
 
+import pytest
+
 import clustered
 from api import metrics
 from backups import Repository, append, contents, expunge, folders, message, next_pass
@@ -13,7 +15,6 @@ from conftest import needs
 from mail import wait_for
 from nodes import Cluster
 from tenants import Tenant, console
-import pytest
 
 pytestmark = pytest.mark.tier("full", "cluster")
 
@@ -74,12 +75,15 @@ def test_one_node_runs_the_schedule_and_another_takes_over(tmp_path):
     time_of_day = time.strftime("%H:%M", time.gmtime(time.time() - 3600))
     cluster = Cluster(tmp_path, nodes=3, shards=1, demo=False, environment=clock.environment,
                       config=repository.settings(f'time = "{time_of_day}"'))
-    runs = lambda node: metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}', 0)
+    def runs(node):
+        return metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}', 0)
 
     def night(days, node):
         clock.ahead(days)
-        is_new = lambda one: one["state"] == "verified" and one["time_ms"] > (time.time() + (days - 0.5) * 86400) * 1000
-        new = lambda: [one for one in console(node, "GET", "/backups")["items"] if is_new(one)]
+        def is_new(one):
+            return one["state"] == "verified" and one["time_ms"] > (time.time() + (days - 0.5) * 86400) * 1000
+        def new():
+            return [one for one in console(node, "GET", "/backups")["items"] if is_new(one)]
         wait_for(lambda: time.sleep(0.5) or new(), "the scheduled backup", 120)
         # Longer than the interval at which the other nodes look at the clock.
         time.sleep(7)
@@ -91,7 +95,8 @@ def test_one_node_runs_the_schedule_and_another_takes_over(tmp_path):
         append(cluster, ann, "INBOX", message("one"))
         assert night(1, third) == [(True, 1)] and runs(first) and not runs(second)
         first.kill()
-        browse = lambda: third.command("backup", "browse", ann["address"], check=False)
+        def browse():
+            return third.command("backup", "browse", ann["address"], check=False)
         wait_for(lambda: browse().returncode == 0, "another node's answer", 90)
         assert night(2, third) == [(True, 1)]
         wait_for(lambda: runs(second) == 1, "the end of the job")

@@ -6,6 +6,8 @@ import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 import mail
 from api import metrics
 from backups import Repository, append, expunge, flip, folders, message, next_pass, program, scanned
@@ -16,7 +18,6 @@ from tenants import Tenant, console
 from test_backup import NO_HISTORY, repository, start  # noqa: F401
 from test_limits import reached
 from test_relay import Relay
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
@@ -125,8 +126,10 @@ def test_a_pass_reads_only_what_has_changed(start, repository):
 def test_passes_go_on_beside_prunes_and_after_damage(start, repository):
     node = start(config=NO_HISTORY + frequent(repository))
     ann, returning = Tenant(node).ann, message("pruned, and then stored again", 100_000)
-    largest = lambda: max((path for path in repository.objects("packs") if not path.suffix), key=lambda path: path.stat().st_size)
-    verify = lambda **options: repository(node, "verify", "--backup", "latest", **options)
+    def largest():
+        return max((path for path in repository.objects("packs") if not path.suffix), key=lambda path: path.stat().st_size)
+    def verify(**options):
+        return repository(node, "verify", "--backup", "latest", **options)
 
     def trickle(count):
         for number in range(count):
@@ -239,7 +242,8 @@ def test_passes_fail_until_every_unreadable_message_is_saved(start, repository):
     program("backup", "restore", "--all", "--allow-missing", *repository.options, "--data", node.data)
     shutil.rmtree(repository.path)
     node.config_file.write_text(node.config_file.read_text() + frequent(repository))
-    failures = lambda: metrics(node).get('estafette_job_consecutive_failures{name="backup-continuous"}', 0)
+    def failures():
+        return metrics(node).get('estafette_job_consecutive_failures{name="backup-continuous"}', 0)
     start(node)
     wait_for(failures, "an incomplete pass")
     repository(node, "create", code="damaged")

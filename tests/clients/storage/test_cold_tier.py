@@ -18,8 +18,29 @@ from api import metrics
 from backups import Repository, contents, expunge, folders, next_pass
 from clustered import deliver, found, text
 from cold import GRACE_SECONDS, STORAGE, Bucket, collect_garbage, move_out, tier
-from cold_mail import (MIB, NO_HISTORY, assert_listed_locally, bucket, config, copy_of, is_readable, letters, listing,  # noqa: F401
-                       only, packs_of, pause_at, read, reading, restart, s3, store, sweep, wait_idle, wait_store, with_attachment)
+from cold_mail import (  # noqa: F401
+    MIB,
+    NO_HISTORY,
+    assert_listed_locally,
+    bucket,
+    config,
+    copy_of,
+    is_readable,
+    letters,
+    listing,
+    only,
+    packs_of,
+    pause_at,
+    read,
+    reading,
+    restart,
+    s3,
+    store,
+    sweep,
+    wait_idle,
+    wait_store,
+    with_attachment,
+)
 from conftest import DIFFICULT_MAIL, needs
 from imap_talk import Talk, fetched
 from jmap import Jmap, held
@@ -50,7 +71,8 @@ def filled(node):
 def site(s3, tmp_path_factory):
     """A node whose mail is only in the bucket. Only one test reads the mail of each account, so it is not cached."""
     difficult = [path.read_bytes() for path in sorted(DIFFICULT_MAIL.glob("*.eml"))]
-    bulk = lambda: [with_attachment(60_000) for _ in range(100)]
+    def bulk():
+        return [with_attachment(60_000) for _ in range(100)]
     messages = {"few": letters(3), "many": letters(150), "difficult": difficult + letters(),
                 "large": [*letters(1), with_attachment(20 * MIB), *letters(1)],
                 **{name: bulk() for name in ("open", "imaplib", "poplib", "mbsync")}}
@@ -360,7 +382,8 @@ def test_an_old_email_is_submitted(site, tenant, delay):
 
 
 def test_an_export_has_the_bytes_or_fails(site, tenant, tmp_path):
-    export = lambda name: site.node.command("export", tenant.ann["address"], tmp_path / name, "--format", "eml", check=False)
+    def export(name):
+        return site.node.command("export", tenant.ann["address"], tmp_path / name, "--format", "eml", check=False)
     with site.bucket.failing(403):
         assert export("failed").returncode != 0
         wait_store(site.node, is_up=False)

@@ -19,6 +19,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+
 from conftest import PROGRAM, Server, beside, needs
 from mail import bodies, imap, lmtp, without_added
 

@@ -73,8 +73,8 @@ def forge(path, edit, padding=0):
             pack += struct.pack("<BI", is_node, len(changed)) + changed
     pack += struct.pack("<BI", 0, padding) + bytes(padding)
     with tarfile.open(forged := path.with_name("forged"), "w", format=tarfile.GNU_FORMAT) as archive:
-        for name, data in [("packs/" + "11" * 16, pack), (name, relink(manifest))]:
-            entry, data = tarfile.TarInfo(name), zstandard.compress(data)
+        for member, data in [("packs/" + "11" * 16, pack), (name, relink(manifest))]:
+            entry, data = tarfile.TarInfo(member), zstandard.compress(data)
             entry.size = len(data)
             archive.addfile(entry, io.BytesIO(data))
     return forged

@@ -112,8 +112,9 @@ def test_later_revocations_and_restrictions_stay(node, tenant, backup):
     console(node, "PATCH", f"{home(bob)}/permissions", {"forward_outside": False})
     add_second_factor(Browser(node).sign_in(cy), cy)
     run(node, f"domain suspend {name}")
-    look = lambda: [console(node, "GET", f"{home(bob)}/permissions"), console(node, "GET", f"/domains/{name}/delegates"),
-                    console(node, "GET", home(tenant.admin))["imposed"], run(node, f"account acl list {bob['address']}")]
+    def look():
+        return [console(node, "GET", f"{home(bob)}/permissions"), console(node, "GET", f"/domains/{name}/delegates"),
+                        console(node, "GET", home(tenant.admin))["imposed"], run(node, f"account acl list {bob['address']}")]
     before = look()
     purge(node, "domain", name)
     result = backup("restore", "--domain", name, code="damaged")
@@ -132,7 +133,8 @@ def test_a_customer_returns_with_its_keys_names_and_restrictions(node, tenant, b
     run(node, f"domain alias add {name} also-{name}", f"domain create {second} --customer {name}", f"domain suspend {second}")
     console(node, "PUT", f"/domains/{name}/catch-all", {"to": tenant.bob["address"]})
     console(node, "PUT", f"/senders/{tenant.ann['username']}/hold", {"reason": "too much"})
-    keys = lambda: [console(node, "GET", f"/domains/{one}/dkim")["items"] for one in (name, f"also-{name}")]
+    def keys():
+        return [console(node, "GET", f"/domains/{one}/dkim")["items"] for one in (name, f"also-{name}")]
     before = look(), keys()
     backup("create")
     for one in second, name:
@@ -183,7 +185,8 @@ def test_a_restore_is_repeatable_and_finds_a_renamed_domain(node, tenant, backup
     assert [backup("restore", "--domain", name)["created_count"] for _ in range(2)] == [6, 0]
     run(node, f"domain rename {name} {new}")
     assert backup("restore", "--domain", new)["present"] == 1
-    grants = lambda: run(node, f"account send-as list ann@{new}", f"account send-as list bob@{new}")
+    def grants():
+        return run(node, f"account send-as list ann@{new}", f"account send-as list bob@{new}")
     before = grants()
     purge(node, "account", tenant.ann["username"])
     assert backup("restore", "--account", f"ann@{new}", "--beside", "Back")["messages"] == 1
@@ -198,7 +201,8 @@ def test_a_moved_account_keeps_the_bcc_of_each_address(node, tenant):
     with mail.lmtp(node) as client:
         for to in f"annie@second-{name}", ann["address"], f"anna@{name}":
             client.sendmail("a@elsewhere.test", [to], message(to))
-    subjects = lambda who: b"".join(body for body, *_ in contents(node, who).get("INBOX", [])).decode()
+    def subjects(who):
+        return b"".join(body for body, *_ in contents(node, who).get("INBOX", [])).decode()
     mail.wait_for(lambda: f"Subject: anna@{name}" in subjects(cy), "the copy of the second address")
     assert "Subject: annie@" in subjects(tenant.bob) and "Subject: ann@" in subjects(tenant.bob)
     assert subjects(cy).count("Subject:") == 1
@@ -262,7 +266,8 @@ def test_a_changed_script_that_redirects_returns_inactive(node, tenant, backup):
         assert rules(node, who, f'redirect "postmaster@{tenant.name}";')[0] == 200
     backup("create")
     run(node, f"account sieve-script deactivate {tenant.ann['address']}")
-    look = lambda: run(node, *(f"account sieve-script list {who['address']}" for who in (tenant.ann, tenant.bob)))
+    def look():
+        return run(node, *(f"account sieve-script list {who['address']}" for who in (tenant.ann, tenant.bob)))
     before = look()
     purge(node, "domain", tenant.name)
     assert reasons(backup("restore", "--domain", tenant.name)["left_out"]).count("returns inactive") == 1

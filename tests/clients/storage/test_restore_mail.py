@@ -58,9 +58,11 @@ def test_a_purged_account_returns_with_its_uids(start, repository):
     console(node, "PATCH", f"{home(ann)}/filter", {"mode": "quarantine", "deny": ["*@bad.test"]})
     with mail.smtp(node) as client:
         client.sendmail("a@bad.test", [ann["address"]], message("spam"))
-    quarantine = lambda: console(node, "GET", f"{home(ann)}/quarantine")["items"]
-    view = lambda: (folders(node, ann), unique_ids(node, ann), jmap("Identity/get")["list"], quarantine(),
-                    jmap("Email/query", filter={"subject": "invoice"})["ids"], dav.sync(dav.book)[0])
+    def quarantine():
+        return console(node, "GET", f"{home(ann)}/quarantine")["items"]
+    def view():
+        return (folders(node, ann), unique_ids(node, ann), jmap("Identity/get")["list"], quarantine(),
+                        jmap("Email/query", filter={"subject": "invoice"})["ids"], dav.sync(dav.book)[0])
     before, uids, ids = view(), [], set()
     first = repository(node, "create")["backup"]
 
@@ -237,8 +239,10 @@ def test_a_restore_skips_the_margins_of_the_restores_since_its_backup(start, rep
 def test_a_restore_in_place_duplicates_nothing(start, repository):
     node = start()
     ann = fill(node).ann
-    restore = lambda *options: repository(node, "restore", "--account", ann["address"], *options)["messages"]
-    undo = lambda *ids: node.command("history", "restore", ann["username"], *ids, "--json", check=False)
+    def restore(*options):
+        return repository(node, "restore", "--account", ann["address"], *options)["messages"]
+    def undo(*ids):
+        return node.command("history", "restore", ann["username"], *ids, "--json", check=False)
     repository(node, "create")
     append(node, ann, "Paid", message("later"))
     expunge(node, ann, "INBOX", "1:2")

@@ -104,7 +104,8 @@ class Secrets:
         console(node, "POST", "/aliases", {"address": f"out@{self.tenant.name}", "destinations": [self.outside]})
 
     def check_domain(self, node):
-        by_address = lambda account: account | {"username": account["address"]}
+        def by_address(account):
+            return account | {"username": account["address"]}
         message = sent(node, self.relay, by_address(self.tenant.ann))
         assert signers(message, self.published) == [(self.tenant.name, "plainselector")]
         account, totp = self.factors.pop()

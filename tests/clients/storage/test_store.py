@@ -5,10 +5,11 @@ import json
 import random
 import time
 
+import pytest
+
 import mail
 from clustered import deliver, found, text
 from mail import wait_for
-import pytest
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 

@@ -113,9 +113,9 @@ class Subject:
         """Unlike the rows, the export shows that the blobs can be read."""
         return {name: body for name, body in archive(server, self.name).items() if not name.endswith(".json")}
 
-    def survives(self, operation, server, permitted={}, translate=str, keys=""):
+    def survives(self, operation, server, permitted=None, translate=str, keys=""):
         before, self.rows = self.rows, dump(server, self.name)
-        found = list(differences(before, self.rows, permitted, translate, keys))
+        found = list(differences(before, self.rows, permitted or {}, translate, keys))
         assert not found, "\n".join([f"{operation} has changed these rows:", *found])
         assert self.content(server) == self.files, operation
 
@@ -161,7 +161,8 @@ def emigrate(subject, server, other, folder):
     subject.survives("the import", other, IMPORT, renumbering(subject.rows, dump(other, subject.name)))
     cli(other, "backup", "import", *image, "--customer", domain)
     subject.survives("the second import", other)
-    grant_follows = lambda text: text.replace(domain, "renamed.test", 1) if text.startswith("SendAs") else text
+    def grant_follows(text):
+        return text.replace(domain, "renamed.test", 1) if text.startswith("SendAs") else text
     cli(other, "domain", "rename", domain, "renamed.test")
     subject.survives("the rename", other, RENAME, grant_follows)
     cli(other, "domain", "create", "second.test", "--customer", domain)
@@ -200,7 +201,8 @@ def test_every_table_survives_on_five_nodes(other, tmp_path):
         clustered.leader(cluster, group).kill()
         running = [node for node in cluster.nodes if node.runs]
         for node in running:
-            is_served = lambda: node.command("store", "dump", "--account", subject.name, check=False).returncode == 0
+            def is_served():
+                return node.command("store", "dump", "--account", subject.name, check=False).returncode == 0
             mail.wait_for(is_served, "the failover", clustered.RECONCILE_SECONDS_MAX)
             subject.survives("the failover", node)
         holder = next(node for node in running if node.number in members)

@@ -4,6 +4,7 @@ import contextlib
 import socket
 import ssl
 
+import pytest
 from cryptography import x509
 
 import clustered
@@ -12,7 +13,6 @@ from internet_hosts import Certificate
 from mail import wait_for
 from nodes import Cluster, Node
 from tenants import Tenant, console, home
-import pytest
 
 pytestmark = pytest.mark.tier("full", "cluster")
 
