@@ -1,10 +1,13 @@
 //! Deliberate bugs that the simulator must detect: `estafette-chaos sim --planted NAME`. They are
 //! compiled only with the `planted` feature, which releases never enable.
+//!
+//! A bug is inactive until the program calls [`activate`], and only the simulator does. The quick
+//! build of the server can therefore share this crate with the tests (decision 082).
 
 use std::sync::OnceLock;
 
-/// The environment variable that selects the bug.
-const VARIABLE: &str = "ESTAFETTE_PLANTED";
+/// The name of the bug that is active in this process.
+static ACTIVE: OnceLock<String> = OnceLock::new();
 
 /// The names of all planted bugs.
 pub const NAMES: [&str; 18] = [
@@ -28,9 +31,13 @@ pub const NAMES: [&str; 18] = [
     "vote-not-stored",
 ];
 
+/// Activates one of [`NAMES`] until the process ends. Later calls have no effect.
+pub fn activate(name: &str) {
+    ACTIVE.get_or_init(|| name.to_owned());
+}
+
 /// Returns whether the named bug is active in this process.
 #[must_use]
 pub fn is(name: &str) -> bool {
-    static PLANTED: OnceLock<Option<String>> = OnceLock::new();
-    PLANTED.get_or_init(|| std::env::var(VARIABLE).ok()).as_deref() == Some(name)
+    ACTIVE.get().is_some_and(|active| active == name)
 }

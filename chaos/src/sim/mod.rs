@@ -51,8 +51,6 @@ use violation::{Rule, Violation};
 const SEED_TIMEOUT: Duration = Duration::from_secs(180);
 /// The polling interval for the exit of a seed's process.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// The environment variable that selects the planted bug.
-const PLANTED: &str = "ESTAFETTE_PLANTED";
 
 /// Simulate a cluster deterministically, with a simulated network, clock and disk.
 #[derive(Args, Clone, Debug)]
@@ -210,12 +208,11 @@ impl Sim {
         if self.trace {
             command.arg("--trace");
         }
+        if let Some(name) = &self.planted {
+            command.args(["--planted", name]);
+        }
         command.env("LD_PRELOAD", library).env("CHAOS_SEED", seed.to_string());
         command.env("CHAOS_CLOCK", &clock).env("CHAOS_JOURNAL", &journal);
-        match &self.planted {
-            Some(name) => command.env(PLANTED, name),
-            None => command.env_remove(PLANTED),
-        };
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let child = command
             .spawn()

@@ -39,6 +39,10 @@ pub(crate) struct Seed {
     /// Print the event trace
     #[arg(long)]
     trace: bool,
+    /// The planted bug to activate
+    #[cfg(feature = "planted")]
+    #[arg(long)]
+    planted: Option<String>,
 }
 
 /// The result of one seed.
@@ -60,6 +64,10 @@ pub(super) struct Outcome {
 impl Seed {
     /// Runs it, and prints the outcome as a line of JSON.
     pub(crate) fn run(&self) -> Result<String, ChaosError> {
+        #[cfg(feature = "planted")]
+        if let Some(name) = &self.planted {
+            estafette_storage::planted::activate(name);
+        }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             // Poll wake-ups from other threads only when idle, so that their timing cannot affect
