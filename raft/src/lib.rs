@@ -74,7 +74,7 @@ mod tests;
 mod transport;
 mod types;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use blocking::{Cancelled, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};

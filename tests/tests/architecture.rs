@@ -15,6 +15,7 @@ const MAIN_LINES_MAX: usize = 4_000;
 /// are listed before it. Adding an edge is a design decision: see `docs/design/architecture.md`.
 const EDGES: &[(&str, &str)] = &[
     // protocols
+    ("boxed", ""),
     ("dav", ""),
     ("machine", ""),
     ("mime", ""),
@@ -199,6 +200,10 @@ fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
 fn crates_use_exactly_the_listed_edges() {
     let mut actual = dependencies();
     actual.retain(|name, _| !TOOLS.contains(&name.as_str()));
+    // Any crate may use this attribute, which leaves no code of its own in the program.
+    for used in actual.values_mut() {
+        used.remove("boxed");
+    }
     let mut lower = BTreeSet::new();
     for (name, edges) in EDGES {
         let listed: BTreeSet<String> = edges.split_whitespace().map(str::to_owned).collect();

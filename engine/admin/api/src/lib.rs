@@ -53,13 +53,13 @@ pub use listings::{Listings, refresh_listings};
 pub use login::credentials::{first_setup_link, send_notices};
 pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
-use async_recursion::async_recursion as boxed;
 use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use estafette_api_types as wire;
+use estafette_boxed::boxed;
 use estafette_dav_server::Dav;
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_jmap_server::Jmap;

@@ -57,7 +57,7 @@ pub use shutdown::Shutdown;
 pub use token::JoinToken;
 pub use upgrade::activate_format;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
 use estafette_node::job::Jobs;

@@ -58,7 +58,7 @@ mod subject;
 mod tickets;
 pub mod verify;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use account::AccountWatch;
 pub use blob_fetch::{BLOBS_FROM_BACKUP, HEDGE_DELAY};

@@ -44,8 +44,8 @@ pub use settings::Settings;
 pub use transport::MeshNetwork;
 
 use admission::{ChangeLimits, Claimant};
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use estafette_boxed::boxed;
 use estafette_directory::{Actor, Change, Command, FORMAT_FIRST, Origin, Reply, View};
 use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
 use estafette_types::{AccountId, ShardId};

@@ -27,11 +27,11 @@ mod tests;
 pub use keys::ServedKeys;
 pub use settings::{ChallengeKind, Settings};
 
-use async_recursion::async_recursion as boxed;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::routing::get;
+use estafette_boxed::boxed;
 use estafette_directory::View;
 use estafette_egress::Net;
 use estafette_node::Peers;

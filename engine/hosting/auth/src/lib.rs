@@ -60,9 +60,9 @@ pub use web::{
 
 use app_passwords::{RECORD_INTERVAL, password_login};
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
 use attempt::{ABANDONED_MAX_BYTES, Attempt, Undecided};
 use cache::{Credential, Lookup};
+use estafette_boxed::boxed;
 use estafette_directory::password::{HashError, Hasher, Parameters};
 use estafette_directory::{Account, Directory, Login};
 use estafette_node::Peers;

@@ -44,7 +44,7 @@ mod verify;
 mod walk;
 mod writer;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use condition::Condition;
 pub use error::Error;

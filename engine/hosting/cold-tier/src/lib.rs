@@ -25,7 +25,7 @@ mod settings;
 mod status;
 mod summary;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use error::Error;
 pub use pack::parse_any;

@@ -13,9 +13,9 @@ pub mod syntax;
 mod tests;
 mod zone;
 
-use async_recursion::async_recursion as boxed;
 pub use autoconfig::Ports;
 use estafette_api_types::DomainDns;
+use estafette_boxed::boxed;
 pub use estafette_directory::DkimState;
 use estafette_egress::{Net, Tlsa};
 use estafette_model::{DomainState, HostService, Phrase};

@@ -21,7 +21,7 @@ mod steps;
 mod transport;
 mod unique_ids;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};

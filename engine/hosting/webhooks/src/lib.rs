@@ -16,7 +16,7 @@ mod sender;
 
 pub use request::{encode_secret, send_test};
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use estafette_directory::{Directory, Webhook, WebhookState};
 use estafette_egress::{Http, Net};
 use estafette_node::Peers;

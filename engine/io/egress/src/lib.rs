@@ -22,7 +22,7 @@ pub use resolver::{Answer, DnsError, Dnssec, Mx, Resolver, Srv, Tlsa};
 pub use settings::{DnsSettings, EgressSettings};
 pub use trust::Trust;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use roots::Roots;
 use std::path::PathBuf;
 use std::sync::Arc;

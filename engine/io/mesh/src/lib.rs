@@ -54,7 +54,7 @@ mod streaming;
 mod streams;
 mod tls;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use authority::{Authority, NodeKey, PublicKey};
 pub use error::Error;

@@ -5,8 +5,8 @@
 //! conditional write, no bulk deletion and no storage class.
 #![forbid(unsafe_code)]
 
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use estafette_boxed::boxed;
 use estafette_egress::{Http, HttpLimits, Net};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};

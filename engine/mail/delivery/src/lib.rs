@@ -50,7 +50,7 @@ pub use loops::{forwarding_headers, relay_header};
 pub use report_address::{DMARC_REPORTS, ReportAddress, TLS_REPORTS};
 pub use user_rules::context::{Refusing, SieveFacts};
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use estafette_types::{AccountId, Address, EnhancedStatus};
 
 /// Observes the mail that users send to other servers.

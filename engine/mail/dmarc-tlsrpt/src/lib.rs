@@ -40,8 +40,8 @@ pub use settings::Settings;
 pub use state::StateMachine;
 
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use estafette_boxed::boxed;
 use estafette_delivery::Acceptor;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;

@@ -61,7 +61,7 @@ pub mod signing;
 mod tls;
 mod transcript;
 
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 
 pub use config::QueueSettings;
 pub use error::{CaFileError, Error};

@@ -49,7 +49,7 @@ pub use settings::{Rates, Settings};
 pub use usage::{Activity, SentCounts, Subject};
 
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use estafette_delivery::notices::Notifier;
 use estafette_directory::View;
 use estafette_egress::Resolver;

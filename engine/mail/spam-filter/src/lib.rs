@@ -73,7 +73,7 @@ pub use state::{StateMachine, StateView};
 pub use stats::stage_seconds;
 
 use arc_swap::ArcSwap;
-use async_recursion::async_recursion as boxed;
+use estafette_boxed::boxed;
 use estafette_delivery::{Acceptor, SentObserver};
 use estafette_directory::View;
 use estafette_mailstore::MailStore;
