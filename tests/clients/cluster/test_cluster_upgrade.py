@@ -1,8 +1,8 @@
 """Tests a rolling upgrade under load, and the rebalancing of a cluster that grows.
 
-The upgrade brings the cold tier. In the tier `long` it starts from the frozen build, which
-ESTAFETTE_PREVIOUS_PROGRAM must name. In the tier `full`, this program plays the older one by offering
-only the previous cluster format.
+The upgrade brings the cold tier, because the older program is held at the cluster format before it. In
+the tier `long` that program is version 0.1.0, which ESTAFETTE_PREVIOUS_PROGRAM must name. In the tier
+`full`, this program plays the older one.
 """
 
 import json
@@ -21,6 +21,8 @@ pytestmark = pytest.mark.tier("full", "cluster")
 
 PREVIOUS = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM")
 OLD_FORMAT, NEW_FORMAT = 2, 3
+# The newest cluster format that the program of deploy/previous knows.
+PREVIOUS_FORMAT = 3
 # The leader asks for the formats of all nodes twice in this time.
 ACTIVATION_SECONDS = 5
 # Two shards count as balanced while they differ by at most this many accounts.
@@ -36,13 +38,12 @@ def make_cluster(tmp_path):
 
 
 def install(node, bucket, previous, is_new):
-    """Only the new program gets the section `[cold_tier]`, which the previous one does not know."""
+    """Only the new program gets the section `[cold_tier]`, and offers the format that it needs."""
     section = bucket.settings(interval="1s")
     node.config_file.write_text(node.config_file.read_text().replace(section, "") + section * is_new)
+    configure(node, f"max_format = {0 if is_new else OLD_FORMAT}")
     if previous:
         node.program = PROGRAM if is_new else previous
-    else:
-        configure(node, f"max_format = {0 if is_new else OLD_FORMAT}")
 
 
 def report(node, *command):
@@ -103,18 +104,26 @@ def test_three_nodes_are_upgraded_under_load_and_one_is_rolled_back(bucket, make
 
 
 @pytest.mark.tier("long", "cluster")
-def test_the_frozen_build_is_upgraded_and_cannot_return_afterwards(bucket, make_cluster):
-    assert PREVIOUS, "the frozen build is missing; set ESTAFETTE_PREVIOUS_PROGRAM=$(deploy/previous)"
+def test_the_previous_release_is_upgraded_and_returns_only_to_a_format_that_it_knows(bucket, make_cluster):
+    assert PREVIOUS, "the previous release is missing; set ESTAFETTE_PREVIOUS_PROGRAM=$(deploy/previous)"
     cluster = make_cluster(nodes=3, accounts=3, shards=1)
     upgrade(cluster, bucket, PREVIOUS)
-    first, stranger = cluster.nodes[0], cluster.make(4)
-    install(stranger, bucket, PREVIOUS, is_new=False)
-    refused = stranger.join(first.command("cluster", "token").stdout.strip())
-    assert refused.returncode != 0 and f"format {NEW_FORMAT}" in refused.stderr, refused
+    first = cluster.nodes[0]
+    is_known = NEW_FORMAT <= PREVIOUS_FORMAT
+    if not is_known:
+        stranger = cluster.make(4)
+        install(stranger, bucket, PREVIOUS, is_new=False)
+        refused = stranger.join(first.command("cluster", "token").stdout.strip())
+        assert refused.returncode != 0 and f"format {NEW_FORMAT}" in refused.stderr, refused
     first.stop()
-    install(first, bucket, PREVIOUS, is_new=False)
-    with pytest.raises(RuntimeError, match=f"has cluster format {NEW_FORMAT}, but this program"):
+    first.program = PREVIOUS
+    if is_known:
         first.start()
+        equal(cluster)
+        first.stop()
+    else:
+        with pytest.raises(RuntimeError, match=f"has cluster format {NEW_FORMAT}, but this program"):
+            first.start()
     install(first, bucket, PREVIOUS, is_new=True)
     first.command("check")
     first.start()
