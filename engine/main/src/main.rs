@@ -23,6 +23,7 @@ mod systemd;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> std::process::ExitCode {
+    // This is the only place where the server activates failpoints (decision 082).
     #[cfg(feature = "failpoints")]
     let _scenario = fail::FailScenario::setup();
     commands::main()

@@ -1,7 +1,7 @@
 //! Serves the web application, which `app/` builds into `app/dist`.
 //!
-//! A release build embeds that folder. A development build reads it at each request, so that the
-//! pages can change without compiling the server; there `ESTAFETTE_PAGES` may name another folder.
+//! A release build embeds that folder. Other builds read it at each request, so that the pages can
+//! change without compiling the server; there `ESTAFETTE_PAGES` may name another folder.
 //!
 //! The name of an asset contains a hash of its content, so browsers keep it for ever. The start page
 //! answers for every URL of the application, and is never cached. The service worker, the manifest
