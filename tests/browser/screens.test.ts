@@ -35,7 +35,7 @@ const VIEWS: View[][] =
 
 const site = useSite();
 beforeAll(() => {
-  const samples = fileURLToPath(new URL('../../deploy/demo', import.meta.url));
+  const samples = fileURLToPath(new URL('../../deploy/lib/demo', import.meta.url));
   execFileSync(samples, [site.node.data, join(site.node.folder, 'ready.json')]);
 });
 

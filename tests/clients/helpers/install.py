@@ -96,10 +96,10 @@ def main():
     if status != 0:
         sys.exit(output.getvalue().strip() or "no test was selected")
     sources = {name: programs.SOURCES[name] for name in declarations.names}
-    run("deploy/packages", "--no-services", *sorted({name for source in sources.values() for name in source.debian.split()}))
+    run("deploy/lib/packages", "--no-services", *sorted({name for source in sources.values() for name in source.debian.split()}))
     for name, source in sources.items():
         if source.with_libraries:
-            run("deploy/packages", "--no-services", *sorted(libraries(source)))
+            run("deploy/lib/packages", "--no-services", *sorted(libraries(source)))
         install_in_cache(source, programs.folder(name))
         if source.script:
             run("bash", "-c", source.script)

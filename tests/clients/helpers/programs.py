@@ -91,7 +91,7 @@ SOURCES = {name: source for names, source in {
     "neomutt": Source("neomutt"),
     "nft": Source("nftables"),
     "nginx": Source(unpacked="nginx libnginx-mod-mail libnginx-mod-stream", is_command=False),
-    "node npm": Source(script=". deploy/node"),
+    "node npm": Source(script=". deploy/lib/node"),
     "nsd nsd-checkzone": Source("nsd"),
     "nsenter setpriv unshare": Source("util-linux"),
     "offlineimap": Source("offlineimap3"),
