@@ -1,4 +1,4 @@
-//! Writes a large directory into a new data directory, on which `bench/directory` then runs a server.
+//! Writes a large directory into a new data directory, on which `bench/run directory` then runs a server.
 //!
 //! The rows are those that the same commands would write through the API, including the audit log.
 

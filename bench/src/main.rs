@@ -72,7 +72,7 @@ enum What {
     Backlog(relay::Backlog),
     /// Compare the time for lists and searches in a small and a large directory.
     Lists(lists::Lists),
-    /// Write a large directory into a new data directory, for `bench/directory`.
+    /// Write a large directory into a new data directory, for `bench/run directory`.
     Directory(directory::Fill),
     /// Compare SEARCH, SORT and THREAD in one large mailbox with Dovecot.
     Search(load::Search),

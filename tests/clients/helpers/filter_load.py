@@ -84,7 +84,7 @@ def sized(corpus, folder):
 
 def signed(corpus, key, folder):
     """Builds a corpus of DKIM-signed messages from a subset of the corpus."""
-    import dkim  # `bench/throughput` uses this module without the library.
+    import dkim  # `bench/run throughput` uses this module without the library.
     (into := pathlib.Path(folder, "good")).mkdir()
     for number, path in enumerate(messages(corpus)[::SIGNED_ONE_OF]):
         text = b"".join(line + b"\r\n" for line in path.read_bytes().splitlines() if not line.startswith(b"From "))

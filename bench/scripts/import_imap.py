@@ -1,4 +1,4 @@
-"""The part of bench/import that copies accounts from a distant Dovecot, beside mbsync."""
+"""The part of bench/run import that copies accounts from a distant Dovecot, beside mbsync."""
 
 import asyncio
 import concurrent.futures

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/clients/helpers"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/clients/helpers"))
 from nodes import PROGRAM  # noqa: E402
 
 BENCH = os.environ.get("ESTAFETTE_BENCH") or pathlib.Path(shutil.which(PROGRAM) or PROGRAM).with_name("estafette-bench")

@@ -240,7 +240,7 @@ try {
   });
   context.setDefaultTimeout(WAIT_MAX_MS);
   const results = await measure(context, servers);
-  console.log(`bench/webmail/run, ${new Date().toISOString().slice(0, 10)}, on ${availableParallelism()} processors, in Chromium ${context.browser().version()}.
+  console.log(`bench/run webmail, ${new Date().toISOString().slice(0, 10)}, on ${availableParallelism()} processors, in Chromium ${context.browser().version()}.
 ${servers[0].version}, and ${servers[1].version} with Maildir and without a full-text index.
 ${count.toLocaleString('en')} generated messages of ${Math.round(bytes / count)} bytes on average. A search finds one in ${mailbox.TOPICS}.
 

@@ -1,4 +1,4 @@
-"""Clients for `bench/throughput` that cost little CPU time, because they share it with the server.
+"""Clients for `bench/run throughput` that cost little CPU time, because they share it with the server.
 
 Requests are built before the clock starts. While it runs, a client looks only at the end of a
 response, and never at each line.
