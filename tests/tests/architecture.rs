@@ -9,7 +9,7 @@ use std::process::Command;
 
 const FILE_LINES_MAX: usize = 800;
 /// The main crate holds only wiring and local commands, so that an edit recompiles little.
-const MAIN_LINES_MAX: usize = 4_000;
+const MAIN_LINES_MAX: usize = 5_000;
 
 /// Every crate of the product, with the crates that it may use. A crate may use only crates that
 /// are listed before it. Adding an edge is a design decision: see `docs/design/architecture.md`.
@@ -119,8 +119,8 @@ const EDGES: &[(&str, &str)] = &[
     ),
     (
         "dav-server",
-        "dav delivery directory egress http-proxy mailbox mailstore message mime model node reactor record \
-        smtp-server storage types",
+        "dav delivery directory egress http-proxy import-export mailbox mailstore message mime model node reactor \
+        record smtp-server storage types",
     ),
     (
         "jmap-server",

@@ -10,7 +10,7 @@ use estafette_mailbox::{
     AccountRef, Action, DeliveryId, Edit, FlagChange, Flags, HeldBlob, MailboxName, MailboxRef, NewMessage,
     Object, ObjectKind, Outcome, Patch, Refusal, Response, SystemFlags, Target,
 };
-use estafette_mailstore::{Author, Error, NewQueueEntry, NewRecipient};
+use estafette_mailstore::{Author, Cleared, Error, NewQueueEntry, NewRecipient, RateLimits, Unlimited};
 use estafette_queue::{EntryId, EntryKey};
 use estafette_raft::NewBlob;
 use estafette_storage::BlobHash;
@@ -405,7 +405,8 @@ impl Client {
         let bytes = self.message();
         let Some(body) = self.body(live, &bytes) else { return };
         let message = self.name();
-        let Some(cleared) = live.queue.clear(Author::Nobody, [(address.clone(), None)].into()) else {
+        let limits: std::sync::Arc<dyn RateLimits> = std::sync::Arc::new(Unlimited);
+        let Some(cleared) = Cleared::check(&limits, Author::Nobody, [(address.clone(), None)].into()) else {
             return;
         };
         let recipient = NewRecipient {

@@ -189,10 +189,16 @@ async fn start_services(
     open_group(&raft, GroupId::SHARED_STATE, Box::new(EmptyMachine), bootstrap).await?;
     let timeouts = Timeouts::default();
     let network = endpoint.network.clone();
-    let peers = Peers::new(endpoint, raft, GroupClient::new(control, timeouts), directory);
-    peers.set_addresses(network.address(id.0), network.configured());
+    let settings = estafette_node::Settings {
+        // A wildcard is never published, which suits a node that has no address.
+        advertise: network.address(id.0).unwrap_or_else(|| "*:7400".to_owned()),
+        peers: network.configured().iter().map(|(node, address)| format!("{}={address}", node.0)).collect(),
+        ..estafette_node::Settings::default()
+    };
+    let peers = Peers::new(&settings, endpoint, raft, GroupClient::new(control, timeouts), directory);
     peers.sync_nodes();
-    let mail = MailStore::new(&estafette_mailstore::Settings::default(), store, Arc::clone(&peers), timeouts);
+    let settings = estafette_mailstore::Settings::default();
+    let mail = MailStore::new(&settings, store, Arc::clone(&peers), timeouts, None, None);
     let settings = estafette_controller::Settings {
         shards_per_node: plan.shards_per_node,
         repair_bytes_per_second: REPAIR_RATE,

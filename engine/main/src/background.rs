@@ -2,11 +2,9 @@
 //! collection of blobs, metrics sampling and certificate reloading.
 
 use crate::config::Config;
-use crate::node::StartError;
 use crate::services::Services;
 use estafette_node::job::Jobs;
-use estafette_outbound::{LeaseSettings, Router, Sender};
-use estafette_reactor::tls::Certificates;
+use estafette_outbound::{LeaseSettings, Sender};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,19 +13,14 @@ pub(crate) fn start(
     services: &Arc<Services>,
     api: &Arc<estafette_api::Services>,
     config: &Config,
-    data: &std::path::Path,
-    certificates: Arc<Certificates>,
     jobs: &mut Jobs,
-) -> Result<Sender, StartError> {
+) -> Sender {
     let Services { peers, mail, auth, spam_filter, cluster, membership, hostname, .. } = &**services;
     let acceptor = services.notifier.acceptor().clone();
-    let router = Router::new(services.net.clone(), config.relay.routing(hostname, &config.delivery)?)?;
     let settings = estafette_outbound::Settings {
         hostname: hostname.to_string(),
         shaper: Arc::clone(&services.shaper),
-        router: router
-            .with_policy_folder(data.join("mta-sts"))
-            .with_observer(Arc::clone(&services.reports) as _),
+        router: services.router.get().with_observer(Arc::clone(&services.reports) as _),
         schedule: config.queue.schedule(),
         leases: LeaseSettings { node: peers.id(), ..LeaseSettings::default() },
         keyring: Some(Arc::clone(&services.keyring)),
@@ -40,8 +33,8 @@ pub(crate) fn start(
     mail.start_message_log(&config.message_log, jobs);
     auth.start(jobs);
     services.sign_ins.start(jobs);
-    services.limiter.start(&services.notifier, jobs);
-    spam_filter.start(acceptor, &services.net, jobs);
+    services.limiter.start(&services.notifier, services.acceptor.clone(), jobs);
+    spam_filter.start(acceptor, Arc::clone(&services.feedback), &services.net, jobs);
     services.reports.start(jobs);
     services.importer.start(jobs);
     cluster.start(jobs);
@@ -58,6 +51,6 @@ pub(crate) fn start(
     estafette_api::sample_metrics(api, Arc::clone(spam_filter), jobs);
     estafette_api::refresh_listings(api, config.node.preload_lists, jobs);
     let interval = config.tls.reload_interval.get().max(Duration::from_secs(1));
-    estafette_acme::reload_files(&certificates, interval, jobs);
-    Ok(sender)
+    estafette_acme::reload_files(services.certificates.for_listeners(), interval, jobs);
+    sender
 }

@@ -193,38 +193,28 @@ impl Node {
             }
             _ => None,
         };
-        let (files, authority) = certificates(&config, &services, data)?;
-        let certificates = tls::Certificates::load(files)?;
         let (stop, stopping) = watch::channel(false);
         let mut jobs = services.mail.job_runner();
-        services.certificates.attach(&certificates);
         let mut session_settings = config.sessions.clone();
         session_settings.max = session_settings.max.min(limits.sessions);
         let sessions = session_settings.share(threads, stopping.clone());
         ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut jobs);
         let protocols = Protocols::new(&services, &config);
         startup.end().await;
-        let bound =
-            listeners::start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs)?;
-        services.certificates.start_renewal(config.listen.has_reverse_proxy(), &mut jobs);
+        let bound = listeners::start(&services, &config, &protocols, sessions, data, &mut jobs)?;
+        services.certificates.start_renewal(&mut jobs);
         estafette_api::run_erasures(&protocols.api, &mut jobs);
         let api = protocols.api.services();
-        let sender = background::start(&services, api, &config, data, Arc::clone(&certificates), &mut jobs)?;
+        let sender = background::start(&services, api, &config, &mut jobs);
         let queue = sender.handle();
         sender.start(stopping, &mut jobs);
         let shutdown = Shutdown::new(Arc::clone(peers));
-        let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, authority);
+        let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, services.authority.clone());
         ready.setup_link = estafette_api::first_setup_link(api).await;
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
-        let reloader = Some(Reloader {
-            config,
-            data: data.clone(),
-            services: Arc::clone(&services),
-            protocols,
-            certificates,
-            queue,
-        });
+        let reloader =
+            Some(Reloader { config, data: data.clone(), services: Arc::clone(&services), protocols, queue });
         Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, jobs, reloader }, ready))
     }
 
@@ -325,11 +315,12 @@ async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Sto
 /// Returns the certificate files to load, and the CA certificate if they are self-signed.
 pub(crate) fn certificates(
     config: &Config,
-    services: &Services,
+    hostname: &str,
+    peers: &estafette_node::Peers,
     data: &Path,
 ) -> Result<(Vec<tls::CertificateFiles>, Option<PathBuf>), StartError> {
     if config.tls.certificates.is_empty() {
-        let (mut names, key) = (vec![services.hostname.to_string()], services.peers.directory().data_key());
+        let (mut names, key) = (vec![hostname.to_owned()], peers.directory().data_key());
         names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
         names.extend(config.listen.addresses().iter().map(ToString::to_string));
         let mut known = std::collections::HashSet::new();

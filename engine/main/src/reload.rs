@@ -11,7 +11,6 @@ use crate::services::Services;
 use estafette_auth::Settings;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_outbound::SenderHandle;
-use estafette_reactor::tls::Certificates;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::signal::unix::Signal;
@@ -30,7 +29,6 @@ pub(crate) struct Reloader {
     pub(crate) data: PathBuf,
     pub(crate) services: Arc<Services>,
     pub(crate) protocols: Protocols,
-    pub(crate) certificates: Arc<Certificates>,
     pub(crate) queue: SenderHandle,
 }
 
@@ -60,16 +58,18 @@ impl Reloader {
 
     fn reload(&mut self, source: &Source) -> Result<(), StartError> {
         // A renewal must not be held back by an error in the settings file.
-        self.certificates.reload();
+        let served = self.services.certificates.for_listeners();
+        served.reload();
         let wanted = (source.read)()?;
         let new = reloadable(&self.config, &wanted);
         new.validate().map_err(ConfigError::from)?;
         new.relay.check()?;
         new.shaping.check()?;
         let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
-        self.certificates.replace(certificates(&new, &self.services, &self.data)?.0)?;
+        served.replace(certificates(&new, hostname, &self.services.peers, &self.data)?.0)?;
         self.services.shaper.reload(&new.shaping)?;
-        self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
+        let router = self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
+        self.services.router.set(router);
         self.services.auth.reload(new.login.clone());
         self.services.limiter.reload(new.limits.clone());
         self.services.spam_filter.reload(new.filter.clone());

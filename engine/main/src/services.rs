@@ -1,23 +1,35 @@
 //! Opens the Raft groups of a node and constructs its services, from the lowest layer up.
+//!
+//! Invariant: a service gets everything that it uses as an argument of its constructor. Where a lower layer
+//! has news for a higher one, a queue is created first and given to both.
 
 use crate::config::Config;
 use crate::node::StartError;
-use crate::shared_state::SharedStateMachine;
+use crate::shared_state::{SharedStateMachine, SharedViews};
 use estafette_acme::CertificateService;
 use estafette_api::Phase;
 use estafette_auth::{Authenticator, CredentialCache};
+use estafette_cold_tier::ColdTier;
 use estafette_controller::{ClusterController, Membership};
+use estafette_dav_server::{CalendarMail, Dav};
+use estafette_delivery::Acceptor;
+use estafette_delivery::notices::{Notifier, QuotaChecks};
 use estafette_directory::DirectoryMachine;
 use estafette_dmarc_tlsrpt::Reports;
+use estafette_domain_setup::autoconfig::Public;
+use estafette_egress::Net;
 use estafette_import_export::Importer;
 use estafette_mailstore::MailStore;
 use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_outbound::signing::Keyring;
+use estafette_outbound::{Callouts, CurrentRouter, Router};
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
+use estafette_reactor::Current;
 use estafette_sending_limits::Limiter;
-use estafette_spam_filter::SpamFilter;
+use estafette_smtp_server::{GeneratedMailFilter, Inbound, Retries};
+use estafette_spam_filter::{FeedbackQueue, SpamFilter};
 use estafette_storage::Store;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
@@ -33,22 +45,32 @@ const ATTEMPT_TIMEOUT_MS: u64 = 250;
 pub(crate) struct Services {
     pub(crate) peers: Arc<Peers>,
     pub(crate) mail: Arc<MailStore>,
-    pub(crate) net: estafette_egress::Net,
+    pub(crate) net: Net,
     pub(crate) shaper: Arc<estafette_outbound::Shaper>,
+    pub(crate) router: CurrentRouter,
     pub(crate) auth: Arc<Authenticator>,
     pub(crate) sign_ins: Arc<estafette_auth::SignIns>,
     pub(crate) backups: Arc<estafette_backup::Backups>,
-    pub(crate) cold_tier: Arc<estafette_cold_tier::ColdTier>,
+    pub(crate) cold_tier: Arc<ColdTier>,
     pub(crate) keyring: Arc<Keyring>,
     pub(crate) spam_filter: Arc<SpamFilter>,
+    pub(crate) feedback: Arc<FeedbackQueue>,
+    /// Takes the mail that the server writes on its own behalf, which is not filtered.
+    pub(crate) acceptor: Acceptor,
     pub(crate) reports: Arc<Reports>,
-    pub(crate) notifier: Arc<estafette_delivery::notices::Notifier>,
+    /// The SMTP server. A reload replaces it for new sessions.
+    pub(crate) inbound: Current<Inbound>,
+    pub(crate) calendar_mail: Arc<CalendarMail>,
+    pub(crate) dav: Arc<Dav>,
+    pub(crate) notifier: Arc<Notifier>,
     pub(crate) importer: Arc<Importer>,
     pub(crate) limiter: Arc<Limiter>,
     pub(crate) cluster: Arc<ClusterController>,
     pub(crate) membership: Arc<Membership>,
-    pub(crate) public: Arc<estafette_domain_setup::autoconfig::Public>,
+    pub(crate) public: Arc<Public>,
     pub(crate) certificates: Arc<CertificateService>,
+    /// The certificate of the CA, if the listeners use a self-signed certificate.
+    pub(crate) authority: Option<PathBuf>,
     pub(crate) shared_state: Group,
     pub(crate) hostname: Arc<str>,
 }
@@ -63,6 +85,7 @@ impl Services {
                 auth: Arc::clone(&self.auth),
                 sign_ins: Arc::clone(&self.sign_ins),
                 notifier: Arc::clone(&self.notifier),
+                dav: Arc::clone(&self.dav),
                 public: Arc::clone(&self.public),
                 hostname: Arc::clone(&self.hostname),
                 lists: estafette_api::Listings::new(self.peers.directory().clone()),
@@ -72,6 +95,7 @@ impl Services {
             estafette_api::DomainServices {
                 net: self.net.clone(),
                 shaper: Arc::clone(&self.shaper),
+                router: self.router.clone(),
                 keyring: Arc::clone(&self.keyring),
                 certificates: Arc::clone(&self.certificates),
                 reports: Arc::clone(&self.reports),
@@ -94,6 +118,17 @@ impl Services {
     }
 }
 
+/// What the services are built on: the store, and the groups that every node has.
+pub(crate) struct Foundation {
+    pub(crate) store: Store,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) membership: Arc<Membership>,
+    /// It observes the directory.
+    pub(crate) credentials: Arc<CredentialCache>,
+    pub(crate) shared_state: Group,
+    pub(crate) views: SharedViews,
+}
+
 /// Connects to the cluster and constructs the services. No shard is open and no task runs yet.
 pub(crate) async fn open(
     config: &Config,
@@ -109,66 +144,155 @@ pub(crate) async fn open(
         DirectoryMachine::sealed_with(network.data_key().clone()).observed_by(Arc::clone(&cache) as _);
     let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
     let machine = SharedStateMachine::default();
-    let (failures, filter_state) = (machine.auth.view(), machine.spam_filter.view());
-    let (usage, web) = (machine.limits.view(), machine.web.view());
+    let views = machine.views();
     let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
 
     let timeouts = config.cluster.timeouts();
     let control = GroupClient::new(control, timeouts);
-    let peers = Peers::new(Arc::clone(network) as _, Arc::new(raft), control, directory);
+    let peers = Peers::new(&config.cluster, Arc::clone(network) as _, Arc::new(raft), control, directory);
     let membership = Membership::new(Arc::clone(&peers), Arc::clone(network), config.cluster.clone());
-    peers.configure(&config.cluster);
     membership.connect().await?;
     enter(Phase::Quorum(Arc::clone(&peers)));
     peers.announcing(wait_for_leader(peers.control().group(), joined.then_some(CONTROL_TIMEOUT))).await?;
     peers.announcing(wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT))).await?;
 
     enter(Phase::Shards(Arc::clone(&peers)));
-    let mail = MailStore::new(&config.storage, store, Arc::clone(&peers), timeouts);
-    let auth = {
-        let (login, peers, group) = (config.login.clone(), Arc::clone(&peers), shared_state.clone());
-        spawn_blocking(move || Authenticator::new(&login, cache, peers, group, failures)).await??
-    };
+    let foundation = Foundation { store, peers, membership, credentials: cache, shared_state, views };
+    let config = config.clone();
+    let data = data.to_owned();
+    spawn_blocking(move || construct(&config, &data, foundation)).await?
+}
+
+/// Constructs the services. This blocks, and needs a tokio runtime.
+pub(crate) fn construct(
+    config: &Config,
+    data: &Path,
+    foundation: Foundation,
+) -> Result<Services, StartError> {
+    let Foundation { store, peers, membership, credentials, shared_state, views } = foundation;
     let hostname: Arc<str> = hostname(config).into();
-    let spam_filter = {
-        let (filter, hostname, threads) =
-            (config.filter.clone(), Arc::clone(&hostname), config.node.threads());
-        let (mail, group) = (Arc::clone(&mail), shared_state.clone());
-        let spam_filter =
-            spawn_blocking(move || SpamFilter::new(&filter, &hostname, threads, mail, group, filter_state));
-        spam_filter.await?.map_err(StartError::ScanThreads)?
-    };
-    let shaper = estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?;
-    let net = estafette_egress::Net::new(&config.dns, &config.egress)?;
-    auth.reach_old_servers(net.clone(), Arc::clone(&hostname));
-    auth.reach_identity_providers(net.clone());
-    let public =
-        estafette_domain_setup::autoconfig::Public::new(&config.public, &hostname, peers.directory().clone());
-    let (names, https) = (public.configured_names(), public.ports().https);
-    let importer = importer(config, data.join("import-keys"), &mail, &net, Arc::clone(&auth));
-    let (usage, group) = ((shared_state.clone(), usage), shared_state.clone());
+    let net = Net::new(&config.dns, &config.egress)?;
+    let public = Public::new(&config.public, &hostname, peers.directory().clone());
+    let https_port = public.ports().https;
+    let (certificates, authority) = certificate_service(config, data, &hostname, &public, &peers, &net)?;
+
+    let feedback = Arc::<FeedbackQueue>::default();
+    let cold_reader =
+        estafette_cold_tier::Reader::new(&config.cold_tier, store.clone(), Arc::clone(&peers), &net)?;
+    let mail = MailStore::new(
+        &config.storage,
+        store,
+        Arc::clone(&peers),
+        config.cluster.timeouts(),
+        Some(Arc::clone(&feedback) as _),
+        Some(Arc::clone(&cold_reader) as _),
+    );
+    let auth = Authenticator::new(
+        &config.login,
+        credentials,
+        Arc::clone(&peers),
+        shared_state.clone(),
+        views.failures,
+        net.clone(),
+        Arc::clone(&hostname),
+    )?;
+
+    let threads = config.node.threads();
+    let spam_filter = SpamFilter::new(
+        &config.filter,
+        &hostname,
+        threads,
+        Arc::clone(&mail),
+        shared_state.clone(),
+        views.filter,
+    )
+    .map_err(StartError::ScanThreads)?;
+    let usage = (shared_state.clone(), views.usage);
+    let limiter = Limiter::new(&config.limits, &hostname, &mail, &spam_filter, net.resolver(), usage);
+    let router = Router::new(net.clone(), config.relay.routing(&hostname, &config.delivery)?)?;
+    let router = CurrentRouter::new(router.with_policy_folder(data.join("mta-sts")));
+    let callouts = Arc::new(Callouts::new(peers.directory(), router.clone()));
+    let acceptor = Acceptor::of(&mail, &hostname, Arc::clone(&limiter) as _, callouts);
+    let reports = Reports::new(
+        &config.reports,
+        &hostname,
+        Arc::clone(&mail),
+        acceptor.clone(),
+        net.clone(),
+        shared_state.clone(),
+    );
+
+    let quota_checks = Arc::<QuotaChecks>::default();
+    let calendar_mail = CalendarMail::new(Arc::clone(&peers));
+    let inbound = Current::new(Inbound {
+        settings: config.smtp.clone(),
+        hostname: Arc::clone(&hostname),
+        spool_threshold: config.storage.spool_threshold.as_usize(),
+        mail: Arc::clone(&mail),
+        auth: Arc::clone(&auth),
+        spam_filter: Arc::clone(&spam_filter),
+        reports: Arc::clone(&reports),
+        quota_checks: Arc::clone(&quota_checks),
+        limiter: Arc::clone(&limiter),
+        acceptor: acceptor.clone().with_public_name(public.hostname()),
+        observer: Arc::clone(&calendar_mail) as _,
+        retries: Retries::new(&mail),
+    });
+    let filter = Arc::new(GeneratedMailFilter(inbound.clone()));
+    let notifier =
+        Notifier::new(&mail, acceptor.clone(), filter, quota_checks, public.hostname(), https_port);
+    let dav = Dav::new(&inbound, &net, &config.dav);
     Ok(Services {
-        certificates: CertificateService::new(&config.acme, names, https, Arc::clone(&peers), net.clone()),
-        notifier: estafette_delivery::notices::Notifier::new(&mail, public.hostname(), https),
-        importer,
-        public,
+        importer: importer(config, data, &mail, &net, Arc::clone(&auth), Arc::clone(&dav)),
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
-        cold_tier: estafette_cold_tier::ColdTier::new(&config.cold_tier, &mail, &net)?,
+        cold_tier: ColdTier::new(&config.cold_tier, &mail, cold_reader),
         keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
-        reports: Reports::new(&config.reports, &hostname, Arc::clone(&mail), net.clone(), group),
-        limiter: Limiter::new(&config.limits, &hostname, &mail, &spam_filter, net.resolver(), usage),
-        sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
+        shaper: estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?,
+        sign_ins: estafette_auth::SignIns::new(&auth, &mail, views.web),
         cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
         peers,
         mail,
-        auth,
         net,
-        shaper,
+        router,
+        auth,
         spam_filter,
+        feedback,
+        acceptor,
+        reports,
+        inbound,
+        calendar_mail,
+        dav,
+        notifier,
+        limiter,
         membership,
+        public,
+        certificates,
+        authority,
         shared_state,
         hostname,
     })
+}
+
+/// Loads the certificates. Also returns the certificate of their CA, if they are self-signed.
+fn certificate_service(
+    config: &Config,
+    data: &Path,
+    hostname: &str,
+    public: &Public,
+    peers: &Arc<Peers>,
+    net: &Net,
+) -> Result<(Arc<CertificateService>, Option<PathBuf>), StartError> {
+    let (files, authority) = crate::node::certificates(config, hostname, peers, data)?;
+    let service = CertificateService::new(
+        &config.acme,
+        public.configured_names(),
+        public.ports().https,
+        config.listen.has_reverse_proxy(),
+        files,
+        Arc::clone(peers),
+        net.clone(),
+    )?;
+    Ok((service, authority))
 }
 
 /// Opens the shards of this node, and waits for their leaders.
@@ -233,12 +357,13 @@ fn hostname(config: &Config) -> String {
 
 fn importer(
     config: &Config,
-    keys: std::path::PathBuf,
+    data: &Path,
     mail: &Arc<MailStore>,
-    net: &estafette_egress::Net,
+    net: &Net,
     auth: Arc<Authenticator>,
+    dav: Arc<Dav>,
 ) -> Arc<Importer> {
-    let importer = Importer::new(mail, net.clone(), keys, config.smtp.max_message_size.bytes());
-    importer.share_passwords(move |account, password| Arc::clone(&auth).learn_from_move(account, password));
-    importer
+    let learn = move |account, password| Arc::clone(&auth).learn_from_move(account, password);
+    let message_max_bytes = config.smtp.max_message_size.bytes();
+    Importer::new(mail, net.clone(), data.join("import-keys"), message_max_bytes, learn, dav)
 }

@@ -13,13 +13,30 @@ use std::ops::Range;
 
 #[derive(Default)]
 pub(crate) struct SharedStateMachine {
-    pub(crate) auth: FailureMachine,
-    pub(crate) spam_filter: StateMachine,
-    pub(crate) limits: UsageMachine,
-    pub(crate) web: WebSessionMachine,
+    auth: FailureMachine,
+    spam_filter: StateMachine,
+    limits: UsageMachine,
+    web: WebSessionMachine,
+}
+
+/// The read-only views of the parts, which stay with the services when the group takes the machine.
+pub(crate) struct SharedViews {
+    pub(crate) failures: estafette_auth::FailureView,
+    pub(crate) filter: estafette_spam_filter::StateView,
+    pub(crate) usage: estafette_sending_limits::UsageView,
+    pub(crate) web: estafette_auth::WebSessionView,
 }
 
 impl SharedStateMachine {
+    pub(crate) fn views(&self) -> SharedViews {
+        SharedViews {
+            failures: self.auth.view(),
+            filter: self.spam_filter.view(),
+            usage: self.limits.view(),
+            web: self.web.view(),
+        }
+    }
+
     /// Returns the name of the part that handles `command`, and an empty instance of that part.
     fn part(command: &[u8]) -> (&'static str, Box<dyn Machine>) {
         match command {

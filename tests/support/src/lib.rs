@@ -9,7 +9,7 @@ use estafette_directory::{
     Administrator, Change, DirectoryMachine, NewAccount, NewDomain, Plan, PlanId, PlanSource, QuotaChoice,
     Reply, Role,
 };
-use estafette_mailstore::MailStore;
+use estafette_mailstore::{FeedbackObserver, MailStore};
 use estafette_node::{MeshNetwork, Peers};
 use estafette_raft::{
     Error, Fault, FaultInjector, Group, GroupClient, GroupId, Machine, Node, NodeId, Timeouts,
@@ -34,6 +34,8 @@ pub struct Options {
     pub control_faults: Option<Arc<Faults>>,
     /// Its data directory, which may hold an identity; a new one by default.
     pub folder: Option<TempDir>,
+    /// Is told of the user actions that may be spam or ham reports.
+    pub feedback: Option<Arc<dyn FeedbackObserver>>,
 }
 
 /// A store and its Raft groups, each with this node as the only member. It has no shard at first.
@@ -66,9 +68,16 @@ impl TestNode {
             MeshNetwork::new(folder.path(), Default::default(), Endpoint::loopback(0), usize::MAX).unwrap(),
         );
         network.connect(&raft).await.unwrap();
-        let peers = Peers::new(Arc::clone(&network) as _, raft, control, directory);
+        let peers = Peers::new(
+            &estafette_node::Settings::default(),
+            Arc::clone(&network) as _,
+            raft,
+            control,
+            directory,
+        );
         let settings = estafette_mailstore::Settings::default();
-        let mail = MailStore::new(&settings, store, Arc::clone(&peers), Timeouts::default());
+        let mail =
+            MailStore::new(&settings, store, Arc::clone(&peers), Timeouts::default(), options.feedback, None);
         TestNode { mail, peers, network, folder }
     }
 

@@ -17,7 +17,7 @@ use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
 use std::ops::Deref;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The memory for the bodies of all imports in progress, in bytes.
@@ -57,6 +57,8 @@ pub struct Services {
     pub sign_ins: Arc<estafette_auth::SignIns>,
     /// Sends the mail that the server writes to its users.
     pub notifier: Arc<estafette_delivery::notices::Notifier>,
+    /// Imports calendars and contacts.
+    pub dav: Arc<Dav>,
     /// The public host names and ports, and the MTA-STS policies.
     pub public: Arc<estafette_domain_setup::autoconfig::Public>,
     /// The node's host name.
@@ -73,6 +75,8 @@ pub struct DomainServices {
     pub net: estafette_egress::Net,
     /// The limits of the destinations of outgoing mail, and its source addresses.
     pub shaper: Arc<estafette_outbound::Shaper>,
+    /// The routes of outgoing mail.
+    pub router: estafette_outbound::CurrentRouter,
     /// The DKIM keys and the SRS secret.
     pub keyring: Arc<estafette_outbound::signing::Keyring>,
     /// The certificates in the directory.
@@ -119,8 +123,6 @@ pub struct Server {
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
-    /// Imports calendars and contacts; see [`Server::import_through`].
-    pub(crate) dav: OnceLock<Arc<Dav>>,
     pub(crate) dav_logins: RateLimit,
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
@@ -153,7 +155,6 @@ impl Server {
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
             file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
-            dav: OnceLock::new(),
             dav_logins: RateLimit::new("dav-import-logins", DAV_LOGIN_BURST, DAV_LOGIN_INTERVAL),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),
@@ -166,12 +167,6 @@ impl Server {
             throttles: login::credentials::Throttles::default(),
             checks: crate::checks::Checks::default(),
         })
-    }
-
-    /// Has `dav` import calendars and contacts, for the API and for the moves of migrating accounts.
-    pub fn import_through(&self, dav: &Arc<Dav>) {
-        crate::accounts::import::dav::serve_moves(&self.for_mail.importer, dav);
-        self.dav.get_or_init(|| Arc::clone(dav));
     }
 
     /// The common services, on which the jobs of the API work.

@@ -1,22 +1,21 @@
 //! The one check of holds, limits and suspension for mail to other servers (decision 087).
 //!
-//! [`QueueClient::clear`] applies the limits, and records who is responsible for each remote
+//! [`Cleared::check`] applies the limits, and records who is responsible for each remote
 //! recipient. [`Stop::of`] applies the holds and suspensions of those accounts before every attempt.
 //!
 //! Invariants:
 //! - A queue entry needs a [`Clearance`] that names each of its remote recipients, and only
-//!   [`QueueClient::clear`] makes one that names any.
+//!   [`Cleared::check`] makes one that names any.
 //! - Forwards and auto-replies count against limits of their own, so a stranger's mail never uses up
 //!   the limits on an account's submissions.
 
-use crate::QueueClient;
 use estafette_directory::Directory;
 use estafette_queue::{Entry, Forwarder, Forwarders};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ReversePath};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 /// The account on whose behalf a message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +74,28 @@ pub trait Reservation: Send + Sync {
     fn confirm(self: Box<Self>);
 }
 
-/// The proof that remote recipients have passed [`QueueClient::clear`]. The default covers none, and
+/// Limits that admit everything and count nothing, for the simulator and for tests.
+pub struct Unlimited;
+
+impl RateLimits for Unlimited {
+    fn exceeding(&self, _: &[(Forwarder, u32)]) -> Vec<Forwarder> {
+        Vec::new()
+    }
+
+    fn reserve(self: Arc<Self>, _: &Charge<'_>) -> Option<Box<dyn Reservation>> {
+        Some(Box::new(Unlimited))
+    }
+
+    fn examine<'a>(&'a self, _: AccountId, _: &'a [&'a Address], _: &'a NewBlob) -> BoxFuture<'a, ()> {
+        Box::pin(async {})
+    }
+}
+
+impl Reservation for Unlimited {
+    fn confirm(self: Box<Self>) {}
+}
+
+/// The proof that remote recipients have passed [`Cleared::check`]. The default covers none, and
 /// so suits an entry for local recipients.
 #[derive(Clone, Debug, Default)]
 pub struct Clearance {
@@ -92,7 +112,7 @@ impl Clearance {
     }
 }
 
-/// The result of [`QueueClient::clear`].
+/// The result of [`Cleared::check`].
 #[derive(Default)]
 pub struct Cleared {
     /// The clearance for the queue entries of the message.
@@ -101,36 +121,17 @@ pub struct Cleared {
     pub reservation: Option<Box<dyn Reservation>>,
 }
 
-impl QueueClient {
-    /// Installs the sending limits for all clients of these shards. Only the first call has an effect.
-    pub fn set_limits(&self, limits: Weak<dyn RateLimits>) {
-        let _ = self.shards.limits.set(limits);
-    }
-
-    /// See [`RateLimits::exceeding`].
-    pub fn exceeding(&self, forwarded: &[(Forwarder, u32)]) -> Vec<Forwarder> {
-        self.limits().map(|limits| limits.exceeding(forwarded)).unwrap_or_default()
-    }
-
-    /// The sending limits, if they are installed.
-    pub fn limits(&self) -> Option<Arc<dyn RateLimits>> {
-        self.shards.limits.get()?.upgrade()
-    }
-
+impl Cleared {
     /// Checks the remote recipients of a message, each with its forwarders unless the sender named it.
     /// Returns `None` if the message would exceed a limit.
-    pub fn clear(
-        &self,
+    pub fn check(
+        limits: &Arc<dyn RateLimits>,
         author: Author,
         recipients: BTreeMap<Address, Option<Forwarders>>,
     ) -> Option<Cleared> {
         let charge = charge(author, &recipients);
-        let reservation = match self.limits() {
-            Some(limits) if charge.written.is_some() || !charge.forwarded.is_empty() => {
-                Some(limits.reserve(&charge)?)
-            }
-            _ => None,
-        };
+        let is_counted = charge.written.is_some() || !charge.forwarded.is_empty();
+        let reservation = if is_counted { Some(Arc::clone(limits).reserve(&charge)?) } else { None };
         let clearance = Clearance { author: author.account(), recipients, is_held: false };
         Some(Cleared { clearance, reservation })
     }

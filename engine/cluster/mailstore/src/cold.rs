@@ -14,7 +14,7 @@ use estafette_types::{AccountId, Uid};
 use futures_util::future::BoxFuture;
 use quick_cache::sync::Cache;
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A fetch ends with the message that reaches this size, in bytes.
@@ -67,27 +67,18 @@ struct Cursor {
 }
 
 pub(crate) struct Cold {
-    reader: OnceLock<Weak<dyn ColdReader>>,
+    reader: Option<Arc<dyn ColdReader>>,
     cursors: Cache<MailboxRef, Cursor>,
     long_waits: Pool,
 }
 
 impl Cold {
-    pub(crate) fn new() -> Cold {
-        Cold {
-            reader: OnceLock::new(),
-            cursors: Cache::new(CURSORS_MAX),
-            long_waits: Pool::new("cold-waits", LONG_WAITS),
-        }
+    pub(crate) fn new(reader: Option<Arc<dyn ColdReader>>) -> Cold {
+        Cold { reader, cursors: Cache::new(CURSORS_MAX), long_waits: Pool::new("cold-waits", LONG_WAITS) }
     }
 }
 
 impl MailStore {
-    /// Sets the reader of cold mail, which is held weakly. Only the first call has an effect.
-    pub fn read_cold_with(&self, reader: &Arc<impl ColdReader + 'static>) {
-        let _ = self.cold.reader.set(Arc::downgrade(reader) as _);
-    }
-
     /// Finds a cold email by its hash, also if the account has just moved to another local shard.
     ///
     /// # Errors
@@ -139,7 +130,7 @@ impl MailStore {
     }
 
     fn cold_reader(&self) -> Result<Arc<dyn ColdReader>, ColdError> {
-        self.cold.reader.get().and_then(Weak::upgrade).ok_or(ColdError::Unavailable)
+        self.cold.reader.clone().ok_or(ColdError::Unavailable)
     }
 
     pub(crate) async fn fetch_for_client(

@@ -62,7 +62,7 @@ use estafette_boxed::boxed;
 
 pub use account::AccountWatch;
 pub use blob_fetch::{BLOBS_FROM_BACKUP, HEDGE_DELAY};
-pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop};
+pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop, Unlimited};
 pub use cold::{ColdError, ColdReader};
 pub use error::Error;
 pub use estafette_search_index::{

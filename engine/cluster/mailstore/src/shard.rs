@@ -247,8 +247,6 @@ pub struct Shards {
     known: Arc<RwLock<Known>>,
     timeouts: Timeouts,
     recorder: Arc<Recorder>,
-    /// The sending limits, once the node has created them.
-    pub(crate) limits: Arc<std::sync::OnceLock<std::sync::Weak<dyn crate::RateLimits>>>,
 }
 
 #[derive(Default)]

@@ -1,6 +1,6 @@
 //! [`MailStore`]: the shards of a node, their caches, and the operations that need no session.
 
-use crate::{AccountLocator, Error, Settings, ShardMachine, Shards, locate};
+use crate::{AccountLocator, ColdReader, Error, Settings, ShardMachine, Shards, locate};
 use bytes::Bytes;
 use estafette_directory::View;
 use estafette_mailbox::{
@@ -12,7 +12,7 @@ use estafette_queue::Wakeup;
 use estafette_raft::{NewBlob, Timeouts};
 use estafette_storage::{Health, Store};
 use estafette_types::{AccountId, ShardId, UidSet};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::Arc;
 
 /// The mail of a node; shared by all sessions.
 pub struct MailStore {
@@ -31,7 +31,7 @@ pub struct MailStore {
     pub(crate) cold: crate::cold::Cold,
     locator: AccountLocator,
     wakeup: Arc<Wakeup>,
-    feedback: OnceLock<Weak<dyn FeedbackObserver>>,
+    feedback: Option<Arc<dyn FeedbackObserver>>,
 }
 
 /// Observes user actions that may be spam or ham reports. Its methods must not block.
@@ -81,7 +81,17 @@ pub struct ImportedMessage {
 
 impl MailStore {
     /// Creates the store without any shard, and serves the shard queries of other nodes.
-    pub fn new(settings: &Settings, store: Store, peers: Arc<Peers>, timeouts: Timeouts) -> Arc<MailStore> {
+    ///
+    /// Only the simulator and tests pass `None`. Without `feedback` nobody learns of the reports of users,
+    /// and without `cold_reader` cold mail is temporarily unavailable.
+    pub fn new(
+        settings: &Settings,
+        store: Store,
+        peers: Arc<Peers>,
+        timeouts: Timeouts,
+        feedback: Option<Arc<dyn FeedbackObserver>>,
+        cold_reader: Option<Arc<dyn ColdReader>>,
+    ) -> Arc<MailStore> {
         let shards = Shards::new(timeouts);
         let (directory, control) = (peers.directory().clone(), peers.control().clone());
         let mail = Arc::new(MailStore {
@@ -98,9 +108,9 @@ impl MailStore {
             indexer: crate::indexer::Indexer::new(settings.search_index),
             directory_signal: Arc::default(),
             purging: 0.into(),
-            cold: crate::cold::Cold::new(),
+            cold: crate::cold::Cold::new(cold_reader),
             wakeup: Arc::default(),
-            feedback: OnceLock::new(),
+            feedback,
         });
         mail.peers.serve(crate::remote_query::QUERY, &mail, crate::remote_query::serve);
         mail.peers.serve(crate::remote_query::RECENT_USAGE, &mail, crate::remote_query::serve_recent_usage);
@@ -161,13 +171,8 @@ impl MailStore {
             .with_quarantines(Arc::clone(&self.quarantines))
     }
 
-    /// Sets the observer of user actions, which is held weakly. Only the first call has an effect.
-    pub fn observe(&self, observer: &Arc<impl FeedbackObserver + 'static>) {
-        let _ = self.feedback.set(Arc::downgrade(observer) as _);
-    }
-
     pub(crate) fn observer(&self) -> Option<Arc<dyn FeedbackObserver>> {
-        self.feedback.get()?.upgrade()
+        self.feedback.clone()
     }
 
     /// Whether the disk is healthy and has room for new mail.

@@ -41,7 +41,6 @@ struct NodeList {
 }
 
 /// The addresses that the local directory does not have yet.
-#[derive(Default)]
 pub(crate) struct Addresses {
     /// The configured address of this node, until it is published in the directory.
     unpublished: Option<String>,
@@ -50,12 +49,18 @@ pub(crate) struct Addresses {
     received: NodeList,
 }
 
-impl Peers {
-    /// Sets the `host:port` of this node, and those of peers that have moved. Call it before connecting.
-    pub fn set_addresses(&self, own: Option<String>, peers: BTreeMap<NodeId, String>) {
-        *self.addresses.lock() = Addresses { unpublished: own, overrides: peers, ..Addresses::default() };
+impl Addresses {
+    /// The `host:port` of this node, and those of the peers that the settings name because they have moved.
+    pub(crate) fn configured(settings: &crate::Settings) -> Addresses {
+        Addresses {
+            unpublished: settings.advertised().ok(),
+            overrides: settings.peer_addresses().unwrap_or_default(),
+            received: NodeList::default(),
+        }
     }
+}
 
+impl Peers {
     /// Gives the network the nodes of the cluster, with their latest known addresses.
     pub fn sync_nodes(&self) {
         let local = self.node_list();

@@ -46,14 +46,14 @@ pub use transport::MeshNetwork;
 use admission::{ChangeLimits, Claimant};
 use bytes::Bytes;
 use estafette_boxed::boxed;
-use estafette_directory::{Actor, Change, Command, FORMAT_FIRST, Origin, Reply, View};
+use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
 use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
 use estafette_types::{AccountId, ShardId};
 use job::{Done, Job, Jobs};
 use parking_lot::{Mutex, RwLock};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -82,11 +82,11 @@ pub struct Peers {
     /// The groups that lack a quorum, each with the time when that was first seen.
     without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
     /// The setting `cluster.read_only_without_quorum`.
-    stale_reads_for: OnceLock<Duration>,
+    stale_reads_for: Duration,
     /// The result of [`Settings::names_mesh_address`].
-    names_mesh_address: AtomicBool,
-    /// The highest cluster format that this node offers. It is the first until the settings are applied.
-    format: AtomicU32,
+    names_mesh_address: bool,
+    /// The highest cluster format that this node offers.
+    format: u32,
     /// Round-robin counter for [`Peers::replicas_of`].
     next_replica: AtomicUsize,
     jobs: job::Registry,
@@ -97,26 +97,25 @@ pub struct Peers {
 impl Peers {
     /// Creates the handle. `directory` is the view of the state machine that runs in `control`.
     pub fn new(
+        settings: &Settings,
         network: Arc<dyn Network>,
         raft: Arc<RaftNode>,
         control: GroupClient,
         directory: View,
     ) -> Arc<Peers> {
-        let (quorum_lost, next_replica) = (AtomicBool::new(false), AtomicUsize::new(0));
-        let (stale_reads_for, format) = (OnceLock::new(), AtomicU32::new(FORMAT_FIRST));
         let peers = Arc::new(Peers {
             network,
             raft,
             control,
             directory,
-            addresses: Mutex::default(),
+            addresses: Mutex::new(addresses::Addresses::configured(settings)),
             confirmed_at: Mutex::default(),
-            quorum_lost,
+            quorum_lost: AtomicBool::new(false),
             without_quorum: RwLock::default(),
-            stale_reads_for,
-            names_mesh_address: AtomicBool::new(false),
-            format,
-            next_replica,
+            stale_reads_for: settings.read_only_without_quorum.get(),
+            names_mesh_address: settings.names_mesh_address(),
+            format: format::offered(settings.max_format),
+            next_replica: AtomicUsize::new(0),
             jobs: job::Registry::default(),
             changes: ChangeLimits::new(),
             leases: Arc::default(),
@@ -126,20 +125,8 @@ impl Peers {
         readiness::serve(&peers);
         // The caller does not wait for a node that cannot catch up.
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
-        peers.serve(
-            format::FORMAT,
-            &peers,
-            |peers, _, ()| async move { peers.format.load(Ordering::Relaxed) },
-        );
+        peers.serve(format::FORMAT, &peers, |peers, _, ()| async move { peers.format });
         peers
-    }
-
-    /// Applies the settings that concern addresses, formats and quorum loss. Call it once, before [`Peers::start`].
-    pub fn configure(&self, settings: &Settings) {
-        let _ = self.stale_reads_for.set(settings.read_only_without_quorum.get());
-        self.names_mesh_address.store(settings.names_mesh_address(), Ordering::Relaxed);
-        self.limit_format(settings.max_format);
-        self.set_addresses(settings.advertised().ok(), settings.peer_addresses().unwrap_or_default());
     }
 
     /// Starts the jobs that announce this node and watch its quorum and its directory.

@@ -123,6 +123,8 @@ impl<T> Registry<T> {
 pub struct Handlers {
     calls: Registry<Bytes>,
     streams: Registry<Result<AcceptedStream, String>>,
+    /// The handler owns the network, so it cannot exist before this value. It also registers only once
+    /// the node has started. Until then, a joining node is told to try again.
     join: OnceLock<Weak<dyn JoinHandler>>,
 }
 

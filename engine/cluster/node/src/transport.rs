@@ -26,6 +26,8 @@ pub struct MeshNetwork {
     listen: Endpoint,
     streams_max: usize,
     identity: RwLock<Option<Arc<NodeIdentity>>>,
+    /// Empty while the node is standalone, which ends at run time, with `estafette cluster init`. Every
+    /// call then fails as not sent.
     mesh: OnceLock<Mesh>,
     handlers: Arc<Handlers>,
 }

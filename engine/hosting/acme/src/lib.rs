@@ -36,10 +36,9 @@ use estafette_directory::View;
 use estafette_egress::Net;
 use estafette_node::Peers;
 use estafette_node::job::{Done, Job, Jobs};
-use estafette_reactor::tls::Certificates;
+use estafette_reactor::tls::{CertificateFiles, Certificates};
 use source::Source;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Why a request about certificates failed.
@@ -93,29 +92,35 @@ pub struct CertificateService {
     peers: Arc<Peers>,
     net: Net,
     source: Arc<Source>,
-    files: OnceLock<Arc<Certificates>>,
+    files: Arc<Certificates>,
     /// Whether a reverse proxy terminates TLS for the pages.
-    is_proxied: AtomicBool,
+    is_proxied: bool,
 }
 
 impl CertificateService {
     /// Creates the service. `names` are the node's configured host names in lower-case ASCII,
-    /// beginning with its own. `https_port` is the port that is announced to clients.
+    /// beginning with its own. `https_port` is the port that is announced to clients. `is_proxied` says
+    /// whether a reverse proxy terminates TLS for the pages. `files` are loaded for the listeners.
+    ///
+    /// # Errors
+    /// As [`Certificates::load`].
     pub fn new(
         settings: &Settings,
         names: Vec<String>,
         https_port: Option<u16>,
+        is_proxied: bool,
+        files: Vec<CertificateFiles>,
         peers: Arc<Peers>,
         net: Net,
-    ) -> Arc<Self> {
+    ) -> Result<Arc<Self>, estafette_reactor::Error> {
         let hostname = names.first().cloned().unwrap_or_default();
         let mut server_names = if settings.names.is_empty() { names.clone() } else { settings.ascii_names() };
         let source = Arc::new(Source::new(peers.directory().clone(), [names, server_names.clone()].concat()));
         server_names.sort();
         server_names.dedup();
-        let (settings, files, is_proxied) = (settings.clone(), OnceLock::new(), AtomicBool::new(false));
-        Arc::new(CertificateService {
-            settings,
+        let files = Certificates::load(files, Some(Arc::clone(&source) as _))?;
+        Ok(Arc::new(CertificateService {
+            settings: settings.clone(),
             hostname,
             server_names,
             has_standard_port: https_port == Some(443),
@@ -124,20 +129,17 @@ impl CertificateService {
             source,
             files,
             is_proxied,
-        })
+        }))
     }
 
-    /// Supplies the directory's certificates to the listeners that use `files`.
-    pub fn attach(&self, files: &Arc<Certificates>) {
-        files.add_source(Arc::clone(&self.source) as _);
-        let _ = self.files.set(Arc::clone(files));
+    /// The certificates that the listeners serve: those of the files, and those of the directory.
+    pub fn for_listeners(&self) -> &Arc<Certificates> {
+        &self.files
     }
 
     /// Starts the renewal job. The listeners must be bound, because the CA connects to them at
-    /// once, and a failed validation is not tried again for minutes. `is_proxied` says whether a reverse
-    /// proxy terminates TLS for the pages.
-    pub fn start_renewal(self: &Arc<Self>, is_proxied: bool, jobs: &mut Jobs) {
-        self.is_proxied.store(is_proxied, Ordering::Relaxed);
+    /// once, and a failed validation is not tried again for minutes.
+    pub fn start_renewal(self: &Arc<Self>, jobs: &mut Jobs) {
         renewal::start(self, jobs);
         own_hosts::start(self, jobs);
     }
@@ -149,7 +151,7 @@ impl CertificateService {
     }
 
     fn has_file_for(&self, name: &str) -> bool {
-        self.files.get().is_some_and(|files| files.has_file_for(name))
+        self.files.has_file_for(name)
     }
 }
 

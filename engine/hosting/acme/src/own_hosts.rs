@@ -19,7 +19,6 @@ use futures_util::future::join_all;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// The interval at which the job looks for new names and certificates.
@@ -96,8 +95,7 @@ impl CertificateService {
     /// The webmail name of a live domain, if a reverse proxy serves the pages.
     fn proxied_name(&self, domain: DomainId) -> Option<Domain> {
         let directory = self.peers.directory().read();
-        let is_served =
-            self.is_proxied.load(Ordering::Relaxed) && directory.domain_state(domain) == DomainState::Live;
+        let is_served = self.is_proxied && directory.domain_state(domain) == DomainState::Live;
         directory.own_host(domain, HostService::Webmail).filter(|_| is_served).cloned()
     }
 

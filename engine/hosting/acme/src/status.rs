@@ -16,7 +16,7 @@ impl CertificateService {
     /// `id`. This function blocks.
     pub fn list(&self, domain: Option<DomainId>) -> Vec<Certificate> {
         let now_ms = now_ms();
-        let files = self.files.get().filter(|_| domain.is_none()).map(|files| files.files());
+        let files = domain.is_none().then(|| self.files.files());
         let mut list: Vec<_> = files.into_iter().flatten().map(|file| describe_file(file, now_ms)).collect();
         let hosts = self.survey().into_iter().filter(|(_, host)| domain.is_none() || host.domain == domain);
         list.extend(hosts.map(|(name, host)| describe(name, &host, now_ms)));
@@ -28,7 +28,7 @@ impl CertificateService {
     /// elsewhere are left out, because they are no fault of the server. This function blocks.
     pub fn list_in_use(&self) -> Vec<Certificate> {
         let now_ms = now_ms();
-        let files = self.files.get().into_iter().flat_map(|files| files.files());
+        let files = self.files.files().into_iter();
         let hosts =
             self.survey().into_iter().filter(|(_, host)| host.record.is_some() && !host.is_elsewhere());
         let hosts = hosts.map(|(name, host)| describe(name, &host, now_ms));
@@ -41,7 +41,7 @@ impl CertificateService {
         let names: Vec<String> = crate::source::wildcard(host).into_iter().chain([host.to_owned()]).collect();
         let record = |name: &String| self.peers.directory().read().certified_host(name).cloned();
         let stored = names.iter().filter_map(|name| pem::details(&record(name)?.certificate.as_ref()?.chain));
-        let files = self.files.get().into_iter().flat_map(|files| files.files());
+        let files = self.files.files().into_iter();
         let configured = files.filter(|file| !file.files.generated).filter_map(|file| file.details);
         let mut all = stored.chain(configured);
         all.any(|one| !one.is_self_issued && one.names.iter().any(|name| names.contains(name)))

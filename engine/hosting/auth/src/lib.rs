@@ -78,7 +78,7 @@ use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use zeroize::Zeroizing;
 
@@ -117,7 +117,7 @@ pub struct Authenticator {
     abandoned: Pool,
     guard_permits: Pool,
     old_logins: Pool,
-    dialer: OnceLock<old_server::Dialer>,
+    dialer: old_server::Dialer,
     providers: openid::Providers,
     binds: ldap::Binds,
     syncs: ldap::Syncs,
@@ -193,7 +193,8 @@ impl Authenticator {
     /// Creates the authenticator. This computes one password hash, so it blocks.
     ///
     /// `cache` must observe the directory of `peers`, and `failures` is the view of the
-    /// [`FailureMachine`] that runs in `shared_state`.
+    /// [`FailureMachine`] that runs in `shared_state`. `net` reaches identity providers, LDAP servers and
+    /// the old servers of migrating domains. `hostname` is the name in EHLO.
     ///
     /// # Errors
     /// [`HashError`] if the Argon2 parameters are invalid.
@@ -203,6 +204,8 @@ impl Authenticator {
         peers: Arc<Peers>,
         shared_state: Group,
         failures: FailureView,
+        net: estafette_egress::Net,
+        hostname: Arc<str>,
     ) -> Result<Arc<Authenticator>, HashError> {
         let parameters =
             Parameters { memory_kib: config.argon2_memory_kib(), passes: config.argon2_passes, lanes: 1 };
@@ -219,8 +222,8 @@ impl Authenticator {
             ),
             guard_permits: Pool::new("confirmations", GUARDED_CHECKS),
             old_logins: Pool::new("old-server-logins", old_server::LOGINS),
-            dialer: OnceLock::new(),
-            providers: openid::Providers::default(),
+            dialer: old_server::Dialer { net: net.clone(), hostname },
+            providers: openid::Providers::new(net),
             binds: ldap::Binds::default(),
             syncs: ldap::Syncs::default(),
             wrong_codes: guard::WrongCodes::default(),

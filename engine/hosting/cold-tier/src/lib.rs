@@ -29,11 +29,11 @@ use estafette_boxed::boxed;
 
 pub use error::Error;
 pub use pack::parse_any;
+pub use reader::Reader;
 pub use settings::Settings;
 
 use estafette_api_types::ColdShard;
 use estafette_directory::ColdTierRecord;
-use estafette_egress::Net;
 use estafette_mailbox::cold::{ColdAction, PackId};
 use estafette_mailbox::{AccountRef, Action, Response};
 use estafette_mailstore::MailStore;
@@ -42,7 +42,7 @@ use estafette_storage::NewBlob;
 use estafette_types::{AccountId, ShardId};
 use objects::{Objects, PackName};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -55,12 +55,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 pub struct ColdTier {
     settings: Settings,
     mail: Arc<MailStore>,
-    objects: Option<Objects>,
-    reads: reader::Reads,
+    reader: Arc<Reader>,
     /// The failure of the latest probe.
     problem: Mutex<Option<String>>,
-    /// The packs that readers have found damaged.
-    suspects: Mutex<BTreeSet<(AccountId, PackId)>>,
     /// The latest pass of each shard that this node has led.
     reports: Mutex<BTreeMap<ShardId, ColdShard>>,
     /// Held during an upload, so that none ends after the erasure of its account.
@@ -72,28 +69,22 @@ pub struct ColdTier {
 }
 
 impl ColdTier {
-    /// Lets the mail store read cold mail. Nothing is sent yet.
-    ///
-    /// # Errors
-    /// [`Error::Bucket`] if the secret key cannot be read, or a setting is invalid.
-    pub fn new(settings: &Settings, mail: &Arc<MailStore>, net: &Net) -> Result<Arc<ColdTier>, Error> {
+    /// Creates the tier. `reader` must be the one that `mail` uses. Nothing is sent yet.
+    pub fn new(settings: &Settings, mail: &Arc<MailStore>, reader: Arc<Reader>) -> Arc<ColdTier> {
         let tier = Arc::new(ColdTier {
             settings: settings.clone(),
             mail: Arc::clone(mail),
-            objects: Objects::new(settings, net)?,
-            reads: reader::Reads::new(),
+            reader,
             problem: Mutex::default(),
-            suspects: Mutex::default(),
             reports: Mutex::default(),
             uploading: tokio::sync::Mutex::default(),
             beating: tokio::sync::Mutex::default(),
             started: OnceLock::new(),
         });
-        mail.read_cold_with(&tier);
         heartbeat::serve(&tier);
         ownership::serve(&tier);
         status::serve(&tier);
-        Ok(tier)
+        tier
     }
 
     /// Starts the jobs.
@@ -117,11 +108,11 @@ impl ColdTier {
 
     /// Whether this node's settings name a bucket.
     pub fn is_configured(&self) -> bool {
-        self.objects.is_some()
+        self.reader.objects().is_ok()
     }
 
     fn objects(&self) -> Result<&Objects, Error> {
-        self.objects.as_ref().ok_or(Error::NotConfigured)
+        self.reader.objects()
     }
 
     fn record(&self) -> Option<ColdTierRecord> {
@@ -129,11 +120,11 @@ impl ColdTier {
     }
 
     fn name(&self, account: AccountId, pack: PackId) -> Result<PackName, Error> {
-        Ok(PackName { cluster: self.record().ok_or(Error::NotStarted)?.id, account, pack })
+        self.reader.name(account, pack)
     }
 
     fn key(&self, name: PackName) -> pack::Key {
-        pack::Key(self.mail.directory().data_key().derive(&format!("cold pack {name}")))
+        self.reader.key(name)
     }
 
     async fn commit(&self, at: AccountRef, action: ColdAction, blobs: Vec<NewBlob>) -> Result<(), Error> {

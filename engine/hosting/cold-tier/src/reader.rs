@@ -7,17 +7,19 @@
 //! - A message is in at most one request of its account at a time. Further readers wait for that one.
 //! - A request holds its share of the memory until it ends, even if its reader has gone.
 
-use crate::objects::REQUEST_TIMEOUT;
-use crate::{ColdTier, Error, pack};
-use estafette_mailbox::cold::ColdEmail;
+use crate::objects::{Objects, PackName, REQUEST_TIMEOUT};
+use crate::{Error, Settings, pack};
+use estafette_egress::Net;
+use estafette_mailbox::cold::{ColdEmail, PackId};
 use estafette_mailstore::{ColdError, ColdReader};
+use estafette_node::Peers;
 use estafette_node::admission::{Pool, Shares};
-use estafette_storage::BlobHash;
+use estafette_storage::{BlobHash, Store};
 use estafette_types::AccountId;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -34,23 +36,74 @@ const GAP_MAX_BYTES: u64 = 256 * 1024;
 /// After a timeout, an account's reads fail at once for so long. A command on many messages would
 /// otherwise wait for each of them.
 const STALL_TIME: Duration = Duration::from_secs(5);
+/// The most packs that wait for a repair. Further ones are left to the next reader or pass.
+const SUSPECTS_MAX: usize = 1024;
 
 type Outcome = Shared<oneshot::Receiver<Result<(), ColdError>>>;
 
-pub(crate) struct Reads {
+/// This node's access to the packs in the bucket. The mail store reads cold mail through it, so it needs
+/// no mail store itself.
+pub struct Reader {
+    store: Store,
+    peers: Arc<Peers>,
+    /// `None` if the settings name no bucket.
+    objects: Option<Objects>,
+    /// The size of the store's cache of cold messages, in bytes.
+    cache_bytes: u64,
     memory: Pool,
     pending: Mutex<HashMap<(AccountId, BlobHash), Outcome>>,
     /// The accounts of which a request has timed out lately, with the time.
     stalled: Mutex<HashMap<AccountId, Instant>>,
+    /// The packs that were found damaged, and that wait for their repair.
+    suspects: Mutex<BTreeSet<(AccountId, PackId)>>,
 }
 
-impl Reads {
-    pub(crate) fn new() -> Reads {
-        Reads {
+impl Reader {
+    /// Creates the reader, which caches messages in `store`. Nothing is sent yet.
+    ///
+    /// # Errors
+    /// [`Error::Bucket`] if the secret key cannot be read, or a setting is invalid.
+    pub fn new(
+        settings: &Settings,
+        store: Store,
+        peers: Arc<Peers>,
+        net: &Net,
+    ) -> Result<Arc<Reader>, Error> {
+        Ok(Arc::new(Reader {
+            store,
+            peers,
+            objects: Objects::new(settings, net)?,
+            cache_bytes: settings.cache_size.bytes(),
             memory: Pool::new("cold-reads", MEMORY),
             pending: Mutex::default(),
             stalled: Mutex::default(),
+            suspects: Mutex::default(),
+        }))
+    }
+
+    pub(crate) fn objects(&self) -> Result<&Objects, Error> {
+        self.objects.as_ref().ok_or(Error::NotConfigured)
+    }
+
+    pub(crate) fn name(&self, account: AccountId, pack: PackId) -> Result<PackName, Error> {
+        let record = self.peers.directory().read().cold_tier().ok_or(Error::NotStarted)?;
+        Ok(PackName { cluster: record.id, account, pack })
+    }
+
+    pub(crate) fn key(&self, name: PackName) -> pack::Key {
+        pack::Key(self.peers.directory().data_key().derive(&format!("cold pack {name}")))
+    }
+
+    fn suspect(&self, name: PackName) {
+        let mut suspects = self.suspects.lock();
+        if suspects.len() < SUSPECTS_MAX && suspects.insert((name.account, name.pack)) {
+            tracing::error!(pack = %name, "a pack of the cold tier is damaged or missing");
         }
+    }
+
+    /// Removes and returns a pack that was found damaged.
+    pub(crate) fn take_suspect(&self) -> Option<(AccountId, PackId)> {
+        self.suspects.lock().pop_first()
     }
 
     fn is_stalled(&self, account: AccountId) -> bool {
@@ -62,14 +115,14 @@ impl Reads {
 
 /// One ranged request. Its emails are pending until it is dropped.
 struct Request {
-    tier: Arc<ColdTier>,
+    reader: Arc<Reader>,
     account: AccountId,
     emails: Vec<ColdEmail>,
 }
 
 impl Drop for Request {
     fn drop(&mut self) {
-        let mut pending = self.tier.reads.pending.lock();
+        let mut pending = self.reader.pending.lock();
         self.emails.iter().for_each(|email| drop(pending.remove(&(self.account, email.blob))));
     }
 }
@@ -77,7 +130,7 @@ impl Drop for Request {
 impl Request {
     /// Waits for memory, and then fetches the emails.
     async fn run(self) -> Result<(), ColdError> {
-        let (tier, account, range) = (Arc::clone(&self.tier), self.account, pack::range_of(&self.emails));
+        let (reader, account, range) = (Arc::clone(&self.reader), self.account, pack::range_of(&self.emails));
         let Some(largest) = self.emails.iter().max_by_key(|email| email.size).copied() else { return Ok(()) };
         let failed = move |error: Error| {
             tracing::warn!(account = account.0, %error, "cannot fetch old mail");
@@ -85,30 +138,28 @@ impl Request {
         };
         // The response, its decrypted copy, and the content of one frame.
         let bytes = (2 * range.end.saturating_sub(range.start) + largest.size).max(REQUEST_MIN_BYTES);
-        let claim = tier
-            .reads
+        let claim = reader
             .memory
-            .acquire_many(tier.mail.peers().claimant(account), usize::try_from(bytes).unwrap_or(usize::MAX));
+            .acquire_many(reader.peers.claimant(account), usize::try_from(bytes).unwrap_or(usize::MAX));
         let permit =
             tokio::time::timeout(REQUEST_TIMEOUT, claim).await.map_err(|_| ColdError::Unavailable)?;
-        let name = tier.name(account, largest.location.pack).map_err(failed)?;
-        let bytes = tier.objects().map_err(failed)?.get(name, range).await;
+        let name = reader.name(account, largest.location.pack).map_err(failed)?;
+        let bytes = reader.objects().map_err(failed)?.get(name, range).await;
         if matches!(&bytes, Err(Error::Bucket(error)) if error.kind() == ErrorKind::TimedOut) {
-            tier.reads.stalled.lock().insert(account, Instant::now());
+            reader.stalled.lock().insert(account, Instant::now());
         }
         let bytes = bytes.map_err(failed)?;
         let unpack = permit.run(move || {
             let (request, mut outcome) = (self, Ok(()));
-            for (email, message) in pack::read(&tier.key(name), &bytes, &request.emails) {
+            for (email, message) in pack::read(&reader.key(name), &bytes, &request.emails) {
                 let Some(message) = message else {
                     outcome = Err(ColdError::Damaged);
                     continue;
                 };
-                let cached =
-                    tier.mail.store().cache_blob(email.blob, &message, tier.settings.cache_size.bytes());
+                let cached = reader.store.cache_blob(email.blob, &message, reader.cache_bytes);
                 cached.map_err(|error| failed(Error::Mail(error.into())))?;
             }
-            outcome.inspect_err(|_| tier.suspect(name))
+            outcome.inspect_err(|_| reader.suspect(name))
         });
         unpack.await.unwrap_or(Err(ColdError::Unavailable))
     }
@@ -133,7 +184,7 @@ fn ranges(mut emails: Vec<ColdEmail>) -> Vec<Vec<ColdEmail>> {
     ranges
 }
 
-impl ColdTier {
+impl Reader {
     /// Starts the requests that are needed, and returns the one that brings each wanted message.
     fn begin_reads(
         self: &Arc<Self>,
@@ -141,7 +192,7 @@ impl ColdTier {
         wanted: &[ColdEmail],
         ahead: Vec<ColdEmail>,
     ) -> Vec<(BlobHash, Outcome)> {
-        let (mut pending, mut seen, mut requests) = (self.reads.pending.lock(), HashSet::new(), Vec::new());
+        let (mut pending, mut seen, mut requests) = (self.pending.lock(), HashSet::new(), Vec::new());
         let is_new =
             |email: &ColdEmail| !pending.contains_key(&(account, email.blob)) && seen.insert(email.blob);
         let new = wanted.iter().copied().chain(ahead).filter(is_new).collect();
@@ -158,14 +209,14 @@ impl ColdTier {
         // The pool serves an account's claims in their order.
         requests.sort_by_cached_key(|(emails, _)| !emails.iter().any(|email| wanted.contains(&email.blob)));
         for (emails, done) in requests {
-            let request = Request { tier: Arc::clone(self), account, emails };
+            let request = Request { reader: Arc::clone(self), account, emails };
             tokio::spawn(async move { done.send(request.run().await) });
         }
         outcomes
     }
 }
 
-impl ColdReader for ColdTier {
+impl ColdReader for Reader {
     fn fetch(
         self: Arc<Self>,
         account: AccountId,
@@ -173,11 +224,9 @@ impl ColdReader for ColdTier {
         ahead: Vec<ColdEmail>,
     ) -> BoxFuture<'static, Result<(), ColdError>> {
         Box::pin(async move {
-            let store = self.mail.store();
+            let store = &self.store;
             wanted.retain(|email| !store.can_read(&email.blob));
-            if self.objects().and_then(|objects| objects.require_up()).is_err()
-                || self.reads.is_stalled(account)
-            {
+            if self.objects().and_then(|objects| objects.require_up()).is_err() || self.is_stalled(account) {
                 return if wanted.is_empty() { Ok(()) } else { Err(ColdError::Unavailable) };
             }
             let mut result = Ok(());

@@ -21,8 +21,6 @@ use tokio::time::Instant;
 
 /// The longest pause after a repair has failed.
 pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(60);
-/// The most packs that wait for a repair. Further ones are left to the next reader or pass.
-const SUSPECTS_MAX: usize = 1024;
 /// The number of failed downloads after which a pack is repaired.
 const ATTEMPTS_MAX: usize = 3;
 /// The limits of a command that brings mail back. Deliveries to the shard wait for one command.
@@ -31,7 +29,7 @@ const COMMAND_BYTES: u64 = 2 << 20;
 
 /// Repairs one pack that a reader has found damaged.
 pub(crate) async fn run(tier: Arc<ColdTier>) -> JobResult {
-    let Some((account, pack)) = tier.suspects.lock().pop_first() else { return Ok(NotDue) };
+    let Some((account, pack)) = tier.reader.take_suspect() else { return Ok(NotDue) };
     let Some((at, record)) = tier.mail.account_ref(account).zip(tier.record()) else { return Ok(Done) };
     tier.probe(record).await?;
     // A backup also reads the packs of other nodes' shards, whose leaders then repair them.
@@ -63,13 +61,6 @@ pub(crate) struct Downloaded {
 }
 
 impl ColdTier {
-    pub(crate) fn suspect(&self, name: PackName) {
-        let mut suspects = self.suspects.lock();
-        if suspects.len() < SUSPECTS_MAX && suspects.insert((name.account, name.pack)) {
-            tracing::error!(pack = %name, "a pack of the cold tier is damaged or missing");
-        }
-    }
-
     /// Reads those of the emails that are still in a pack, and repairs the ones that it does not yield.
     pub(crate) async fn download(
         self: &Arc<Self>,

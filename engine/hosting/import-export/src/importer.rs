@@ -84,8 +84,8 @@ pub struct Importer {
     keys: Arc<Keys>,
     pub(crate) places: Pool,
     pub(crate) collections: Pool,
-    pub(crate) learner: std::sync::OnceLock<mover::Learner>,
-    pub(crate) copier: std::sync::OnceLock<mover::Copier>,
+    pub(crate) learner: mover::Learner,
+    pub(crate) copier: Arc<dyn mover::CollectionCopier>,
 }
 
 pub(crate) fn first_turn() -> Duration {
@@ -116,7 +116,17 @@ pub(crate) fn summary(mut progress: ImapProgress) -> ImapProgress {
 
 impl Importer {
     /// Creates the importer, which keeps the keys of passwords in the folder `keys`.
-    pub fn new(mail: &Arc<MailStore>, net: Net, keys: PathBuf, message_max_bytes: u64) -> Arc<Importer> {
+    ///
+    /// `learn` gets each account's own password when it has opened the old mailbox. `copier` does the part
+    /// of each move that concerns calendars and contacts.
+    pub fn new<F: Future<Output = ()> + Send + 'static>(
+        mail: &Arc<MailStore>,
+        net: Net,
+        keys: PathBuf,
+        message_max_bytes: u64,
+        learn: impl Fn(AccountId, zeroize::Zeroizing<String>) -> F + Send + Sync + 'static,
+        copier: Arc<dyn mover::CollectionCopier>,
+    ) -> Arc<Importer> {
         let keys = Keys::new(keys, mail.peers());
         Arc::new(Importer {
             mail: Arc::clone(mail),
@@ -125,8 +135,8 @@ impl Importer {
             keys,
             places: Pool::new("imap-imports", JOBS),
             collections: Pool::new("late-arrivals", mover::COLLECTIONS),
-            learner: std::sync::OnceLock::new(),
-            copier: std::sync::OnceLock::new(),
+            learner: Box::new(move |account, password| Box::pin(learn(account, password))),
+            copier,
         })
     }
 

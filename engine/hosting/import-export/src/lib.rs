@@ -26,7 +26,7 @@ use estafette_boxed::boxed;
 pub use export::{ExportFormat, ExportOptions, Pieces, dump, export};
 pub use imap::response::{Response, Value, literal_length};
 pub use importer::Importer;
-pub use mover::CollectionCopy;
+pub use mover::{CollectionCopier, CollectionCopy};
 pub use pass::IMAP_SOURCE_PREFIX;
 pub use pop3::listing_entry;
 pub use steps::{SourceMessage, add, apply, keep_spelling, source_folders};

@@ -27,12 +27,6 @@ impl<S> Current<S> {
         self.0.load_full()
     }
 
-    /// Returns a function like [`Current::get`] that does not keep the cell alive, so the value may own it.
-    pub fn weak_getter(&self) -> impl Fn() -> Option<Arc<S>> + use<S> {
-        let cell = Arc::downgrade(&self.0);
-        move || Some(cell.upgrade()?.load_full())
-    }
-
     /// Replaces the value.
     pub fn set(&self, value: S) {
         self.0.store(Arc::new(value));

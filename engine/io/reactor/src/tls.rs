@@ -29,7 +29,7 @@ use std::collections::HashMap;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::SystemTime;
 use tokio_rustls::TlsAcceptor;
 use x509_parser::extensions::GeneralName;
@@ -113,15 +113,12 @@ pub struct FileStatus {
     pub error: Option<String>,
 }
 
-type SharedSource = Arc<OnceLock<Arc<dyn CertificateSource>>>;
-
 /// The current certificates, and the TLS configuration that serves them.
 #[derive(Debug)]
 pub struct Certificates {
     entries: Mutex<Vec<Entry>>,
     current: Arc<ArcSwap<Loaded>>,
     config: Arc<ServerConfig>,
-    source: SharedSource,
 }
 
 /// A configured certificate.
@@ -164,22 +161,20 @@ impl CertificateFiles {
 
 impl Certificates {
     /// Loads the certificates. The first usable one is the default for names that no certificate
-    /// lists. Unusable ones are logged, and [`Certificates::reload`] tries them again.
+    /// lists. Unusable ones are logged, and [`Certificates::reload`] tries them again. `source` supplies
+    /// further certificates.
     ///
     /// # Errors
     /// [`Error::Certificate`] if no certificate is usable. [`Error::Tls`] if the ticket keys cannot
     /// be generated.
-    pub fn load(files: Vec<CertificateFiles>) -> Result<Arc<Certificates>, Error> {
+    pub fn load(
+        files: Vec<CertificateFiles>,
+        source: Option<Arc<dyn CertificateSource>>,
+    ) -> Result<Arc<Certificates>, Error> {
         let (entries, loaded) = read_all(files, &[])?;
         let current = Arc::new(ArcSwap::from_pointee(loaded));
-        let source = SharedSource::default();
-        let config = Arc::new(config(Resolver { files: Arc::clone(&current), source: Arc::clone(&source) })?);
-        Ok(Arc::new(Certificates { entries: Mutex::new(entries), current, config, source }))
-    }
-
-    /// Adds the source of further certificates. Only the first call has an effect.
-    pub fn add_source(&self, source: Arc<dyn CertificateSource>) {
-        let _ = self.source.set(source);
+        let config = Arc::new(config(Resolver { files: Arc::clone(&current), source })?);
+        Ok(Arc::new(Certificates { entries: Mutex::new(entries), current, config }))
     }
 
     /// Whether a configured file serves this lower-case server name, other than as the default.
@@ -267,12 +262,12 @@ fn config(certificates: Resolver) -> Result<ServerConfig, Error> {
 #[derive(Debug)]
 struct Resolver {
     files: Arc<ArcSwap<Loaded>>,
-    source: SharedSource,
+    source: Option<Arc<dyn CertificateSource>>,
 }
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let (files, source) = (self.files.load(), self.source.get());
+        let (files, source) = (self.files.load(), self.source.as_ref());
         let name = hello.server_name().map(str::to_ascii_lowercase);
         if hello.alpn().is_some_and(|protocols| protocols.eq([ACME_PROTOCOL])) {
             return source?.challenge(&name?);

@@ -179,7 +179,7 @@ struct Server {
 async fn server(io: Io, implicit_tls: bool, sessions: usize, slots: u32, limits: Limits) -> Server {
     let folder = tempfile::tempdir().unwrap();
     let (files, _) = tls::self_signed(folder.path(), &["localhost".to_owned()], |key| key, Some).unwrap();
-    let acceptor = tls::Certificates::load(vec![files]).unwrap().acceptor();
+    let acceptor = tls::Certificates::load(vec![files], None).unwrap().acceptor();
     let threads = Arc::new(Threads::start(2, io, slots, &tokio::runtime::Handle::current()).unwrap());
     let sockets = bind("127.0.0.1:0".parse().unwrap(), threads.count(), limits.write_timeout).unwrap();
     let address = sockets[0].local_addr().unwrap();

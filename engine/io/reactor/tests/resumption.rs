@@ -23,7 +23,7 @@ fn certificates(folder: &Path) -> (Arc<Certificates>, CertificateFiles) {
         self_signed(folder, &["mail.example.org".to_owned(), "mx.example.org".to_owned()], |key| key, Some)
             .unwrap();
     let files = CertificateFiles { opened_key: None, ..files };
-    (Certificates::load(vec![files.clone()]).unwrap(), files)
+    (Certificates::load(vec![files.clone()], None).unwrap(), files)
 }
 
 /// Returns a client that trusts the CA in `folder`, and caches its sessions.
@@ -112,7 +112,7 @@ fn a_ticket_is_of_no_use_to_another_process() {
         let folder = tempfile::tempdir().unwrap();
         let (certificates, files) = certificates(folder.path());
         let config = Arc::new(client(folder.path(), version));
-        let other = Certificates::load(vec![files]).unwrap();
+        let other = Certificates::load(vec![files], None).unwrap();
         for acceptor in [certificates.acceptor(), other.acceptor()] {
             let kind = connect(&config, &acceptor, "mail.example.org");
             assert_eq!(kind, Ok(HandshakeKind::Full), "{version:?}");

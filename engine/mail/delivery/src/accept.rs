@@ -28,7 +28,8 @@ use estafette_mailbox::{
     AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
 };
 use estafette_mailstore::{
-    AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, Shards,
+    AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, RateLimits,
+    Shards,
 };
 use estafette_message_log::{Body, Record};
 use estafette_model::Phrase;
@@ -40,7 +41,7 @@ use filtering::{GeneratedFilter, Reception};
 use futures_util::future::join_all;
 use routes::{Route, Verifier};
 use std::collections::{BTreeMap, HashSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 /// The bit that sets the queue entries of auto-replies apart from the variants of their message.
 pub const AUTO_REPLY_PARTS: u32 = 1 << 31;
@@ -270,8 +271,11 @@ pub struct Acceptor {
     public_name: Option<Domain>,
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
-    filter: Arc<OnceLock<Box<dyn GeneratedFilter>>>,
-    verifier: Arc<OnceLock<Box<dyn Verifier>>>,
+    limits: Arc<dyn RateLimits>,
+    verifier: Arc<dyn Verifier>,
+    /// Only the acceptor of the [`Notifier`](crate::notices::Notifier) has one. The others take mail that
+    /// the caller has filtered, or that the server writes on its own behalf.
+    filter: Option<Arc<dyn GeneratedFilter>>,
     deliveries: metrics::Counter,
 }
 
@@ -344,17 +348,25 @@ type Delivered = (ShardId, Vec<Mailbox>, Result<Vec<Response>, Error>);
 
 impl Acceptor {
     /// Creates the acceptor of the node called `hostname`.
-    pub fn of(mail: &Arc<MailStore>, hostname: &str) -> Acceptor {
+    pub fn of(
+        mail: &Arc<MailStore>,
+        hostname: &str,
+        limits: Arc<dyn RateLimits>,
+        verifier: Arc<dyn Verifier>,
+    ) -> Acceptor {
         Acceptor {
             mail: Some(Arc::clone(mail)),
-            ..Acceptor::new(mail.locator().clone()).with_hostname(hostname)
+            ..Acceptor::new(mail.locator().clone(), limits, verifier).with_hostname(hostname)
         }
     }
 
     /// Creates an acceptor whose Sieve scripts cannot look up mailboxes or duplicates.
-    pub fn new(locator: AccountLocator) -> Acceptor {
+    pub fn new(
+        locator: AccountLocator,
+        limits: Arc<dyn RateLimits>,
+        verifier: Arc<dyn Verifier>,
+    ) -> Acceptor {
         let queue = QueueClient::new(locator.shards().clone());
-        let (filter, verifier) = (Arc::default(), Arc::default());
         let deliveries = metrics::counter!("estafette_local_deliveries_total");
         Acceptor {
             locator,
@@ -362,8 +374,9 @@ impl Acceptor {
             hostname: None,
             public_name: None,
             mail: None,
-            filter,
+            limits,
             verifier,
+            filter: None,
             deliveries,
         }
     }
@@ -440,7 +453,7 @@ impl Acceptor {
     /// Delivers a message to its local recipients, and queues it for the others.
     #[crate::boxed]
     pub async fn accept(&self, incoming: Incoming) -> Accepted {
-        let Some((filter, account)) = self.filter.get().zip(self.filtered_as(&incoming)) else {
+        let Some((filter, account)) = self.filter.as_ref().zip(self.filtered_as(&incoming)) else {
             return self.accept_received(incoming, &Reception::default()).await;
         };
         let count = incoming.envelope.recipients.len();

@@ -84,13 +84,14 @@ impl Reports {
         settings: &Settings,
         hostname: &str,
         mail: Arc<MailStore>,
+        acceptor: Acceptor,
         net: Net,
         shared_state: Group,
     ) -> Arc<Reports> {
         let reports = Arc::new(Reports {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
-            acceptor: Acceptor::of(&mail, hostname),
+            acceptor,
             mail,
             net,
             shared_state: GroupClient::new(shared_state, Timeouts::default()),

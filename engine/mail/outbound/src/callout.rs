@@ -8,7 +8,7 @@
 //! - Connections and cached replies are bounded, and each customer has a share of the connections.
 
 use crate::route::Tried;
-use crate::{Route, Router, Shaper, Source, TlsRequirement, Transcript};
+use crate::{CurrentRouter, Route, Router, Source, TlsRequirement, Transcript};
 use estafette_delivery::Verifier;
 use estafette_directory::View;
 use estafette_node::admission::{Claimant, Pool, Shares};
@@ -18,7 +18,6 @@ use estafette_types::{Address, Domain};
 use futures_util::future::BoxFuture;
 use quick_cache::sync::Cache;
 use std::convert::Infallible;
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
@@ -35,31 +34,28 @@ const UNKNOWN_LIFETIME: Duration = Duration::from_secs(60);
 /// The time for which a failure is remembered.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(2);
 
-pub(crate) struct Callouts {
+/// Asks the old servers of migrating domains about recipients.
+pub struct Callouts {
     directory: View,
-    /// Has the router with the newest settings.
-    shaper: Weak<Shaper>,
+    router: CurrentRouter,
     connections: Pool,
     /// The result and its expiry, by server and address.
     results: Cache<(String, String), (Option<bool>, Instant)>,
 }
 
 impl Callouts {
-    pub(crate) fn new(directory: &View, shaper: &Arc<Shaper>) -> Callouts {
+    /// Creates the verifier, which connects by the routes of `router`.
+    pub fn new(directory: &View, router: CurrentRouter) -> Callouts {
         Callouts {
             directory: directory.clone(),
-            shaper: Arc::downgrade(shaper),
+            router,
             connections: Pool::new("callouts", CONNECTIONS),
             results: Cache::new(CACHED_MAX),
         }
     }
 
-    fn router(&self) -> Option<Router> {
-        self.shaper.upgrade()?.router.read().clone()
-    }
-
     async fn look_up(&self, address: &Address) -> Option<bool> {
-        let (router, deadline) = (self.router()?, Instant::now() + WAIT_MAX);
+        let (router, deadline) = (self.router.get(), Instant::now() + WAIT_MAX);
         let route = router.old_server(&self.directory.read(), &address.domain)?;
         let key = (route.site().to_owned(), address.to_string());
         if self.results.peek(&key).is_some_and(|(_, expiry)| expiry <= Instant::now()) {
@@ -110,7 +106,7 @@ fn judge(outcome: Outcome) -> Result<bool, Reply> {
 
 impl Verifier for Callouts {
     fn has_route(&self, domain: &Domain) -> bool {
-        self.router().is_some_and(|router| router.named_relay(domain).is_some())
+        self.router.get().named_relay(domain).is_some()
     }
 
     fn exists<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, Option<bool>> {

@@ -63,6 +63,7 @@ mod transcript;
 
 use estafette_boxed::boxed;
 
+pub use callout::Callouts;
 pub use config::QueueSettings;
 pub use error::{CaFileError, Error};
 pub use leases::LeaseSettings;
@@ -71,8 +72,8 @@ pub use policy::{
 };
 pub use rewrite::rewrite_from;
 pub use route::{
-    DeliverySettings, DomainPattern, IpVersion, RelayRule, RelaySettings, RelayTarget, RelayTls, Route,
-    RouteSettings, Router, Routing, Source, Undeliverable,
+    CurrentRouter, DeliverySettings, DomainPattern, IpVersion, RelayRule, RelaySettings, RelayTarget,
+    RelayTls, Route, RouteSettings, Router, Routing, Source, Undeliverable,
 };
 pub use sender::{Sender, SenderHandle};
 pub use settings::{Schedule, Settings};

@@ -1,6 +1,5 @@
 //! The entry point of the crate: runs the scheduler, and passes new settings to it.
 
-use super::callout::Callouts;
 use super::job::Context;
 use super::scheduler::Scheduler;
 use super::settings::Settings;
@@ -37,17 +36,17 @@ pub struct SenderHandle(watch::Sender<Arc<Context>>);
 impl SenderHandle {
     /// Applies new routes and a new retry schedule to the deliveries that begin from now on, and
     /// closes the cached connections. Running deliveries are not interrupted, and the retry times
-    /// of queued mail stay as they are.
+    /// of queued mail stay as they are. Returns the new router.
     ///
     /// # Errors
     /// As [`crate::Router::new`]. The previous settings then stay in use.
-    pub fn reload(&self, routing: Routing, schedule: Schedule) -> Result<(), Error> {
+    pub fn reload(&self, routing: Routing, schedule: Schedule) -> Result<crate::Router, Error> {
         let old = Arc::clone(&self.0.borrow());
         let settings =
             Settings { router: old.settings.router.reloaded(routing)?, schedule, ..old.settings.clone() };
-        *settings.shaper.router.write() = Some(settings.router.clone());
+        let router = settings.router.clone();
         self.0.send_replace(Arc::new(Context::new(old.store.clone(), old.acceptor.clone(), settings)));
-        Ok(())
+        Ok(router)
     }
 }
 
@@ -58,8 +57,6 @@ impl Sender {
     /// Creates the sender of a node. `wakeup` must be the one that the shards' state machines
     /// signal.
     pub fn new(store: Store, acceptor: Acceptor, wakeup: &Wakeup, settings: Settings) -> Sender {
-        *settings.shaper.router.write() = Some(settings.router.clone());
-        acceptor.set_verifier(Box::new(Callouts::new(acceptor.directory(), &settings.shaper)));
         let context = Arc::new(Context::new(store, acceptor, settings));
         Sender { news: wakeup.subscribe(), reloads: watch::Sender::new(context) }
     }

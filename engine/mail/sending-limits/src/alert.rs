@@ -21,12 +21,12 @@ use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(crate) fn start(limiter: &Arc<Limiter>, notifier: &Arc<Notifier>, jobs: &mut Jobs) {
+pub(crate) fn start(limiter: &Arc<Limiter>, notifier: &Arc<Notifier>, acceptor: Acceptor, jobs: &mut Jobs) {
     jobs.add(Job::every("sending-hold-metrics", POLL_INTERVAL).at_once(), limiter, count_holds);
     let job = Job::every("sending-hold-alerts", POLL_INTERVAL).at_once().on_shared_state_leader();
-    let context = (Arc::clone(limiter), Arc::clone(notifier));
-    jobs.add_with_state(job, &context, |(limiter, notifier), sent| {
-        Box::pin(send_alerts(limiter, notifier, sent))
+    let context = (Arc::clone(limiter), Arc::clone(notifier), acceptor);
+    jobs.add_with_state(job, &context, |(limiter, notifier, acceptor), sent| {
+        Box::pin(send_alerts(limiter, notifier, acceptor, sent))
     });
 }
 
@@ -47,6 +47,7 @@ async fn count_holds(limiter: Arc<Limiter>) -> JobResult {
 async fn send_alerts(
     limiter: Arc<Limiter>,
     notifier: Arc<Notifier>,
+    acceptor: Acceptor,
     sent: &mut HashSet<(AccountId, u64)>,
 ) -> JobResult {
     let mut due: Vec<_> =
@@ -58,7 +59,6 @@ async fn send_alerts(
         let expires_ms = settings.hold_time_ms(&hold).map(|ms| hold.since_ms.saturating_add(ms));
         let is_announced =
             !settings.enabled || notifier.announce_hold(account, &hold, expires_ms).await.is_ok();
-        let acceptor = Acceptor::of(&limiter.mail, &limiter.hostname);
         if (!is_detected(&hold) || limiter.alert(&acceptor, account, &hold).await) && is_announced {
             sent.insert((account, hold.since_ms));
         } else {

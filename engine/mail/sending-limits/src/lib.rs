@@ -53,7 +53,7 @@ use estafette_boxed::boxed;
 use estafette_delivery::notices::Notifier;
 use estafette_directory::View;
 use estafette_egress::Resolver;
-use estafette_mailstore::{MailStore, QueueClient};
+use estafette_mailstore::MailStore;
 use estafette_node::admission::{Pool, Shares};
 use estafette_node::job::Jobs;
 use estafette_raft::Group;
@@ -94,7 +94,7 @@ pub struct Limiter {
 }
 
 impl Limiter {
-    /// Creates the limiter, and installs it in the queue. `replicated` is the view of the
+    /// Creates the limiter. `replicated` is the view of the
     /// [`UsageMachine`] in `shared_state`.
     pub fn new(
         settings: &Settings,
@@ -104,7 +104,7 @@ impl Limiter {
         resolver: &Resolver,
         (shared_state, replicated): (Group, UsageView),
     ) -> Arc<Limiter> {
-        let limiter = Arc::new(Limiter {
+        Arc::new(Limiter {
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
             mail: Arc::clone(mail),
@@ -118,17 +118,19 @@ impl Limiter {
             searches: Pool::new("feedback-searches", SEARCHES),
             resolver: resolver.clone(),
             spammed: Cache::new(RECENT_CONTACTS_MAX),
-        });
-        let limits: std::sync::Weak<Limiter> = Arc::downgrade(&limiter);
-        QueueClient::new(mail.shards().clone()).set_limits(limits);
-        limiter
+        })
     }
 
-    /// Starts the background jobs.
-    pub fn start(self: &Arc<Self>, notifier: &Arc<Notifier>, jobs: &mut Jobs) {
+    /// Starts the background jobs. `acceptor` takes the alerts for the operator.
+    pub fn start(
+        self: &Arc<Self>,
+        notifier: &Arc<Notifier>,
+        acceptor: estafette_delivery::Acceptor,
+        jobs: &mut Jobs,
+    ) {
         replicate::start(self, jobs);
         holds::start(self, jobs);
-        alert::start(self, notifier, jobs);
+        alert::start(self, notifier, acceptor, jobs);
     }
 
     /// The `[limits]` settings.

@@ -13,6 +13,7 @@ use estafette_delivery::compose::Text;
 use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
 use estafette_message_log::QueueId;
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_spam_checks::bayes::Excerpt;
 use estafette_spam_checks::network::is_domain;
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
@@ -20,14 +21,18 @@ use estafette_spam_checks::state::{Complaint, Event, Feedback, Scope};
 use estafette_spam_checks::{Attachment, Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, now_ms};
 use estafette_types::{AccountId, UidSet};
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 
 /// The header that records the authenticated domain. A later spam report is charged to this domain.
 pub const AUTHENTICATED_DOMAIN_HEADER: &str = "X-Authenticated-Domain";
 
 /// The most messages that one command reports. A larger selection was hardly reviewed one by one.
 const REPORTED_MAX: usize = 50;
+/// The most actions that wait for the filter. Further ones train nothing.
+const WAITING_MAX: usize = 10_000;
 /// Smaller attachments (by encoded size) are too generic to be recorded as spam.
 const SIGNIFICANT_FILE_MIN_BYTES: usize = 256;
 /// The campaign of a message of up to this age may still be in the journal of the node that received it.
@@ -84,24 +89,48 @@ impl Report {
     }
 }
 
-impl FeedbackObserver for SpamFilter {
-    /// Trains on moved messages in the background. Failures are only logged.
-    fn moved(self: Arc<Self>, from: MailboxRef, to: MailboxRef, there: &UidSet) {
-        if !self.settings().enabled {
-            return;
+/// A user's action that may be a report.
+enum UserAction {
+    /// Messages were moved or copied. `uids` are their UIDs in `to`.
+    Moved {
+        from: MailboxRef,
+        to: MailboxRef,
+        uids: UidSet,
+    },
+    Marked {
+        at: MailboxRef,
+        uids: UidSet,
+        report: Report,
+    },
+    Answered {
+        at: MailboxRef,
+        uids: UidSet,
+    },
+    Imported(AccountId),
+}
+
+/// Carries the actions of users from the mail store to the filter, which is built on the mail store.
+#[derive(Default)]
+pub struct FeedbackQueue {
+    waiting: Mutex<Vec<UserAction>>,
+    wakeup: Arc<Notify>,
+}
+
+impl FeedbackQueue {
+    fn push(&self, action: UserAction) {
+        let mut waiting = self.waiting.lock();
+        if waiting.len() < WAITING_MAX {
+            waiting.push(action);
         }
-        let (spam_filter, there) = (self, there.clone());
-        tokio::task::spawn_blocking(move || {
-            let Some(marked) = Report::by_move(spam_filter.use_of(from), spam_filter.use_of(to)) else {
-                return;
-            };
-            if let Err(error) = spam_filter.mark(to, &there, marked) {
-                tracing::warn!(%error, "cannot train on a moved message");
-            }
-        });
+        self.wakeup.notify_one();
+    }
+}
+
+impl FeedbackObserver for FeedbackQueue {
+    fn moved(self: Arc<Self>, from: MailboxRef, to: MailboxRef, uids: &UidSet) {
+        self.push(UserAction::Moved { from, to, uids: uids.clone() });
     }
 
-    /// Trains on messages whose keywords changed, in the background. Failures are only logged.
     fn keywords_changed(
         self: Arc<Self>,
         at: MailboxRef,
@@ -109,27 +138,59 @@ impl FeedbackObserver for SpamFilter {
         change: FlagChange,
         keywords: &[Keyword],
     ) {
-        let Some(marked) = Report::by_keywords(change, keywords).filter(|_| self.settings().enabled) else {
-            return;
-        };
-        let (spam_filter, uids) = (self, uids.clone());
-        tokio::task::spawn_blocking(move || {
-            if let Err(error) = spam_filter.mark(at, &uids, marked) {
-                tracing::warn!(%error, "cannot train on a reported message");
-            }
-        });
+        if let Some(report) = Report::by_keywords(change, keywords) {
+            self.push(UserAction::Marked { at, uids: uids.clone(), report });
+        }
     }
 
     fn answered(self: Arc<Self>, at: MailboxRef, uids: &UidSet) {
-        self.learn_answered(at, uids);
+        self.push(UserAction::Answered { at, uids: uids.clone() });
     }
 
     fn imported(&self, account: AccountId) {
-        self.note_import(account);
+        self.push(UserAction::Imported(account));
     }
 }
 
+pub(crate) fn start(spam_filter: &Arc<SpamFilter>, queue: Arc<FeedbackQueue>, jobs: &mut Jobs) {
+    let job = Job::on_wakeup("filter-feedback", &queue.wakeup);
+    jobs.add(job, &(Arc::clone(spam_filter), queue), |(spam_filter, queue)| async move {
+        let actions = std::mem::take(&mut *queue.waiting.lock());
+        for action in actions {
+            Arc::clone(&spam_filter).learn_from_action(action);
+        }
+        Ok(Done)
+    });
+}
+
 impl SpamFilter {
+    /// Trains on a user's action in the background. Failures are only logged.
+    fn learn_from_action(self: Arc<Self>, action: UserAction) {
+        if !self.settings().enabled {
+            return;
+        }
+        match action {
+            UserAction::Moved { from, to, uids } => {
+                tokio::task::spawn_blocking(move || {
+                    if let Some(report) = Report::by_move(self.use_of(from), self.use_of(to))
+                        && let Err(error) = self.mark(to, &uids, report)
+                    {
+                        tracing::warn!(%error, "cannot train on a moved message");
+                    }
+                });
+            }
+            UserAction::Marked { at, uids, report } => {
+                tokio::task::spawn_blocking(move || {
+                    if let Err(error) = self.mark(at, &uids, report) {
+                        tracing::warn!(%error, "cannot train on a reported message");
+                    }
+                });
+            }
+            UserAction::Answered { at, uids } => self.learn_answered(at, &uids),
+            UserAction::Imported(account) => self.note_import(account),
+        }
+    }
+
     pub(crate) fn use_of(&self, at: MailboxRef) -> Option<SpecialUse> {
         let names = read::names(self.mail.store(), at.owner()).ok()?;
         names

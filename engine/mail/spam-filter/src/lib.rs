@@ -60,7 +60,7 @@ mod update;
 pub use antivirus::Unscanned;
 pub use challenge::link_name;
 pub use envelope_checks::{Caller, Refusal};
-pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, Report};
+pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, FeedbackQueue, Report};
 pub use greylist::MailTransaction;
 pub use logged::{decode_results, decode_verdict, encode_results, encode_verdict};
 pub use options::{Marking, TAG_HEADER};
@@ -172,13 +172,19 @@ impl SpamFilter {
             reader: Ocr::find(&config.ocr),
         });
         spam_filter.load_stored_update();
-        spam_filter.mail.observe(&spam_filter);
         Ok(spam_filter)
     }
 
-    /// Starts the background jobs.
-    pub fn start(self: &Arc<Self>, acceptor: Acceptor, net: &estafette_egress::Net, jobs: &mut Jobs) {
+    /// Starts the background jobs. `feedback` must be the observer of the mail store.
+    pub fn start(
+        self: &Arc<Self>,
+        acceptor: Acceptor,
+        feedback: Arc<FeedbackQueue>,
+        net: &estafette_egress::Net,
+        jobs: &mut Jobs,
+    ) {
         replicate::start(self, jobs);
+        feedback::start(self, feedback, jobs);
         clawback::start(self, jobs);
         challenge::start(self, acceptor, jobs);
         self.watch("filter-rules-reload", &self.settings().rules, jobs, |spam_filter, path| {

@@ -8,12 +8,11 @@ use crate::node::StartError;
 use crate::services::Services;
 use estafette_api::{PublicServer, Startup};
 use estafette_api_types::socket::socket_path;
-use estafette_delivery::Acceptor;
 use estafette_imap_pop3::ImapPop3;
 use estafette_node::job::Jobs;
 use estafette_reactor::tls::Certificates;
 use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
-use estafette_smtp_server::{Inbound, Kind, Retries};
+use estafette_smtp_server::{Inbound, Kind};
 use estafette_types::{Endpoint, Networks};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
@@ -56,52 +55,18 @@ impl Bound {
 /// The services behind the listeners. A reload replaces those of mail for new sessions.
 pub(crate) struct Protocols {
     pub(crate) api: Arc<estafette_api::Server>,
-    inbound: Current<Inbound>,
     imap_pop3: Current<ImapPop3>,
 }
 
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
-        Protocols {
-            api: services.api(config),
-            inbound: Current::new(inbound(
-                services,
-                config,
-                Default::default(),
-                Retries::new(&services.mail),
-            )),
-            imap_pop3: Current::new(imap_pop3(services, config)),
-        }
+        Protocols { api: services.api(config), imap_pop3: Current::new(imap_pop3(services, config)) }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
-        let old = self.inbound.get();
-        self.inbound.set(inbound(services, config, Arc::clone(&old.observer), Arc::clone(&old.retries)));
+        let old = services.inbound.get();
+        services.inbound.set(Inbound { settings: config.smtp.clone(), ..Inbound::clone(&old) });
         self.imap_pop3.set(imap_pop3(services, config));
-    }
-}
-
-fn inbound(
-    services: &Services,
-    config: &Config,
-    observer: estafette_smtp_server::Observer,
-    retries: Arc<Retries>,
-) -> Inbound {
-    Inbound {
-        settings: config.smtp.clone(),
-        hostname: Arc::clone(&services.hostname),
-        spool_threshold: config.storage.spool_threshold.as_usize(),
-        mail: Arc::clone(&services.mail),
-        auth: Arc::clone(&services.auth),
-        spam_filter: Arc::clone(&services.spam_filter),
-        reports: Arc::clone(&services.reports),
-        notifier: Arc::clone(&services.notifier),
-        limiter: Arc::clone(&services.limiter),
-        acceptor: Acceptor::of(&services.mail, &services.hostname)
-            .with_verifier_of(services.notifier.acceptor())
-            .with_public_name(services.public.hostname()),
-        observer,
-        retries,
     }
 }
 
@@ -205,19 +170,20 @@ pub(crate) fn start(
     services: &Arc<Services>,
     config: &Config,
     protocols: &Protocols,
-    certificates: &Arc<Certificates>,
     sessions: Sessions,
     data: &Path,
     jobs: &mut Jobs,
 ) -> Result<Bound, StartError> {
     let (listen, sessions) = (&config.listen, &sessions);
+    let certificates = services.certificates.for_listeners();
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let [proxy_from, forwarded_from, xclient_from] =
         [&listen.proxy_from, &listen.forwarded_from, &listen.xclient_from].map(|list| Arc::new(list.clone()));
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::clone(&proxy_from), xclient_from, certificates };
-    let Protocols { inbound, imap_pop3, api } = protocols;
-    Inbound::start(inbound, jobs);
+    let Protocols { imap_pop3, api } = protocols;
+    let inbound = &services.inbound;
+    inbound.get().start(jobs);
     for (name, kind, endpoints, implicit_tls) in [
         ("smtp", Kind::Mx, &listen.smtp, false),
         ("submission", Kind::Submission, &listen.submission, false),
@@ -239,10 +205,15 @@ pub(crate) fn start(
     let managesieve = |listener| ImapPop3::serve_managesieve(imap_pop3, listener, sessions);
     opener.open("managesieve", &listen.managesieve, false, managesieve)?;
     opener.bound.tasks.spawn(ImapPop3::serve_proxied(imap_pop3, sessions));
-    let jmap = estafette_jmap_server::Jmap::start(inbound, &services.net, &services.sign_ins, jobs);
-    let dav = estafette_dav_server::Dav::start(inbound, &services.net, &config.dav, jobs);
-    api.import_through(&dav);
-    let web = estafette_api::WebProtocols { jmap, dav };
+    let jmap = estafette_jmap_server::Jmap::start(
+        inbound,
+        &services.notifier,
+        &services.net,
+        &services.sign_ins,
+        jobs,
+    );
+    services.dav.start(Arc::clone(&services.calendar_mail), jobs);
+    let web = estafette_api::WebProtocols { jmap, dav: Arc::clone(&services.dav) };
     opener.open_http("http", &listen.http, |socket| {
         estafette_api::serve_network(api, &web, socket, &forwarded_from, jobs)
     })?;

@@ -2,17 +2,16 @@
 
 use super::*;
 use crate::config::Listen;
+use crate::services::{Foundation, construct};
 use crate::shared_state::SharedStateMachine;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use estafette_auth::{Authenticator, CredentialCache};
-use estafette_controller::{ClusterController, Membership};
+use estafette_auth::CredentialCache;
+use estafette_controller::Membership;
 use estafette_directory::Change;
 use estafette_mailbox::{AccountRef, MailboxName, read};
 use estafette_mesh::{Authority, ClusterId};
 use estafette_node::job::Jobs;
 use estafette_raft::{GroupId, NodeId};
-use estafette_reactor::tls;
-use estafette_spam_filter::SpamFilter;
 use estafette_test_support::{Options, TestNode, connect_all, write_identity};
 use estafette_types::ShardId;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -59,6 +58,7 @@ fn settings() -> Config {
         },
         ..Config::default()
     };
+    config.node.hostname = "mail.example.org".to_owned();
     config.node.threads = 2;
     config.sessions.drain_timeout = estafette_types::TimeSpan::seconds(5);
     config
@@ -69,24 +69,21 @@ impl TestServer {
     async fn new(authority: &Authority, id: u64, has_shard: bool, config: Config) -> TestServer {
         let folder = tempfile::tempdir().unwrap();
         write_identity(folder.path(), authority, NodeId(id));
-        let node = TestNode::start(Options { folder: Some(folder), ..Options::default() }).await;
+        let mut node = TestNode::start(Options { folder: Some(folder), ..Options::default() }).await;
+        let services = Arc::new(services(&mut node, &config).await);
         if has_shard {
             node.open_shard(SHARD).await;
         }
-        let services = Arc::new(services(&node, &config).await);
         let (_, account) = node.create_example_domain(&[SHARD]).await;
         let password_hash = Some(services.auth.hasher().hash(PASSWORD).unwrap());
         node.change(Change::SetPassword { account, password_hash }).await;
         let ((stop, stopping), mut jobs, data) =
             (watch::channel(false), services.mail.job_runner(), node.folder.path());
-        let (files, _) =
-            tls::self_signed(&data.join("tls"), &["localhost".to_owned()], |key| key, Some).unwrap();
-        let certificates = Certificates::load(vec![files]).unwrap();
         let io = config.node.io.wanted().choose(1000).unwrap().io;
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();
         let sessions = config.sessions.share(threads, stopping);
         let protocols = super::Protocols::new(&services, &config);
-        let bound = start(&services, &config, &protocols, &certificates, sessions, data, &mut jobs).unwrap();
+        let bound = start(&services, &config, &protocols, sessions, data, &mut jobs).unwrap();
         TestServer { node, at: AccountRef { shard: SHARD, account }, bound, stop, jobs }
     }
 
@@ -155,73 +152,25 @@ impl TestServer {
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-async fn services(node: &TestNode, config: &Config) -> Services {
-    let (peers, mail, machine) =
-        (Arc::clone(&node.peers), Arc::clone(&node.mail), SharedStateMachine::default());
-    let (failures, state) = (machine.auth.view(), machine.spam_filter.view());
-    let (usage, web) = (machine.limits.view(), machine.web.view());
-    let group = node.open(GroupId::SHARED_STATE, machine).await;
-    let cache = Arc::new(CredentialCache::new(&config.login).unwrap());
-    let cluster = estafette_controller::Settings {
-        shards_per_node: 1,
-        repair_bytes_per_second: 1,
-        scrub_bytes_per_second: 0,
+/// Builds the services on the node's groups, and gives the node their mail store.
+async fn services(node: &mut TestNode, config: &Config) -> Services {
+    let machine = SharedStateMachine::default();
+    let views = machine.views();
+    let foundation = Foundation {
+        store: node.mail.store().clone(),
+        peers: Arc::clone(&node.peers),
+        membership: Membership::new(
+            Arc::clone(&node.peers),
+            Arc::clone(&node.network),
+            config.cluster.clone(),
+        ),
+        credentials: Arc::new(CredentialCache::new(&config.login).unwrap()),
+        shared_state: node.open(GroupId::SHARED_STATE, machine).await,
+        views,
     };
-    let net = estafette_egress::Net::new(&config.dns, &config.egress).unwrap();
-    let spam_filter =
-        SpamFilter::new(&config.filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state)
-            .unwrap();
-    let auth = Authenticator::new(&config.login, cache, Arc::clone(&peers), group.clone(), failures).unwrap();
-    let keys = mail.store().dir().join("keys");
-    Services {
-        certificates: estafette_acme::CertificateService::new(
-            &config.acme,
-            vec![],
-            None,
-            peers.clone(),
-            net.clone(),
-        ),
-        public: estafette_domain_setup::autoconfig::Public::new(
-            &config.public,
-            "mail.example.org",
-            peers.directory().clone(),
-        ),
-        keyring: estafette_outbound::signing::Keyring::new(
-            config.dkim.clone(),
-            Arc::clone(&peers),
-            net.resolver(),
-        ),
-        reports: estafette_dmarc_tlsrpt::Reports::new(
-            &config.reports,
-            "",
-            Arc::clone(&mail),
-            net.clone(),
-            group.clone(),
-        ),
-        backups: estafette_backup::Backups::new(&config.backup, mail.store().dir(), &mail, &net),
-        cold_tier: estafette_cold_tier::ColdTier::new(&config.cold_tier, &mail, &net).unwrap(),
-        importer: estafette_import_export::Importer::new(&mail, net.clone(), keys, 1),
-        notifier: estafette_delivery::notices::Notifier::new(&mail, "mail.example.org", None),
-        sign_ins: estafette_auth::SignIns::new(&auth, &mail, web),
-        auth,
-        limiter: estafette_sending_limits::Limiter::new(
-            &config.limits,
-            "",
-            &mail,
-            &spam_filter,
-            net.resolver(),
-            (group.clone(), usage),
-        ),
-        spam_filter,
-        cluster: ClusterController::new(cluster, Arc::clone(&mail)),
-        membership: Membership::new(Arc::clone(&peers), Arc::clone(&node.network), config.cluster.clone()),
-        peers,
-        net,
-        shaper: estafette_outbound::Shaper::new(&config.shaping, None).unwrap(),
-        mail,
-        shared_state: group,
-        hostname: "mail.example.org".into(),
-    }
+    let services = construct(config, node.folder.path(), foundation).unwrap();
+    node.mail = Arc::clone(&services.mail);
+    services
 }
 
 struct Client(BufReader<TcpStream>);

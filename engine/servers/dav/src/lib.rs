@@ -31,6 +31,7 @@ mod sharing;
 mod subscription;
 mod target;
 
+pub use scheduling::observer::CalendarMail;
 pub use settings::Settings;
 
 use estafette_egress::Net;
@@ -87,7 +88,6 @@ pub struct Dav {
     workers: Workers,
     reply_workers: Pool,
     responses: Pool,
-    replies: Pool,
     senders: Pool,
     net: Net,
     imports: Workers,
@@ -120,10 +120,9 @@ impl Dav {
         self.settings.max_object_size.as_usize()
     }
 
-    /// Starts serving the requests that other nodes proxy here, and sending and applying scheduling
-    /// messages, until the jobs stop. Must be called within the tokio runtime.
-    pub fn start(inbound: &Current<Inbound>, net: &Net, settings: &Settings, jobs: &mut Jobs) -> Arc<Dav> {
-        let dav = Arc::new(Dav {
+    /// Creates the server, which submits its mail to `inbound`. Must be called within the tokio runtime.
+    pub fn new(inbound: &Current<Inbound>, net: &Net, settings: &Settings) -> Arc<Dav> {
+        Arc::new(Dav {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             runtime: tokio::runtime::Handle::current(),
@@ -135,17 +134,20 @@ impl Dav {
             workers: Workers::new("dav", WORKERS),
             reply_workers: Pool::new("dav-reply-workers", REPLY_WORKERS),
             responses: Pool::new("dav-responses", RESPONSES),
-            replies: Pool::new("dav-replies", REPLIES),
             senders: Pool::new("dav-senders", SENDERS),
             net: net.clone(),
             imports: Workers::new("dav-imports", IMPORTS),
             feeds: Workers::new("dav-feeds", FEEDS),
             fetches: RateLimit::new("dav-fetches", FETCH_BURST, FETCH_INTERVAL),
-        });
-        scheduling::job::start(&dav, jobs);
-        proxy::PROXY.serve(&dav.mail, &dav, Dav::serve_proxied);
-        let _ = inbound.get().observer.set(Arc::downgrade(&dav) as _);
-        dav
+        })
+    }
+
+    /// Starts serving the requests that other nodes proxy here, and sending and applying scheduling
+    /// messages, until the jobs stop. `calendar_mail` must be the observer of the SMTP server.
+    pub fn start(self: &Arc<Self>, calendar_mail: Arc<CalendarMail>, jobs: &mut Jobs) {
+        scheduling::job::start(self, jobs);
+        scheduling::observer::start(self, calendar_mail, jobs);
+        proxy::PROXY.serve(&self.mail, self, Dav::serve_proxied);
     }
 }
 

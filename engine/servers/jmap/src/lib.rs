@@ -20,8 +20,14 @@
 //! use estafette_node::job::Jobs;
 //! use std::sync::Arc;
 //!
-//! fn start(inbound: &Current<Inbound>, net: &Net, sign_ins: &Arc<SignIns>, jobs: &mut Jobs) -> Arc<Jmap> {
-//!     Jmap::start(inbound, net, sign_ins, jobs)
+//! fn start(
+//!     inbound: &Current<Inbound>,
+//!     notifier: &Arc<estafette_delivery::notices::Notifier>,
+//!     net: &Net,
+//!     sign_ins: &Arc<SignIns>,
+//!     jobs: &mut Jobs,
+//! ) -> Arc<Jmap> {
+//!     Jmap::start(inbound, notifier, net, sign_ins, jobs)
 //! }
 //! ```
 #![forbid(unsafe_code)]
@@ -51,6 +57,7 @@ pub use identity::identity_destinations;
 pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 
 use estafette_auth::{Fingerprint, SignIns};
+use estafette_delivery::notices::Notifier;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Pool, Shares, Workers};
@@ -73,6 +80,7 @@ const RESPONSES: Shares = Shares::new(1 << 30, 384 << 20);
 pub struct Jmap {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
+    notifier: Arc<Notifier>,
     net: Net,
     workers: Workers,
     bodies: Pool,
@@ -118,6 +126,7 @@ impl Jmap {
     /// mail and pushing changes, until the jobs stop.
     pub fn start(
         inbound: &Current<Inbound>,
+        notifier: &Arc<Notifier>,
         net: &Net,
         sign_ins: &Arc<SignIns>,
         jobs: &mut Jobs,
@@ -125,6 +134,7 @@ impl Jmap {
         let jmap = Arc::new(Jmap {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
+            notifier: Arc::clone(notifier),
             net: net.clone(),
             workers: Workers::new("jmap", WORKERS),
             bodies: Pool::new("jmap-bodies", BODIES),

@@ -14,19 +14,20 @@ use crate::pipeline::{Channel, Content, Pipeline};
 use crate::{Inbound, Kind};
 use estafette_delivery::compose::Text;
 use estafette_delivery::{Accepted, GeneratedFilter, Incoming, Problem, Reception};
+use estafette_reactor::Current;
 use estafette_smtp::server::{Identity, Peer as Client};
 use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
-/// Holds a function that returns the present services, or `None` once the node has stopped.
-pub(crate) struct Filter<F>(pub(crate) F);
+/// Passes generated mail through the pipeline, under the present settings.
+pub struct GeneratedMailFilter(pub Current<Inbound>);
 
-impl<F: Fn() -> Option<Arc<Inbound>> + Send + Sync> GeneratedFilter for Filter<F> {
+impl GeneratedFilter for GeneratedMailFilter {
     fn accept(&self, account: AccountId, incoming: Incoming) -> BoxFuture<'_, Result<Accepted, Problem>> {
-        let inbound = self.0().ok_or(Problem::Unfiltered);
-        Box::pin(async move { Box::pin(accept(&*inbound?, account, incoming)).await })
+        let inbound = self.0.get();
+        Box::pin(async move { Box::pin(accept(&inbound, account, incoming)).await })
     }
 }
 

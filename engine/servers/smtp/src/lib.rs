@@ -46,8 +46,9 @@ mod tests;
 mod traffic;
 
 pub use estafette_smtp::server::Kind;
+pub use generated::GeneratedMailFilter;
 pub use milter::Milter;
-pub use record::{DeliveryObserver, Observer};
+pub use record::DeliveryObserver;
 pub use retries::Retries;
 pub use settings::Settings;
 pub use stored::{Rejected, StoredMessage, Submitter};
@@ -65,6 +66,7 @@ use session::SmtpProtocol;
 use std::sync::Arc;
 
 /// What the SMTP sessions of a node share.
+#[derive(Clone)]
 pub struct Inbound {
     /// The `[smtp]` settings.
     pub settings: Settings,
@@ -80,8 +82,8 @@ pub struct Inbound {
     pub spam_filter: Arc<SpamFilter>,
     /// Takes DMARC and TLS reports, and counts messages for those that are sent.
     pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
-    /// Warns the owners of nearly full mailboxes.
-    pub notifier: Arc<estafette_delivery::notices::Notifier>,
+    /// Takes the accounts whose mailboxes may be nearly full.
+    pub quota_checks: Arc<estafette_delivery::notices::QuotaChecks>,
     /// The sending limits of users.
     pub limiter: Arc<Limiter>,
     /// Resolves recipients and delivers.
@@ -89,15 +91,13 @@ pub struct Inbound {
     /// Recognises the retries of deferred messages.
     pub retries: Arc<Retries>,
     /// Is told of delivered mail whose author is known.
-    pub observer: Observer,
+    pub observer: Arc<dyn DeliveryObserver>,
 }
 
 impl Inbound {
-    /// Starts the background jobs, and the filtering of the mail that the server writes for accounts.
-    pub fn start(inbound: &Current<Inbound>, jobs: &mut Jobs) {
-        let present = inbound.get();
-        present.retries.start(jobs);
-        present.notifier.acceptor().set_filter(Box::new(generated::Filter(inbound.weak_getter())));
+    /// Starts the background jobs.
+    pub fn start(&self, jobs: &mut Jobs) {
+        self.retries.start(jobs);
     }
 
     /// Serves a listener. The future ends when the node stops and its sessions have drained.

@@ -14,7 +14,6 @@ use estafette_sending_limits::Admission;
 use estafette_smtp::server::Kind;
 use estafette_spam_filter::{Disposition, Group, Record, ScanResult};
 use estafette_types::{AccountId, ReversePath};
-use std::sync::{Arc, OnceLock, Weak};
 
 /// The number of recipient addresses that the log line of a message lists.
 const LOGGED_RECIPIENTS_MAX: usize = 10;
@@ -24,11 +23,8 @@ pub trait DeliveryObserver: Send + Sync {
     /// Called once `message`, which is in memory, is durable for `accounts` and is no spam for them.
     /// `author` is the authenticated From address; `None` for a submission, all of whose originators
     /// have been checked. The call must not block.
-    fn delivered(self: Arc<Self>, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]);
+    fn delivered(&self, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]);
 }
-
-/// The place of the observer, which is set after the listeners are open and outlives a reload.
-pub type Observer = Arc<OnceLock<Weak<dyn DeliveryObserver>>>;
 
 /// The results of the earlier steps for a message whose delivery has ended, with or without success.
 pub(crate) struct Completed<'a> {
@@ -59,7 +55,7 @@ impl Pipeline<'_> {
         let targets = completed.recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());
         let indirect = completed.delivered.indirect.iter().copied().map(AccountId);
         let direct = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account);
-        self.inbound.notifier.received(direct.chain(indirect));
+        self.inbound.quota_checks.received(direct.chain(indirect));
         self.update_logs(&completed);
         self.update_filter(completed);
     }
@@ -70,7 +66,6 @@ impl Pipeline<'_> {
         let author = scan.filter(|scan| scan.is_author_authenticated).map(|scan| scan.author.as_str());
         let is_known = author.is_some() || self.client.identity.is_some();
         let Some(blob) = blob.filter(|blob| is_known && !blob.is_spooled()) else { return };
-        let Some(observer) = self.inbound.observer.get().and_then(Weak::upgrade) else { return };
         let is_wanted = |index: &usize| {
             let is_spam =
                 |group: &Group| group.disposition != Disposition::Deliver && group.recipients.contains(index);
@@ -80,7 +75,7 @@ impl Pipeline<'_> {
         let targets = routes.filter_map(|(_, route)| route.targets.as_ref().ok());
         let accounts = targets.flat_map(|targets| &targets.mailboxes).map(|to| to.account);
         let accounts: Vec<_> = accounts.filter(|account| !delivered.spam.contains(account)).collect();
-        observer.delivered(blob, author, &accounts);
+        self.inbound.observer.delivered(blob, author, &accounts);
     }
 
     /// Trains the filter on a submission as ham, unless it was spam for some recipient.

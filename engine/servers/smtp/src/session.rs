@@ -323,7 +323,7 @@ impl SmtpService {
         let room =
             self.inbound.acceptor.check_room(&recipient.path, targets, envelope.declared_size.unwrap_or(0));
         if let Err(problem) = room.await {
-            self.inbound.notifier.check_levels(targets.accounts());
+            self.inbound.quota_checks.check_levels(targets.accounts());
             return Err(replies::of_problem(&problem));
         }
         self.inbound.check_rate((&recipient.path, &route), client, &mut self.transaction.sending)?;

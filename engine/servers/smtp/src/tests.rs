@@ -13,6 +13,28 @@ use estafette_test_support::{Faults, Options, TestNode};
 use estafette_types::{Address, Envelope, ForwardPath, LocalPart, Recipient, ReversePath, ShardId};
 use std::sync::Arc;
 
+/// Knows of no old server.
+struct NoOldServers;
+
+impl estafette_delivery::Verifier for NoOldServers {
+    fn has_route(&self, _: &estafette_types::Domain) -> bool {
+        false
+    }
+
+    fn exists<'a>(
+        &'a self,
+        _: &'a estafette_types::Address,
+    ) -> futures_util::future::BoxFuture<'a, Option<bool>> {
+        Box::pin(async { None })
+    }
+}
+
+struct NoObserver;
+
+impl crate::DeliveryObserver for NoObserver {
+    fn delivered(&self, _: &estafette_raft::NewBlob, _: Option<&str>, _: &[estafette_types::AccountId]) {}
+}
+
 async fn service(node: &TestNode) -> SmtpService {
     let (machine, mail) = (StateMachine::default(), Arc::clone(&node.mail));
     let (state, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
@@ -24,38 +46,43 @@ async fn service(node: &TestNode) -> SmtpService {
     let spam_filter =
         SpamFilter::new(&filter, "mail.example.org", 1, Arc::clone(&mail), group.clone(), state).unwrap();
     let usage = (group.clone(), estafette_sending_limits::UsageView::default());
+    let limiter = estafette_sending_limits::Limiter::new(
+        &Default::default(),
+        "",
+        &mail,
+        &spam_filter,
+        net.resolver(),
+        usage,
+    );
+    let acceptor = Acceptor::new(mail.locator().clone(), limiter.clone(), Arc::new(NoOldServers));
     let inbound = Arc::new(Inbound {
         settings: Settings::default(),
         hostname: "mail.example.org".into(),
         spool_threshold: 1 << 20,
         retries: crate::Retries::new(&mail),
-        notifier: estafette_delivery::notices::Notifier::new(&mail, "mail.example.org", None),
+        quota_checks: Arc::default(),
         auth: Authenticator::new(
             &login,
             cache,
             Arc::clone(&node.peers),
             group.clone(),
             FailureView::default(),
+            net.clone(),
+            "mail.example.org".into(),
         )
         .unwrap(),
         reports: estafette_dmarc_tlsrpt::Reports::new(
             &Default::default(),
             "mail.example.org",
             Arc::clone(&mail),
+            acceptor.clone(),
             net.clone(),
             group.clone(),
         ),
-        limiter: estafette_sending_limits::Limiter::new(
-            &Default::default(),
-            "",
-            &mail,
-            &spam_filter,
-            net.resolver(),
-            usage,
-        ),
+        limiter,
         spam_filter,
-        acceptor: Acceptor::new(mail.locator().clone()),
-        observer: Default::default(),
+        acceptor,
+        observer: Arc::new(NoObserver),
         mail,
     });
     let address = "127.0.0.1:1".parse().unwrap();

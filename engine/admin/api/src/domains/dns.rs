@@ -142,7 +142,7 @@ fn senders(api: &DomainApi, name: &Domain) -> Vec<Sender> {
     let imposed = api.directory().customer_pool(Some(name), None).map(str::to_owned);
     let pool = imposed.or_else(|| api.directory().sending_of(name)?.pool.clone());
     let mut senders = Vec::new();
-    for source in api.group.shaper.sources(name, pool.as_deref()) {
+    for source in api.group.shaper.sources(&api.group.router.get(), name, pool.as_deref()) {
         let own = source.ehlo.as_deref().unwrap_or(&api.hostname);
         let ehlo = Domain::parse(own).map_or_else(|_| own.to_owned(), |own| own.to_ascii());
         let addresses = [source.ipv4.map(IpAddr::from), source.ipv6.map(IpAddr::from)];

@@ -53,7 +53,8 @@ async fn nodes() -> ([Arc<Peers>; 3], TempDir) {
     let nodes = std::array::from_fn(|id| {
         let network = Arc::new(Memory(id, Arc::clone(&handlers)));
         let control = GroupClient::new(control.clone(), Timeouts::default());
-        let peers = Peers::new(network, Arc::clone(&raft), control, directory.clone());
+        let peers =
+            Peers::new(&crate::Settings::default(), network, Arc::clone(&raft), control, directory.clone());
         peers.serve(SUBTRACT, &peers, |peers, _, number| async move { peers.id().0.checked_sub(number) });
         peers
     });

@@ -284,11 +284,10 @@ impl Authenticator {
         limits: Limits,
         certificate: &mut Option<String>,
     ) -> Result<Connection, LdapFailure> {
-        let dialer =
-            self.dialer.get().ok_or_else(|| failure(LdapProblem::Connection, "the node is starting"))?;
         let password = password.map(|sealed| self.peers.directory().data_key().open(sealed)).transpose();
         let password = password.map_err(|error| failure(LdapProblem::Bind, error))?.unwrap_or_default();
-        Box::pin(Connection::open(&dialer.net, (settings, password.as_slice()), limits, certificate)).await
+        Box::pin(Connection::open(&self.dialer.net, (settings, password.as_slice()), limits, certificate))
+            .await
     }
 
     pub(super) fn claimant_of(&self, customer: CustomerId) -> Claimant {

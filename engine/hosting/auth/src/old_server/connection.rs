@@ -40,7 +40,7 @@ pub struct OldSession {
 /// This node's access to old servers.
 pub(crate) struct Dialer {
     pub(crate) net: Net,
-    pub(super) hostname: Arc<str>,
+    pub(crate) hostname: Arc<str>,
 }
 
 impl Dialer {

@@ -22,7 +22,6 @@ use crate::{Authenticator, Credentials, Outcome, Proof, SessionLogin, count_logi
 use connection::Lent;
 use dialogue::{OldLogin, Service};
 use estafette_directory::{Account, AccountHome, AppProtocol, Directory, DomainState, OldServer};
-use estafette_egress::Net;
 use estafette_node::admission::{Permit, Shares};
 use estafette_node::{OldServerLease, Peers};
 use estafette_reactor::{Peer, Revocation, RevocationSignal};
@@ -91,11 +90,6 @@ fn domain_of_unknown(directory: &Directory, name: &str) -> Option<DomainId> {
 }
 
 impl Authenticator {
-    /// Lets logins reach the old servers of migrating domains. `hostname` is the name in EHLO.
-    pub fn reach_old_servers(&self, net: Net, hostname: Arc<str>) {
-        self.dialer.get_or_init(|| Dialer { net, hostname });
-    }
-
     /// Whether SCRAM must not be advertised to a client that has asked for `server_name` (SNI). The client
     /// might prefer it, and would then send no password for the old server.
     pub fn hides_scram(&self, server_name: Option<&str>) -> bool {
@@ -287,7 +281,7 @@ impl Authenticator {
         login: &OldLogin,
         client: SocketAddr,
     ) -> Result<OldSession, Outcome> {
-        match self.dialer.get().ok_or(Outcome::Unavailable)?.log_in(server, service, login, client).await {
+        match self.dialer.log_in(server, service, login, client).await {
             Ok(session) => session.ok_or(Outcome::InvalidCredentials),
             Err(error) => {
                 tracing::warn!(host = %server.host, ?service, %error, "login deferred: cannot use the old server");

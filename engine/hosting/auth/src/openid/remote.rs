@@ -22,7 +22,7 @@ use hyper::{Request, Response, StatusCode};
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use std::convert::Infallible;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use url::form_urlencoded;
 
@@ -44,17 +44,17 @@ const TOKEN_AGE_MS: u64 = 60_000;
 
 /// The state of this node's dealings with all providers.
 pub(crate) struct Providers {
-    net: OnceLock<Net>,
+    net: Net,
     requests: Pool,
     slots: Cache<(Option<CustomerId>, String), Arc<Slot>>,
     /// By the hash of the provider's record and the token, each with the end of its validity.
     tokens: Cache<[u8; 32], (Identity, u64)>,
 }
 
-impl Default for Providers {
-    fn default() -> Providers {
+impl Providers {
+    pub(crate) fn new(net: Net) -> Providers {
         Providers {
-            net: OnceLock::new(),
+            net,
             requests: Pool::new("openid-requests", REQUESTS),
             slots: Cache::new(PROVIDERS_MAX),
             tokens: Cache::new(TOKENS_MAX),
@@ -103,11 +103,6 @@ pub(super) struct Remote {
 }
 
 impl Authenticator {
-    /// Lets logins reach identity providers.
-    pub fn reach_identity_providers(&self, net: Net) {
-        self.providers.net.get_or_init(|| net);
-    }
-
     /// The configured providers whose documents this node has failed to fetch at its last attempt, each
     /// with its customer. The directory must not be locked.
     pub fn failing_identity_providers(&self) -> Vec<(Option<CustomerId>, OpenIdError)> {
@@ -151,7 +146,7 @@ impl Remote {
             let request = request.map_err(|error| error.to_string())?;
             let permit = tokio::time::timeout(PERMIT_TIMEOUT, providers.requests.acquire(self.claimant()));
             let _permit = permit.await.map_err(|_| "too many requests wait for the provider".to_owned())?;
-            let http = providers.net.get().ok_or_else(|| "the node is starting".to_owned())?.http();
+            let http = providers.net.http();
             let response = http.send(request, LIMITS).await.map_err(|error| error.to_string())?;
             let status = response.status();
             if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {

@@ -48,7 +48,17 @@ impl Fixture {
         let node = TestNode::start(Options { directory, control_faults, ..Options::default() }).await;
         let machine = FailureMachine::default();
         let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
-        let auth = Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap();
+        let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
+        let auth = Authenticator::new(
+            &login,
+            cache,
+            Arc::clone(&node.peers),
+            group,
+            failures,
+            net,
+            "mail.example.org".into(),
+        )
+        .unwrap();
         let (domain, account) = node.create_example_domain(&[ShardId(1)]).await;
         let fixture = Fixture { auth, node, domain, account };
         fixture.set_password(RIGHT).await;

@@ -8,6 +8,7 @@ use estafette_directory::{FolderProgress, ImapSource};
 use estafette_model::{DavImport, DavOmission};
 use estafette_types::AccountId;
 use std::pin::Pin;
+use std::sync::Arc;
 use zeroize::Zeroizing;
 
 /// The most problems that the record of a move keeps.
@@ -27,9 +28,14 @@ pub struct CollectionCopy {
     pub keeps_deleted: bool,
 }
 
-pub(crate) type Copier = Box<
-    dyn Fn(CollectionCopy) -> Pin<Box<dyn Future<Output = Result<DavImport, Error>> + Send>> + Send + Sync,
->;
+/// Copies calendars and contacts from an old server. The DAV server implements this.
+pub trait CollectionCopier: Send + Sync {
+    /// Stores the collections in the account. It fails with [`Error::Collections`].
+    fn copy(
+        self: Arc<Self>,
+        request: CollectionCopy,
+    ) -> Pin<Box<dyn Future<Output = Result<DavImport, Error>> + Send>>;
+}
 
 /// The result of a copy, in the terms of a move.
 #[derive(Default)]
@@ -71,15 +77,6 @@ impl From<DavImport> for Copied {
 }
 
 impl Importer {
-    /// Has `copy` do the part of each move that concerns calendars and contacts.
-    pub fn copy_collections_with<F: Future<Output = Result<DavImport, Error>> + Send + 'static>(
-        &self,
-        copy: impl Fn(CollectionCopy) -> F + Send + Sync + 'static,
-    ) {
-        let copier: Copier = Box::new(move |request| Box::pin(copy(request)));
-        self.copier.get_or_init(|| copier);
-    }
-
     /// The copy for an account; `None` if its old server has no DAV URL. The URL and the password are read
     /// together, because a new URL must not get an earlier password.
     ///
@@ -107,9 +104,6 @@ impl Importer {
         let Some(request) = self.collection_copy(account, keeps_deleted)? else {
             return Ok(Copied::default());
         };
-        let starting =
-            || Error::Collections { reason: "the server is starting".to_owned(), is_temporary: true };
-        let copy = self.copier.get().ok_or_else(starting)?;
-        Ok(copy(request).await?.into())
+        Ok(Arc::clone(&self.copier).copy(request).await?.into())
     }
 }

@@ -12,8 +12,7 @@ mod collect;
 mod dav;
 
 pub(crate) use collect::{COLLECTIONS, collect_domain};
-pub use dav::CollectionCopy;
-pub(crate) use dav::Copier;
+pub use dav::{CollectionCopier, CollectionCopy};
 
 use crate::importer::{POLL_INTERVAL, REPORT_INTERVAL, Work, end_of_turn, first_turn, summary};
 use crate::pass::{Mode, Transfer};
@@ -137,19 +136,10 @@ async fn take_turns(importer: &Importer, account: AccountId) -> Result<(), StepE
 }
 
 impl Importer {
-    /// Passes each account's own password to `learn` when it has opened the old mailbox.
-    pub fn share_passwords<F: Future<Output = ()> + Send + 'static>(
-        &self,
-        learn: impl Fn(AccountId, Zeroizing<String>) -> F + Send + Sync + 'static,
-    ) {
-        let learner: Learner = Box::new(move |account, password| Box::pin(learn(account, password)));
-        self.learner.get_or_init(|| learner);
-    }
-
     /// Shares the password of a transfer that has succeeded, unless it is a master user's.
     async fn learn(&self, transfer: Transfer<'_>) {
-        if let Some(learner) = self.learner.get().filter(|_| transfer.source.master.is_none()) {
-            learner(transfer.account, Zeroizing::new(transfer.password.to_owned())).await;
+        if transfer.source.master.is_none() {
+            (self.learner)(transfer.account, Zeroizing::new(transfer.password.to_owned())).await;
         }
     }
 

@@ -94,9 +94,9 @@ impl Reception<'_> {
 }
 
 impl Acceptor {
-    /// Installs the filter for this acceptor and its clones. Only the first call has an effect.
-    pub fn set_filter(&self, filter: Box<dyn GeneratedFilter>) {
-        let _ = self.filter.set(filter);
+    /// Passes the generated mail of this acceptor and its clones through `filter`.
+    pub(crate) fn with_filter(self, filter: Arc<dyn GeneratedFilter>) -> Acceptor {
+        Acceptor { filter: Some(filter), ..self }
     }
 
     /// Returns the account as whose submission a generated message is filtered. Without an author, that is

@@ -128,7 +128,7 @@ impl Acceptor {
         let leaves =
             targets.is_relayed || accounts.any(|one| directory.account_home(one) != AccountHome::Here);
         drop(directory);
-        if !leaves || self.queue.exceeding(&[(forwarder, 1)]).is_empty() {
+        if !leaves || self.limits.exceeding(&[(forwarder, 1)]).is_empty() {
             return Ok(route);
         }
         is_postmaster(path).then(|| self.resolve_from(Start::Here, path, false)).ok_or(Problem::SendingLimit)
@@ -136,7 +136,6 @@ impl Acceptor {
 
     /// Counts the copies for old servers. At a limit, their recipients are deferred.
     fn charge_relaying(&self, plan: &mut Plan) {
-        let Some(limits) = self.queue.limits() else { return };
         let (directory, mut copies) = (self.directory().read(), BTreeMap::<_, (u32, Owners)>::new());
         let unmoved =
             plan.mailboxes.values().flatten().filter_map(|to| Some((to.relayed.as_deref()?, &to.owners)));
@@ -153,7 +152,7 @@ impl Acceptor {
         drop(directory);
         for (forwarder, (count, owners)) in copies {
             let forwarded = BTreeMap::from([(forwarder, count)]);
-            match Arc::clone(&limits).reserve(&Charge { written: None, forwarded }) {
+            match Arc::clone(&self.limits).reserve(&Charge { written: None, forwarded }) {
                 Some(reservation) => reservation.confirm(),
                 None => plan.settle(&owners, Some(Problem::SendingLimit)),
             }
@@ -182,7 +181,12 @@ impl Acceptor {
         }
         mailboxes.retain(|_, of_shard| !of_shard.is_empty());
         let author = job.options.author.map_or(Author::Nobody, Author::Automatic);
-        Some((copies, self.queue.clear(author, BTreeMap::new()).unwrap_or_default().clearance))
+        Some((
+            copies,
+            estafette_mailstore::Cleared::check(&self.limits, author, BTreeMap::new())
+                .unwrap_or_default()
+                .clearance,
+        ))
     }
 
     /// Delivers a queued message to its recipient at `index`, who was on another server when the message

@@ -112,7 +112,7 @@ impl Acceptor {
         for target in &targets.outside {
             *counts.entry(forwarder(&self.directory().read(), target.via)).or_default() += 1;
         }
-        let exceeding = BTreeSet::from_iter(self.queue.exceeding(&Vec::from_iter(counts)));
+        let exceeding = BTreeSet::from_iter(self.limits.exceeding(&Vec::from_iter(counts)));
         let directory = self.directory().read();
         for target in std::mem::take(&mut targets.outside) {
             if !exceeding.contains(&forwarder(&directory, target.via)) {
@@ -159,7 +159,7 @@ impl Acceptor {
             let last = forwarder(&self.directory().read(), via);
             *counts.entry(last).or_insert_with(|| hops.counts.get(&last).copied().unwrap_or(0)) += 1;
         }
-        if !self.queue.exceeding(&Vec::from_iter(counts)).is_empty() {
+        if !self.limits.exceeding(&Vec::from_iter(counts)).is_empty() {
             return false;
         }
         if own.is_some() {
@@ -199,10 +199,8 @@ impl Acceptor {
             // A stranger chooses the recipient and the subject of an auto-reply, and must cause no hold.
             Author::Nobody | Author::Automatic(_) => return,
         };
-        if !remote.is_empty()
-            && let Some(limits) = self.queue.limits()
-        {
-            limits.examine(author, &remote, &incoming.body).await;
+        if !remote.is_empty() {
+            self.limits.examine(author, &remote, &incoming.body).await;
         }
     }
 
@@ -223,7 +221,7 @@ impl Acceptor {
         self.complete_forwards(incoming, reception, plan, &mut recipients);
         plan.queued = crate::forwarding::remove_queued(reception.queued, &mut recipients);
         let author = incoming.author();
-        self.queue.clear(author, recipients).unwrap_or_else(|| {
+        Cleared::check(&self.limits, author, recipients).unwrap_or_else(|| {
             tracing::info!(queue_id = %incoming.id, ?author, "remote copies exceed a sending limit");
             let owners: Owners =
                 std::mem::take(&mut plan.outside).into_iter().flat_map(|(_, of)| of).collect();

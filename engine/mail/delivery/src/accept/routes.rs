@@ -59,17 +59,6 @@ impl Route {
 }
 
 impl Acceptor {
-    /// Installs the verifier for this acceptor and its clones. Only the first call has an effect.
-    pub fn set_verifier(&self, verifier: Box<dyn Verifier>) {
-        let _ = self.verifier.set(verifier);
-    }
-
-    /// Shares the verifier that `other` has, or gets later.
-    #[must_use]
-    pub fn with_verifier_of(self, other: &Acceptor) -> Acceptor {
-        Acceptor { verifier: std::sync::Arc::clone(&other.verifier), ..self }
-    }
-
     /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
     pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
         self.resolve_from(Start::Address, path, relay)
@@ -88,9 +77,9 @@ impl Acceptor {
     /// [`Problem::Unverified`], except for `postmaster` (RFC 5321 §4.5.1).
     #[crate::boxed]
     pub async fn verify(&self, route: Route, path: &ForwardPath) -> Route {
-        let exists = match (self.verifier.get(), path) {
-            (Some(verifier), ForwardPath::Address(address)) => verifier.exists(address).await,
-            _ => None,
+        let exists = match path {
+            ForwardPath::Address(address) => self.verifier.exists(address).await,
+            ForwardPath::Postmaster => None,
         };
         match exists {
             Some(true) if route.yields => self.resolve_from(Start::There, path, false),
@@ -161,7 +150,7 @@ impl Acceptor {
         if let Some(resolution) = crate::report_address::resolve(directory, to) {
             return Ok(resolution);
         }
-        let has_route = || self.verifier.get().is_some_and(|verifier| verifier.has_route(&to.domain));
+        let has_route = || self.verifier.has_route(&to.domain);
         match (crate::srs::resolve(directory, self.directory().data_key(), to), start) {
             (Ok(Resolution::OldServer), Start::Here) => Ok(directory.resolve_here(to)),
             (Ok(Resolution::Unknown), Start::Address)

@@ -19,10 +19,11 @@ mod text;
 mod undelivered;
 
 pub use digest::{DIGEST_ENTRIES_MAX, DigestEntry};
+pub use quota::QuotaChecks;
 pub(crate) use undelivered::Daily;
 
 use crate::generated::{ServiceSender, language};
-use crate::{Acceptor, Author, Incoming};
+use crate::{Acceptor, Author, GeneratedFilter, Incoming};
 use estafette_directory::{Directory, DomainState, HostService, Language, Resolution};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
@@ -67,25 +68,35 @@ pub struct Notifier {
     acceptor: Acceptor,
     hostname: String,
     https_port: u16,
-    /// The accounts whose storage use is due for a check.
-    received: parking_lot::Mutex<std::collections::HashSet<AccountId>>,
-    quota_events: quota_events::QuotaEvents,
+    quota_checks: Arc<QuotaChecks>,
+    /// Limits the reports of quota levels. Each customer is counted under its administrator.
+    quota_reports: estafette_node::admission::RateLimit,
 }
 
 impl Notifier {
     /// Creates the service. `hostname` and `https_port` are the public address of the manager.
-    pub fn new(mail: &Arc<MailStore>, hostname: &str, https_port: Option<u16>) -> Arc<Notifier> {
+    ///
+    /// Notices go through `filter` to `acceptor`. `quota_checks` names the accounts that may need a warning.
+    pub fn new(
+        mail: &Arc<MailStore>,
+        acceptor: Acceptor,
+        filter: Arc<dyn GeneratedFilter>,
+        quota_checks: Arc<QuotaChecks>,
+        hostname: &str,
+        https_port: Option<u16>,
+    ) -> Arc<Notifier> {
         Arc::new(Notifier {
-            acceptor: Acceptor::of(mail, hostname),
+            acceptor: acceptor.with_hostname(hostname).with_filter(filter),
             mail: Arc::clone(mail),
             hostname: hostname.to_owned(),
             https_port: https_port.unwrap_or(HTTPS_PORT),
-            received: parking_lot::Mutex::default(),
-            quota_events: quota_events::QuotaEvents::new(),
+            quota_checks,
+            quota_reports: quota_events::rate_limit(),
         })
     }
 
-    /// The acceptor for all mail that this node writes for accounts; see [`Acceptor::set_filter`].
+    /// The acceptor for all mail that this node writes for accounts. It passes that mail through the
+    /// [`GeneratedFilter`].
     pub fn acceptor(&self) -> &Acceptor {
         &self.acceptor
     }

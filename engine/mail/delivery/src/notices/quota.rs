@@ -9,7 +9,8 @@ use estafette_directory::Language;
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, AutoReplyLimits, Response};
 use estafette_node::job::{Job, JobResult, Jobs, Pause};
 use estafette_types::AccountId;
-use std::collections::HashMap;
+use parking_lot::Mutex;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,16 @@ const ASK_INTERVAL: Duration = Duration::from_secs(3600);
 const RESPONDER: [u8; 16] = *b"quota warning\0\0\0";
 const LIMITS: AutoReplyLimits = AutoReplyLimits { per_day: 1, interval_ms: 24 * 3600 * 1000, remembered: 1 };
 
-impl Notifier {
+/// The accounts whose storage use is due for a check. The SMTP server adds them, and the [`Notifier`]
+/// takes them.
+#[derive(Default)]
+pub struct QuotaChecks {
+    received: Mutex<HashSet<AccountId>>,
+    /// The accounts whose level is due for a check, although they have received nothing.
+    waiting: Mutex<HashSet<AccountId>>,
+}
+
+impl QuotaChecks {
     /// Notes that accounts have received mail.
     pub fn received(&self, accounts: impl IntoIterator<Item = AccountId>) {
         let mut received = self.received.lock();
@@ -32,6 +42,16 @@ impl Notifier {
         }
     }
 
+    /// Has the quota levels of accounts examined, as when mail for them was deferred for lack of room.
+    pub fn check_levels(&self, accounts: impl IntoIterator<Item = AccountId>) {
+        let mut waiting = self.waiting.lock();
+        if waiting.len() < ACCOUNTS_MAX {
+            waiting.extend(accounts);
+        }
+    }
+}
+
+impl Notifier {
     /// Starts sending quota warnings.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         let job = Job::every("quota-warnings", CHECK_INTERVAL);
@@ -40,9 +60,10 @@ impl Notifier {
 
     async fn check_quotas(self: Arc<Self>, asked: &mut HashMap<AccountId, Instant>) -> JobResult {
         asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
-        let received = std::mem::take(&mut *self.received.lock());
+        let received = std::mem::take(&mut *self.quota_checks.received.lock());
+        let waiting = std::mem::take(&mut *self.quota_checks.waiting.lock());
         let (mut accounts, mut purposes) = (Vec::new(), Vec::new());
-        for account in &received | &self.quota_events.take_waiting() {
+        for account in &received | &waiting {
             let may_warn = received.contains(&account) && !asked.contains_key(&account);
             let limits = if may_warn { self.limits(account) } else { None };
             let is_reported = self.mail.directory().read().reports_quota(account);

@@ -10,8 +10,6 @@ use crate::notices::Notifier;
 use estafette_node::admission::RateLimit;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
-use parking_lot::Mutex;
-use std::collections::HashSet;
 use std::time::Duration;
 
 /// The reports for one customer in a row, and the interval of further ones.
@@ -19,36 +17,12 @@ const CUSTOMER_BURST: u32 = 100;
 const CUSTOMER_INTERVAL: Duration = Duration::from_secs(60);
 /// The most reports in one check. The others wait for the next one.
 const REPORTS_MAX: usize = 20;
-/// The most accounts that wait for a check.
-const WAITING_MAX: usize = 100_000;
 
-pub(super) struct QuotaEvents {
-    /// The accounts whose level is due for a check, although they have received nothing.
-    waiting: Mutex<HashSet<AccountId>>,
-    /// Each customer is counted under its administrator.
-    rate: RateLimit,
-}
-
-impl QuotaEvents {
-    pub(super) fn new() -> QuotaEvents {
-        let rate = RateLimit::new("quota-events", CUSTOMER_BURST, CUSTOMER_INTERVAL);
-        QuotaEvents { waiting: Mutex::default(), rate }
-    }
-
-    pub(super) fn take_waiting(&self) -> HashSet<AccountId> {
-        std::mem::take(&mut *self.waiting.lock())
-    }
+pub(super) fn rate_limit() -> RateLimit {
+    RateLimit::new("quota-events", CUSTOMER_BURST, CUSTOMER_INTERVAL)
 }
 
 impl Notifier {
-    /// Has the quota levels of accounts examined, as when mail for them was deferred for lack of room.
-    pub fn check_levels(&self, accounts: impl IntoIterator<Item = AccountId>) {
-        let mut waiting = self.quota_events.waiting.lock();
-        if waiting.len() < WAITING_MAX {
-            waiting.extend(accounts);
-        }
-    }
-
     /// Reports the new levels among these accounts, each of which comes with its use in bytes.
     pub(super) async fn report_levels(
         &self,
@@ -64,13 +38,13 @@ impl Notifier {
                 // Another node was first, or the account is gone.
                 Ok(_) | Err(estafette_node::Error::Refused(_)) => {}
                 Err(error) => {
-                    self.check_levels([account]);
+                    self.quota_checks.check_levels([account]);
                     result = Err(error);
                     break;
                 }
             }
         }
-        self.check_levels(usage.map(|(account, _)| account));
+        self.quota_checks.check_levels(usage.map(|(account, _)| account));
         result
     }
 
@@ -78,6 +52,6 @@ impl Notifier {
         let directory = self.mail.directory().read();
         let change = directory.quota_report(id, used_bytes, now_ms())?;
         let administrator = directory.customer_administrator(directory.customer_of_account(id)?)?;
-        self.quota_events.rate.admit(administrator).then_some(change)
+        self.quota_reports.admit(administrator).then_some(change)
     }
 }

@@ -89,6 +89,27 @@ pub struct Router {
     observer: Option<Arc<dyn TlsObserver>>,
 }
 
+/// The router with the newest settings, for those that need routes outside the queue. Clones share it.
+#[derive(Clone)]
+pub struct CurrentRouter(Arc<parking_lot::RwLock<Router>>);
+
+impl CurrentRouter {
+    /// Creates the cell with its first value.
+    pub fn new(router: Router) -> CurrentRouter {
+        CurrentRouter(Arc::new(parking_lot::RwLock::new(router)))
+    }
+
+    /// Returns the present router, which later replacements do not affect.
+    pub fn get(&self) -> Router {
+        self.0.read().clone()
+    }
+
+    /// Replaces the router. Its observer is left out, because the observer may own this cell.
+    pub fn set(&self, router: Router) {
+        *self.0.write() = Router { observer: None, ..router };
+    }
+}
+
 /// The settings, with a ready route for each relay host.
 struct Table {
     routing: Routing,

@@ -74,8 +74,6 @@ pub struct Shaper {
     scheduler: Mutex<Option<mpsc::Sender<Inquiry>>>,
     /// Rotates the sources of pools.
     turn: AtomicUsize,
-    /// The sender's router, which knows whether a relay host takes a domain's mail.
-    pub(crate) router: RwLock<Option<crate::Router>>,
 }
 
 impl std::fmt::Debug for Shaper {
@@ -114,7 +112,6 @@ impl Shaper {
             peers,
             scheduler: Mutex::default(),
             turn: AtomicUsize::new(0),
-            router: RwLock::default(),
         });
         shaper.reload(settings)?;
         if let Some(peers) = &shaper.peers {
@@ -138,11 +135,15 @@ impl Shaper {
 
     /// Lists the sources from which this node sends the mail of `sender` to the internet, including
     /// forwarded mail. `pool` is the domain's own. The list is empty if a relay host takes that mail.
-    pub fn sources(&self, sender: &estafette_types::Domain, pool: Option<&str>) -> Vec<Source> {
+    pub fn sources(
+        &self,
+        router: &crate::Router,
+        sender: &estafette_types::Domain,
+        pool: Option<&str>,
+    ) -> Vec<Source> {
         // No rule for particular recipients names this domain (RFC 6761 §6.4).
         let anywhere = estafette_types::Domain::parse("anywhere.invalid").ok();
-        let relay = |router: &crate::Router| router.relay_for(anywhere.as_ref()?, None, Some(sender));
-        if self.router.read().as_ref().and_then(relay).is_some() {
+        if anywhere.is_some_and(|anywhere| router.relay_for(&anywhere, None, Some(sender)).is_some()) {
             return Vec::new();
         }
         let settings = self.settings();

@@ -102,7 +102,8 @@ impl Node {
         let storage = estafette_mailstore::Settings::default();
         let locator =
             AccountLocator::new(&storage, store.clone(), view.clone(), control_reach, shards.clone());
-        let acceptor = Acceptor::new(locator);
+        let acceptor =
+            Acceptor::new(locator, Arc::new(estafette_mailstore::Unlimited), Arc::new(NoOldServers));
         let node = Node { store, raft, control, view, shards, acceptor, queue, wakeup };
         if fresh {
             node.fill().await;
@@ -249,7 +250,9 @@ impl Node {
         let storage = estafette_mailstore::Settings::default();
         let locator =
             AccountLocator::new(&storage, store.clone(), self.view.clone(), control, shards.clone());
-        let acceptor = Acceptor::new(locator);
+        let router = estafette_outbound::CurrentRouter::new(settings.router.clone());
+        let callouts = estafette_outbound::Callouts::new(&self.view, router);
+        let acceptor = Acceptor::new(locator, Arc::new(estafette_mailstore::Unlimited), Arc::new(callouts));
         let sender = Sender::new(store, acceptor, &wakeup, settings);
         let (stop, stopping) = watch::channel(false);
         Working { stop, task: tokio::spawn(sender.run(stopping)) }
@@ -353,4 +356,20 @@ pub(crate) fn notify(envelope: &mut Envelope, success: bool, failure: bool, dela
 
 pub(crate) fn all_done(outcomes: &[Outcome]) -> bool {
     outcomes.iter().all(|outcome| matches!(outcome, Outcome::Done))
+}
+
+/// Knows of no old server.
+struct NoOldServers;
+
+impl estafette_delivery::Verifier for NoOldServers {
+    fn has_route(&self, _: &estafette_types::Domain) -> bool {
+        false
+    }
+
+    fn exists<'a>(
+        &'a self,
+        _: &'a estafette_types::Address,
+    ) -> futures_util::future::BoxFuture<'a, Option<bool>> {
+        Box::pin(async { None })
+    }
 }

@@ -9,6 +9,7 @@
 //! - An import stops when its caller has gone. Repeating it adds only the rest.
 
 mod files;
+mod migration;
 mod remote;
 pub(crate) mod store;
 

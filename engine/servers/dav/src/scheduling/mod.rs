@@ -13,7 +13,7 @@
 mod imip;
 pub(crate) mod inbox;
 pub(crate) mod job;
-mod observer;
+pub(crate) mod observer;
 mod outbox;
 pub(crate) mod people;
 mod post;

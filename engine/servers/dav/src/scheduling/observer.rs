@@ -9,11 +9,16 @@ use crate::Dav;
 use estafette_dav::itip::{self, Incoming};
 use estafette_dav::repair;
 use estafette_mime::{Structure, decode_body, field_values};
+use estafette_node::Peers;
+use estafette_node::admission::{Permit, Pool};
+use estafette_node::job::{Done, Job, Jobs};
 use estafette_smtp_server::DeliveryObserver;
 use estafette_storage::NewBlob;
 use estafette_types::AccountId;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use tokio::sync::Notify;
 
 /// The maximum size of a mail that is searched.
 const MAIL_MAX_BYTES: usize = 1 << 20;
@@ -88,8 +93,38 @@ impl Dav {
     }
 }
 
-impl DeliveryObserver for Dav {
-    fn delivered(self: Arc<Self>, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]) {
+/// A delivered mail that may hold a scheduling message.
+struct Arrival {
+    /// Its place in the pool, which bounds the number of waiting mails.
+    permit: Permit,
+    pieces: Vec<bytes::Bytes>,
+    /// The authenticated From address; `None` for a submission.
+    authenticated: Option<String>,
+    accounts: BTreeSet<AccountId>,
+}
+
+/// Carries mail with calendar data from the SMTP server to the DAV server, which is built on the former.
+pub struct CalendarMail {
+    peers: Arc<Peers>,
+    places: Pool,
+    waiting: Mutex<Vec<Arrival>>,
+    wakeup: Arc<Notify>,
+}
+
+impl CalendarMail {
+    /// Creates an empty queue.
+    pub fn new(peers: Arc<Peers>) -> Arc<CalendarMail> {
+        Arc::new(CalendarMail {
+            peers,
+            places: Pool::new("dav-replies", crate::REPLIES),
+            waiting: Mutex::default(),
+            wakeup: Arc::default(),
+        })
+    }
+}
+
+impl DeliveryObserver for CalendarMail {
+    fn delivered(&self, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]) {
         if accounts.is_empty() || message.len() > MAIL_MAX_BYTES as u64 {
             return;
         }
@@ -97,26 +132,41 @@ impl DeliveryObserver for Dav {
         else {
             return;
         };
-        let claimant = accounts.first().map(|first| self.mail.peers().claimant(*first));
-        let Some(Ok(permit)) = claimant.map(|claimant| self.replies.try_acquire(claimant, 1)) else {
+        let claimant = accounts.first().map(|first| self.peers.claimant(*first));
+        let Some(Ok(permit)) = claimant.map(|claimant| self.places.try_acquire(claimant, 1)) else {
             return tracing::warn!("too many calendar messages at once; one is not applied");
         };
-        let accounts: BTreeSet<_> = accounts.iter().copied().take(ACCOUNTS_MAX).collect();
+        let accounts = accounts.iter().copied().take(ACCOUNTS_MAX).collect();
         let authenticated = author.map(str::to_owned);
-        self.runtime.clone().spawn(async move {
-            let found = permit.run(move || find(&pieces.concat())).await.ok().flatten();
-            let is_authentic =
-                |found: &Found| authenticated.as_ref().is_none_or(|known| *known == found.author);
-            let Some(Found { author, text, is_generated }) = found.filter(is_authentic) else { return };
-            for account in accounts {
-                if is_generated && authenticated.is_none() && self.has_direct_route(&author, account) {
-                    continue;
-                }
-                let delivery = Delivery { author: author.clone(), text: text.clone(), direct: None };
-                if self.deliver(account, delivery).await == itip::DEFERRED {
-                    tracing::warn!(%account, "cannot apply a mailed scheduling message");
-                }
-            }
-        });
+        self.waiting.lock().push(Arrival { permit, pieces, authenticated, accounts });
+        self.wakeup.notify_one();
+    }
+}
+
+pub(crate) fn start(dav: &Arc<Dav>, queue: Arc<CalendarMail>, jobs: &mut Jobs) {
+    let job = Job::on_wakeup("calendar-mail", &queue.wakeup);
+    jobs.add(job, &(Arc::clone(dav), queue), |(dav, queue)| async move {
+        let arrivals = std::mem::take(&mut *queue.waiting.lock());
+        for arrival in arrivals {
+            // Each mail has a task of its own, so that no account waits for the shard of another.
+            tokio::spawn(apply(Arc::clone(&dav), arrival));
+        }
+        Ok(Done)
+    });
+}
+
+async fn apply(dav: Arc<Dav>, arrival: Arrival) {
+    let Arrival { permit, pieces, authenticated, accounts } = arrival;
+    let found = permit.run(move || find(&pieces.concat())).await.ok().flatten();
+    let is_authentic = |found: &Found| authenticated.as_ref().is_none_or(|known| *known == found.author);
+    let Some(Found { author, text, is_generated }) = found.filter(is_authentic) else { return };
+    for account in accounts {
+        if is_generated && authenticated.is_none() && dav.has_direct_route(&author, account) {
+            continue;
+        }
+        let delivery = Delivery { author: author.clone(), text: text.clone(), direct: None };
+        if dav.deliver(account, delivery).await == itip::DEFERRED {
+            tracing::warn!(%account, "cannot apply a mailed scheduling message");
+        }
     }
 }

@@ -314,13 +314,7 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
         |id| translate(language, id, &[("date", &date), ("recipients", &recipients), ("reply", reply)]);
     let from = {
         let directory = context.jmap.mail.directory().read();
-        context
-            .jmap
-            .inbound
-            .get()
-            .notifier
-            .sender(&directory)
-            .for_reader(&directory, Some(context.at.account))
+        context.jmap.notifier.sender(&directory).for_reader(&directory, Some(context.at.account))
     };
     let pieces = from
         .compose(

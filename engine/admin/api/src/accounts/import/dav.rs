@@ -8,48 +8,17 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParams, QueryParams};
-use crate::{Api, ApiError, Server};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_dav_server::Dav;
 use estafette_dav_server::import::{self, Mode, OldAccount, Source};
-use estafette_import_export::{CollectionCopy, Error as MoveError, Importer};
 use estafette_types::AccountId;
-use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(import_dav_file)).routes(routes!(import_dav_server))
-}
-
-/// The source for the account of a migrating domain.
-pub(crate) fn source_of(copy: CollectionCopy) -> Source {
-    let CollectionCopy { url, source, password, keeps_deleted, .. } = copy;
-    let (login, master, by_operator) = (source.login, source.master, source.by_operator);
-    Source::Server(OldAccount { url, login, master, password, by_operator, keeps_deleted })
-}
-
-/// Lets the moves of migrating accounts copy calendars and contacts.
-pub(crate) fn serve_moves(importer: &Importer, dav: &Arc<Dav>) {
-    let dav = Arc::clone(dav);
-    importer.copy_collections_with(move |copy| {
-        let account = copy.account;
-        let copying = dav.import(account, source_of(copy), Mode::Store);
-        async move {
-            copying.await.map_err(|error| MoveError::Collections {
-                is_temporary: matches!(error.status(), 502 | 503),
-                reason: error.to_string(),
-            })
-        }
-    });
-}
-
-impl Server {
-    pub(crate) fn dav(&self) -> Result<&Arc<Dav>, ApiError> {
-        self.dav.get().ok_or(ApiError::NotReady)
-    }
 }
 
 /// An administrator may fill an account before its move, and its owner only afterwards.
@@ -67,7 +36,7 @@ async fn run(
     source: Source,
     dry_run: bool,
 ) -> Result<Json<wire::DavImport>, ApiError> {
-    let importing = api.dav()?.import(account, source, if dry_run { Mode::DryRun } else { Mode::Store });
+    let importing = api.dav.import(account, source, if dry_run { Mode::DryRun } else { Mode::Store });
     importing.await.map(Json).map_err(|error| {
         let reason = error.to_string();
         let stopped = format!("{reason}; a repeated import adds only what is still missing");

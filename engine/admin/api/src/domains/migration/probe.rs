@@ -4,7 +4,6 @@
 //! - Each connection passes the same guard as those of a migration.
 //! - The text of a service that is no mail server is never shown.
 
-use crate::accounts::import::dav::source_of;
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, PathParams};
@@ -103,8 +102,8 @@ async fn check_dav(api: &MailApi, account: AccountId) -> Result<Option<wire::Old
     let Some(copy) = copy.map_err(|_| Refusal::Migration(MigrationRefusal::NoPassword))? else {
         return Ok(None);
     };
-    let (target, dav) = (copy.url.clone(), api.dav()?);
-    let error = match dav.import(account, source_of(copy), Mode::Test).await {
+    let (target, dav) = (copy.url.clone(), &api.dav);
+    let error = match dav.import(account, copy.into(), Mode::Test).await {
         Ok(done) => done.problems.first().map(|one| format!("{}: {}", one.what, one.reason)),
         Err(error) => Some(error.to_string()),
     };

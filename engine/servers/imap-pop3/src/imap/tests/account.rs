@@ -53,14 +53,14 @@ async fn batch(session: &AccountSession, texts: &[String]) -> AppendBatch {
 
 #[tokio::test]
 async fn an_edit_reaches_sessions_watchers_and_the_filter() {
-    let fixture = Fixture::new().await;
+    let feedback = Arc::new(Recorder::default());
+    let feed = Arc::new(Recorder::default());
+    let fixture = Fixture::with(Options { feedback: Some(feedback.clone()), ..Options::default() }).await;
     let (mail, mut client) = (&fixture.mail, fixture.session());
-    let (feedback, feed) = (Arc::new(Recorder::default()), Arc::new(Recorder::default()));
     for text in ["Subject: a\r\nMessage-ID: <1@a>\r\n\r\n", "Subject: Re: a\r\nReferences: <1@a>\r\n\r\n"] {
         client.append("INBOX", Flags::default(), text).await;
     }
     let selected = client.select("INBOX").await;
-    mail.observe(&feedback);
     let (watch, _all) = (mail.watch_account(AT.account), mail.watch_all_accounts(feed.clone()));
     let mut add = estafette_mailbox::Flags::default();
     ["$Junk", "\\Answered"].into_iter().for_each(|flag| add.add(flag).unwrap());

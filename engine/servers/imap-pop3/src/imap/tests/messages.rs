@@ -228,7 +228,7 @@ async fn large_sets_are_copied_moved_and_expunged_in_parts() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_disk_rejects_appends_but_serves_reads() {
     let settings = estafette_storage::Settings { min_free_bytes: u64::MAX, ..Default::default() };
-    let fixture = Fixture::with(settings).await;
+    let fixture = Fixture::with(Options { storage: settings, ..Options::default() }).await;
     let mut client = fixture.session();
     assert!(client.select("INBOX").await.uids.is_empty());
     let body = vec![Bytes::from_static(b"x")];

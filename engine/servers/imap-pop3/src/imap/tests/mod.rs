@@ -37,17 +37,18 @@ struct Fixture {
 
 impl Fixture {
     async fn new() -> Fixture {
-        Fixture::with(estafette_storage::Settings::default()).await
+        Fixture::with(Options::default()).await
     }
 
-    async fn with(settings: estafette_storage::Settings) -> Fixture {
-        let node = TestNode::start(Options { storage: settings, ..Options::default() }).await;
+    async fn with(options: Options) -> Fixture {
+        let node = TestNode::start(options).await;
         node.open_shard(AT.shard).await;
         let login =
             estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
         let (cache, machine) = (Arc::new(CredentialCache::new(&login).unwrap()), FailureMachine::default());
         let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
         let mail = Arc::clone(&node.mail);
+        let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
         let imap_pop3 = Arc::new(ImapPop3 {
             imap: ImapSettings::default(),
             pop3: Pop3Settings::default(),
@@ -56,7 +57,16 @@ impl Fixture {
             jmap_url: None,
             spool_threshold: 1 << 20,
             mail: Arc::clone(&mail),
-            auth: Authenticator::new(&login, cache, Arc::clone(&node.peers), group, failures).unwrap(),
+            auth: Authenticator::new(
+                &login,
+                cache,
+                Arc::clone(&node.peers),
+                group,
+                failures,
+                net,
+                "mail.example.org".into(),
+            )
+            .unwrap(),
         });
         mail.shards().mailbox(AT, Action::Ensure, Vec::new()).await.unwrap();
         Fixture { imap_pop3, mail, node }

@@ -19,7 +19,11 @@ const SOON: Duration = Duration::from_secs(20);
 
 /// A node, and sessions of an owner in the first shard and of a member of its INBOX in the second.
 async fn team() -> (Fixture, Client, Client) {
-    let fixture = Fixture::new().await;
+    team_on(Options::default()).await
+}
+
+async fn team_on(options: Options) -> (Fixture, Client, Client) {
+    let fixture = Fixture::with(options).await;
     fixture.node.open_shard(SHARDS[1]).await;
     let (domain, owner) = fixture.node.create_example_domain(&SHARDS).await;
     let [plan, ..] = Plan::shipped();
@@ -135,9 +139,9 @@ impl FeedbackObserver for Reports {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_owner_trains_the_filter() {
-    let (fixture, mut owner, mut guest) = team().await;
     let reports = Arc::new(Reports::default());
-    fixture.mail.observe(&reports);
+    let options = Options { feedback: Some(reports.clone()), ..Options::default() };
+    let (fixture, mut owner, mut guest) = team_on(options).await;
     owner.done(grant("Junk", "lrswite")).await;
     owner.append("INBOX", seen(), "x").await;
     guest.select(SHARED_INBOX).await;
