@@ -39,6 +39,7 @@ mod committer;
 mod compaction;
 pub mod count;
 mod database;
+mod declared_metrics;
 mod error;
 mod family;
 mod gc;
@@ -78,6 +79,7 @@ mod wipe;
 
 pub use batch::Batch;
 pub use blob::{BlobHash, CHUNK_BYTES, SCOPE_LIMIT, StoredChunk};
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use family::Family;
 pub use gc::Collected;

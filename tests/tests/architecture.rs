@@ -18,6 +18,7 @@ const EDGES: &[(&str, &str)] = &[
     ("boxed", ""),
     ("dav", ""),
     ("machine", ""),
+    ("metrics", ""),
     ("mime", ""),
     ("dkim", "mime"),
     ("message", "mime"),
@@ -35,18 +36,18 @@ const EDGES: &[(&str, &str)] = &[
     ("milter", "mime smtp types"),
     ("jmap", "message mime smtp types"),
     // storage
-    ("storage", "record"),
+    ("storage", "metrics record"),
     // raft
-    ("raft", "record storage"),
+    ("raft", "metrics record storage"),
     // engine/web
     ("web", ""),
     // engine/types
     ("model", ""),
     ("api-types", "model"),
     // engine/io
-    ("egress", "types"),
-    ("mesh", ""),
-    ("reactor", "machine proxy types"),
+    ("egress", "metrics types"),
+    ("mesh", "metrics"),
+    ("reactor", "machine metrics proxy types"),
     ("s3", "egress"),
     // engine/state
     ("directory", "model raft record sieve storage types"),
@@ -54,94 +55,109 @@ const EDGES: &[(&str, &str)] = &[
     ("mailbox", "mime model record storage types"),
     ("message-log", "model record storage types"),
     ("queue", "mailbox model raft record smtp storage types"),
-    ("search-index", "mailbox message mime record storage types"),
+    ("search-index", "mailbox message metrics mime record storage types"),
     ("tickets", "model record storage types"),
     // engine/cluster
-    ("node", "directory mesh model raft record storage types"),
+    ("node", "directory mesh metrics model raft record storage types"),
     (
         "mailstore",
-        "directory mailbox mesh message-log mime model node queue raft record search-index storage \
+        "directory mailbox mesh message-log metrics mime model node queue raft record search-index storage \
         tickets types",
     ),
-    ("controller", "api-types directory mailbox mailstore mesh node raft reactor record storage types"),
+    (
+        "controller",
+        "api-types directory mailbox mailstore mesh metrics node raft reactor record storage types",
+    ),
     // engine/hosting
-    ("acme", "api-types directory egress node reactor types"),
-    ("auth", "directory egress mailbox mailstore model node raft reactor record sasl storage types"),
+    ("acme", "api-types directory egress metrics node reactor types"),
+    ("auth", "directory egress mailbox mailstore metrics model node raft reactor record sasl storage types"),
     (
         "backup",
-        "api-types directory egress mailbox mailstore message node queue raft record s3 storage types",
+        "api-types directory egress mailbox mailstore message metrics node queue raft record s3 storage \
+        types",
     ),
     (
         "cold-tier",
-        "api-types directory egress mailbox mailstore message mime node raft s3 search-index storage types",
+        "api-types directory egress mailbox mailstore message metrics mime node raft s3 search-index \
+        storage types",
     ),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node storage types"),
-    ("webhooks", "directory egress node storage"),
+    ("listings", "directory directory-index mailbox mailstore node types"),
+    ("webhooks", "directory egress metrics node storage"),
     // engine/mail
     ("spam-checks", "message mime model record"),
     (
         "delivery",
-        "directory machine mailbox mailstore message message-log mime model node queue raft sieve \
+        "directory machine mailbox mailstore message message-log metrics mime model node queue raft sieve \
         spam-checks srs storage types",
     ),
     (
         "outbound",
-        "delivery directory dkim egress mailbox mailstore message mime node queue raft record smtp srs \
-        storage types",
+        "delivery directory dkim egress mailbox mailstore message metrics mime node queue raft record smtp \
+        srs storage types",
     ),
     (
         "spam-filter",
-        "delivery directory egress mailbox mailfile mailstore message-log mime model node queue raft record sieve smtp \
-        spam-checks storage types",
+        "delivery directory egress mailbox mailfile mailstore message-log metrics mime model node queue \
+        raft record sieve smtp spam-checks storage types",
     ),
     (
         "dmarc-tlsrpt",
-        "api-types delivery egress mailstore message mime node outbound queue raft record \
+        "api-types delivery egress mailstore message metrics mime node outbound queue raft record \
         spam-checks spam-filter storage types",
     ),
     (
         "sending-limits",
-        "delivery directory egress mailstore message message-log mime model node queue raft record smtp spam-checks \
-        spam-filter storage types",
+        "delivery directory egress mailstore message message-log metrics mime model node queue raft record \
+        smtp spam-checks spam-filter storage types",
     ),
     // engine/servers
     ("http-proxy", "mailbox mailstore node record types"),
     (
         "imap-pop3",
-        "auth directory imap machine mailbox mailstore managesieve mesh message mime node pop3 raft \
-        reactor record sieve storage types",
+        "auth directory imap machine mailbox mailstore managesieve mesh message metrics mime node pop3 \
+        raft reactor record sieve storage types",
     ),
     (
         "smtp-server",
-        "auth delivery directory dmarc-tlsrpt machine mailstore message message-log milter model node \
-        queue raft reactor record sending-limits smtp spam-checks spam-filter storage types",
+        "auth delivery directory dmarc-tlsrpt machine mailstore message message-log metrics milter model \
+        node queue raft reactor record sending-limits smtp spam-checks spam-filter storage types",
     ),
     (
         "dav-server",
-        "dav delivery directory egress http-proxy import-export mailbox mailstore message mime model node reactor \
-        record smtp-server storage types",
+        "dav delivery directory egress http-proxy import-export mailbox mailstore message metrics mime \
+        model node reactor record smtp-server storage types",
     ),
     (
         "jmap-server",
-        "auth delivery directory egress http-proxy jmap mailbox mailstore message message-log mime model node \
-        raft reactor record smtp-server storage types",
+        "auth delivery directory egress http-proxy jmap mailbox mailstore message message-log metrics mime \
+        model node raft reactor record smtp-server storage types",
     ),
     // engine/admin
+    ("erasure", "auth backup cold-tier directory dmarc-tlsrpt mailstore node raft spam-filter types"),
+    (
+        "health",
+        "acme api-types auth backup cold-tier controller delivery directory domain-setup egress listings \
+        mailstore metrics model node outbound queue raft spam-filter storage tickets types",
+    ),
+    ("monitoring", "api-types health metrics node queue raft record spam-filter storage"),
     (
         "api",
-        "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index dmarc-tlsrpt \
-        domain-setup egress http-proxy import-export jmap-server mailbox mailfile mailstore message-log mime \
-        model node outbound proxy queue raft reactor record sending-limits sieve smtp spam-checks spam-filter \
-        storage tickets types web webhooks",
+        "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index \
+        dmarc-tlsrpt domain-setup egress erasure health http-proxy import-export jmap-server listings \
+        mailbox mailfile mailstore message-log metrics mime model monitoring node outbound proxy queue \
+        raft reactor record sending-limits sieve smtp spam-checks spam-filter storage tickets types web \
+        webhooks",
     ),
     ("cli", "api-types mailfile sieve types"),
     // engine/main
     (
         "main",
-        "acme api api-types auth backup cli cold-tier controller dav-server delivery directory dmarc-tlsrpt \
-        domain-setup egress imap-pop3 import-export jmap-server mailstore message-log node outbound raft \
-        reactor sending-limits smtp-server spam-checks spam-filter storage types webhooks",
+        "acme api api-types auth backup cli cold-tier controller dav-server delivery directory \
+        dmarc-tlsrpt domain-setup egress erasure health imap-pop3 import-export jmap-server listings \
+        mailstore mesh message-log metrics monitoring node outbound raft reactor search-index \
+        sending-limits smtp-server spam-checks spam-filter storage types webhooks",
     ),
 ];
 

@@ -1,5 +1,5 @@
 //! Starts the background jobs of a node: those of each service, the queue sender, garbage
-//! collection of blobs, metrics sampling and certificate reloading.
+//! collection of blobs and certificate reloading.
 
 use crate::config::Config;
 use crate::services::Services;
@@ -9,12 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Starts the jobs, and returns the queue sender for the caller to start.
-pub(crate) fn start(
-    services: &Arc<Services>,
-    api: &Arc<estafette_api::Services>,
-    config: &Config,
-    jobs: &mut Jobs,
-) -> Sender {
+pub(crate) fn start(services: &Arc<Services>, config: &Config, jobs: &mut Jobs) -> Sender {
     let Services { peers, mail, auth, spam_filter, cluster, membership, hostname, .. } = &**services;
     let acceptor = services.notifier.acceptor().clone();
     let settings = estafette_outbound::Settings {
@@ -40,16 +35,15 @@ pub(crate) fn start(
     cluster.start(jobs);
     membership.start(jobs);
     services.keyring.start(jobs);
-    estafette_api::send_notices(api, jobs);
-    estafette_api::watch_overcommitted(api, jobs);
-    estafette_api::expire_disposables(peers, jobs);
+    let logins = Arc::clone(auth);
+    services.notifier.start(Arc::new(move || logins.announces_changes()), jobs);
+    services.eraser().start(jobs);
     services.backups.start(jobs);
     services.cold_tier.start(jobs);
     estafette_webhooks::start(peers, mail.store(), &services.net, jobs);
     let backups = Arc::clone(&services.backups);
     mail.start(Arc::new(move || backups.is_reading()), jobs);
-    estafette_api::sample_metrics(api, Arc::clone(spam_filter), jobs);
-    estafette_api::refresh_listings(api, config.node.preload_lists, jobs);
+    services.lists.start(config.node.preload_lists, jobs);
     let interval = config.tls.reload_interval.get().max(Duration::from_secs(1));
     estafette_acme::reload_files(services.certificates.for_listeners(), interval, jobs);
     sender

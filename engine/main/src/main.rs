@@ -6,8 +6,10 @@
 
 mod background;
 mod bootstrap;
+mod catalogue;
 mod commands;
 mod config;
+mod declared_metrics;
 mod listeners;
 mod logging;
 mod node;

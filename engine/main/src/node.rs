@@ -203,14 +203,12 @@ impl Node {
         startup.end().await;
         let bound = listeners::start(&services, &config, &protocols, sessions, data, &mut jobs)?;
         services.certificates.start_renewal(&mut jobs);
-        estafette_api::run_erasures(&protocols.api, &mut jobs);
-        let api = protocols.api.services();
-        let sender = background::start(&services, api, &config, &mut jobs);
+        let sender = background::start(&services, &config, &mut jobs);
         let queue = sender.handle();
         sender.start(stopping, &mut jobs);
         let shutdown = Shutdown::new(Arc::clone(peers));
         let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, services.authority.clone());
-        ready.setup_link = estafette_api::first_setup_link(api).await;
+        ready.setup_link = estafette_api::first_setup_link(protocols.api.services()).await;
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
         let reloader =

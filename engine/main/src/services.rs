@@ -18,8 +18,12 @@ use estafette_directory::DirectoryMachine;
 use estafette_dmarc_tlsrpt::Reports;
 use estafette_domain_setup::autoconfig::Public;
 use estafette_egress::Net;
+use estafette_erasure::Eraser;
+use estafette_health::{DomainRecords, Health};
 use estafette_import_export::Importer;
+use estafette_listings::Listings;
 use estafette_mailstore::MailStore;
+use estafette_monitoring::Monitoring;
 use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_outbound::signing::Keyring;
 use estafette_outbound::{Callouts, CurrentRouter, Router};
@@ -63,6 +67,7 @@ pub(crate) struct Services {
     pub(crate) calendar_mail: Arc<CalendarMail>,
     pub(crate) dav: Arc<Dav>,
     pub(crate) notifier: Arc<Notifier>,
+    pub(crate) lists: Arc<Listings>,
     pub(crate) importer: Arc<Importer>,
     pub(crate) limiter: Arc<Limiter>,
     pub(crate) cluster: Arc<ClusterController>,
@@ -76,8 +81,48 @@ pub(crate) struct Services {
 }
 
 impl Services {
+    /// Constructs the service that erases accounts and customers from the others.
+    pub(crate) fn eraser(&self) -> Arc<Eraser> {
+        Arc::new(Eraser {
+            peers: Arc::clone(&self.peers),
+            mail: Arc::clone(&self.mail),
+            spam_filter: Arc::clone(&self.spam_filter),
+            sign_ins: Arc::clone(&self.sign_ins),
+            reports: Arc::clone(&self.reports),
+            backups: Arc::clone(&self.backups),
+            cold_tier: Arc::clone(&self.cold_tier),
+        })
+    }
+
+    fn health(&self, config: &Config) -> Arc<Health> {
+        let records = DomainRecords {
+            directory: self.peers.directory().clone(),
+            net: self.net.clone(),
+            router: self.router.clone(),
+            hostname: Arc::clone(&self.hostname),
+            public: Arc::clone(&self.public),
+            keyring: Arc::clone(&self.keyring),
+            certificates: Arc::clone(&self.certificates),
+            shaper: Arc::clone(&self.shaper),
+        };
+        Health::new(estafette_health::Services {
+            peers: Arc::clone(&self.peers),
+            mail: Arc::clone(&self.mail),
+            auth: Arc::clone(&self.auth),
+            cluster: Arc::clone(&self.cluster),
+            backups: Arc::clone(&self.backups),
+            cold_tier: Arc::clone(&self.cold_tier),
+            spam_filter: Arc::clone(&self.spam_filter),
+            lists: Arc::clone(&self.lists),
+            shared_state: self.shared_state.clone(),
+            records: Arc::new(records),
+            min_free_bytes: config.storage.min_free_space.bytes(),
+        })
+    }
+
     /// Constructs the API, giving each group of routes the services that it uses.
     pub(crate) fn api(&self, config: &Config) -> Arc<estafette_api::Server> {
+        let health = self.health(config);
         estafette_api::Server::new(
             estafette_api::Services {
                 peers: Arc::clone(&self.peers),
@@ -88,14 +133,13 @@ impl Services {
                 dav: Arc::clone(&self.dav),
                 public: Arc::clone(&self.public),
                 hostname: Arc::clone(&self.hostname),
-                lists: estafette_api::Listings::new(self.peers.directory().clone()),
+                lists: Arc::clone(&self.lists),
+                monitoring: Monitoring::new(Arc::clone(&health), Arc::clone(&self.hostname)),
+                health,
                 message_max_bytes: config.smtp.max_message_size.bytes(),
-                min_free_bytes: config.storage.min_free_space.bytes(),
             },
             estafette_api::DomainServices {
                 net: self.net.clone(),
-                shaper: Arc::clone(&self.shaper),
-                router: self.router.clone(),
                 keyring: Arc::clone(&self.keyring),
                 certificates: Arc::clone(&self.certificates),
                 reports: Arc::clone(&self.reports),
@@ -109,7 +153,6 @@ impl Services {
             estafette_api::ClusterServices {
                 cluster: Arc::clone(&self.cluster),
                 membership: Arc::clone(&self.membership),
-                shared_state: self.shared_state.clone(),
                 backups: Arc::clone(&self.backups),
                 cold_tier: Arc::clone(&self.cold_tier),
                 spam_filter: Arc::clone(&self.spam_filter),
@@ -248,6 +291,7 @@ pub(crate) fn construct(
         cold_tier: ColdTier::new(&config.cold_tier, &mail, cold_reader),
         keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
         shaper: estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?,
+        lists: Listings::new(Arc::clone(&mail)),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, views.web),
         cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
         peers,

@@ -26,6 +26,7 @@ mod audit;
 mod checks;
 mod cluster;
 mod convert;
+mod declared_metrics;
 mod domains;
 mod erasure;
 mod http;
@@ -39,18 +40,14 @@ mod webhooks;
 #[cfg(test)]
 mod tests;
 
-pub use accounts::own_account::expire_disposables;
-pub use cluster::monitoring::{recorder, sample_metrics};
 pub use convert::explanation;
-pub use domains::overcommit::watch_overcommitted;
-pub use erasure::run_erasures;
+pub use declared_metrics::METRICS;
 pub use http::listen::{serve_local, serve_network};
 pub use http::openapi::openapi_document;
 pub use http::proxy::serve_proxied;
 pub use http::public::PublicServer;
 pub use http::startup::{Phase, Startup};
-pub use listings::{Listings, refresh_listings};
-pub use login::credentials::{first_setup_link, send_notices};
+pub use login::credentials::first_setup_link;
 pub use state::{ClusterServices, DomainServices, MailServices, Server, Services};
 
 use axum::Router;

@@ -4,7 +4,7 @@
 //! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
 //! caches exist once on a node, however many listeners it has.
 
-use crate::{ListenerKind, Listings, audit, login, mail};
+use crate::{ListenerKind, audit, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
@@ -12,7 +12,6 @@ use estafette_dav_server::Dav;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
 use estafette_node::admission::{Pool, RateLimit, Shares, Workers};
-use estafette_raft::Group;
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
@@ -48,7 +47,11 @@ pub struct Services {
     /// The directory and the other nodes.
     pub peers: Arc<Peers>,
     /// The index of domains, accounts and aliases.
-    pub lists: Listings,
+    pub lists: Arc<estafette_listings::Listings>,
+    /// The health checks, and the DNS records that domains need.
+    pub health: Arc<estafette_health::Health>,
+    /// The metrics and the load of the node.
+    pub monitoring: Arc<estafette_monitoring::Monitoring>,
     /// The mailboxes and queues.
     pub mail: Arc<MailStore>,
     /// Checks logins and hashes passwords.
@@ -65,18 +68,12 @@ pub struct Services {
     pub hostname: Arc<str>,
     /// The size limit of an imported message, in bytes.
     pub message_max_bytes: u64,
-    /// The disk reserve, in bytes.
-    pub min_free_bytes: u64,
 }
 
 /// The services of the routes for DNS records, keys, certificates and reports.
 pub struct DomainServices {
     /// The DNS resolver and guarded connections to the internet.
     pub net: estafette_egress::Net,
-    /// The limits of the destinations of outgoing mail, and its source addresses.
-    pub shaper: Arc<estafette_outbound::Shaper>,
-    /// The routes of outgoing mail.
-    pub router: estafette_outbound::CurrentRouter,
     /// The DKIM keys and the SRS secret.
     pub keyring: Arc<estafette_outbound::signing::Keyring>,
     /// The certificates in the directory.
@@ -103,8 +100,6 @@ pub struct ClusterServices {
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
     pub membership: Arc<Membership>,
-    /// The shared-state group, for its status.
-    pub shared_state: Group,
     /// Takes, verifies and restores backups.
     pub backups: Arc<estafette_backup::Backups>,
     /// Keeps old mail in object storage.
@@ -118,7 +113,7 @@ pub struct Server {
     pub(crate) services: Arc<Services>,
     pub(crate) for_domains: Arc<DomainServices>,
     for_mail: Arc<MailServices>,
-    pub(crate) for_cluster: Arc<ClusterServices>,
+    for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
@@ -135,7 +130,6 @@ pub struct Server {
     pub(crate) attempts: mail::release::Attempts,
     pub(crate) recent_activity: audit::Recent,
     pub(crate) throttles: login::credentials::Throttles,
-    pub(crate) checks: crate::checks::Checks,
 }
 
 impl Server {
@@ -165,11 +159,10 @@ impl Server {
             attempts: mail::release::Attempts::default(),
             recent_activity: audit::Recent::default(),
             throttles: login::credentials::Throttles::default(),
-            checks: crate::checks::Checks::default(),
         })
     }
 
-    /// The common services, on which the jobs of the API work.
+    /// The services that all groups of routes use.
     pub fn services(&self) -> &Arc<Services> {
         &self.services
     }

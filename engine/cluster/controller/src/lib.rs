@@ -25,7 +25,9 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod alias_expiry;
 mod connection_counts;
+mod declared_metrics;
 mod error;
 mod failed_commands;
 mod failure;
@@ -47,6 +49,7 @@ mod token;
 mod upgrade;
 
 pub use connection_counts::ConnectionCounts;
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use failed_commands::FailedCommandAction;
 pub use failure::{StoreFailure, is_dispensable};
@@ -113,6 +116,7 @@ impl ClusterController {
         shard_move::automatic::start(&self.peers, jobs);
         orphans::start(&self.mail, jobs);
         purges::start(&self.mail, jobs);
+        alias_expiry::start(&self.peers, jobs);
         repair::start(&self.mail, self.settings, jobs);
         failure::start(&self.mail, jobs);
     }

@@ -22,11 +22,12 @@ impl MailStore {
         Jobs::new(self.peers.jobs().clone(), Arc::clone(self) as _)
     }
 
-    /// Starts the jobs that maintain the search index and free space. No blob is deleted while
-    /// `keeps_blobs` returns true.
+    /// Starts the jobs that maintain the search index, free space and measure the queue. No blob is
+    /// deleted while `keeps_blobs` returns true.
     pub fn start(self: &Arc<Self>, keeps_blobs: Arc<dyn Fn() -> bool + Send + Sync>, jobs: &mut Jobs) {
         self.start_ticket_cleanup(jobs);
         self.start_indexer(jobs);
+        crate::queue_metrics::start(self, jobs);
         self.start_history_expiry(jobs);
         self.start_blob_maintenance(keeps_blobs, jobs);
     }

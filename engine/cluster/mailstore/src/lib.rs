@@ -31,6 +31,7 @@ mod account;
 mod blob_fetch;
 mod clearance;
 mod cold;
+mod declared_metrics;
 mod erasure;
 mod error;
 mod history;
@@ -46,6 +47,7 @@ mod message_log;
 mod proxy;
 mod quarantine;
 mod queue_client;
+mod queue_metrics;
 mod remote_query;
 mod search;
 mod session;
@@ -64,6 +66,7 @@ pub use account::AccountWatch;
 pub use blob_fetch::{BLOBS_FROM_BACKUP, HEDGE_DELAY};
 pub use clearance::{Author, Charge, Clearance, Cleared, RateLimits, Reservation, Stop, Unlimited};
 pub use cold::{ColdError, ColdReader};
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use estafette_search_index::{
     EmailFilter, EmailSearch, Filter, SortAddress, SortFields, SortKeys, TextField,

@@ -18,6 +18,7 @@
 mod addresses;
 pub mod admission;
 mod call;
+mod declared_metrics;
 mod error;
 mod format;
 mod identity;
@@ -31,6 +32,7 @@ mod settings;
 mod transport;
 
 pub use call::{AsJson, CallError, PeerCall, PeerStream, StreamHead, StreamTask};
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use estafette_raft::{Channel, NodeId};
 pub use identity::{

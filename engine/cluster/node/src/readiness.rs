@@ -44,9 +44,7 @@ impl Peers {
     ///
     /// The caller must not hold the directory's lock.
     pub fn awaits_cluster(&self) -> bool {
-        self.names_mesh_address
-            && !self.is_joined()
-            && self.directory.read().is_unused()
+        self.names_mesh_address && !self.is_joined() && self.directory.read().is_unused()
     }
 
     /// Whether new mail is deferred at once, because this node is partitioned or is being rebuilt.

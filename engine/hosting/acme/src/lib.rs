@@ -10,6 +10,7 @@
 //! - No CA is contacted unless `acme.enabled` is set.
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod keys;
 mod order;
 mod own_hosts;
@@ -24,6 +25,7 @@ mod survey;
 #[cfg(test)]
 mod tests;
 
+pub use declared_metrics::METRICS;
 pub use keys::ServedKeys;
 pub use settings::{ChallengeKind, Settings};
 

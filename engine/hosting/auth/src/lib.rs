@@ -21,6 +21,7 @@
 mod app_passwords;
 mod attempt;
 mod cache;
+mod declared_metrics;
 mod failures;
 mod guard;
 mod history;
@@ -45,6 +46,7 @@ mod web;
 pub use app_passwords::{Proof, WEB_LISTENER};
 pub use attempt::TokenAttempt;
 pub use cache::CredentialCache;
+pub use declared_metrics::METRICS;
 pub use failures::{FailureMachine, FailureView};
 pub use guard::Guarded;
 pub use limits::{Block, SITE_PREFIX_BITS, Subject};

@@ -20,6 +20,7 @@ mod cache;
 mod condition;
 mod continuous;
 mod create;
+mod declared_metrics;
 mod erasure;
 mod error;
 mod format;
@@ -47,6 +48,7 @@ mod writer;
 use estafette_boxed::boxed;
 
 pub use condition::Condition;
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use format::parse_any;
 pub use key::generate_key;

@@ -12,6 +12,7 @@
 //! - No delivery, and no read of a local message, waits for the bucket.
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod error;
 mod heartbeat;
 mod objects;
@@ -27,6 +28,7 @@ mod summary;
 
 use estafette_boxed::boxed;
 
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use pack::parse_any;
 pub use reader::Reader;

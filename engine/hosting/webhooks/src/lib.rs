@@ -10,10 +10,12 @@
 //! - Every request passes the egress guard, and no redirect is followed.
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod request;
 mod schedule;
 mod sender;
 
+pub use declared_metrics::METRICS;
 pub use request::{encode_secret, send_test};
 
 use estafette_boxed::boxed;

@@ -5,6 +5,7 @@
 //! that an outsider or a user can name, so that nobody reaches the internal network through us.
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod dial;
 #[cfg(any(test, feature = "fake"))]
 pub mod fake;
@@ -15,6 +16,7 @@ mod roots;
 mod settings;
 mod trust;
 
+pub use declared_metrics::METRICS;
 pub use dial::DialError;
 pub use guard::{ConnectError, Guard, is_public};
 pub use http::{Http, HttpError, HttpLimits, https_url};

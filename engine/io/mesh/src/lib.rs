@@ -33,6 +33,7 @@
 mod authority;
 mod calls;
 mod connection;
+mod declared_metrics;
 mod error;
 pub mod frame;
 mod handshake;
@@ -57,6 +58,7 @@ mod tls;
 use estafette_boxed::boxed;
 
 pub use authority::{Authority, NodeKey, PublicKey};
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use identity::Identity;
 pub use join::request_join;

@@ -8,6 +8,7 @@
 //! `thread/epoll`, where the kernel reads and writes memory by address.
 #![deny(clippy::undocumented_unsafe_blocks)]
 
+mod declared_metrics;
 mod descriptors;
 mod driver;
 mod error;
@@ -27,6 +28,7 @@ mod thread;
 pub mod tls;
 mod xclient;
 
+pub use declared_metrics::METRICS;
 pub use descriptors::{Descriptors, SessionLimits};
 pub use error::Error;
 pub use estafette_machine::Revocation;

@@ -26,6 +26,7 @@
 
 mod accept;
 pub mod compose;
+mod declared_metrics;
 mod edits;
 pub mod forwarding;
 pub mod generated;
@@ -33,6 +34,7 @@ mod log;
 mod loops;
 pub mod notices;
 mod plan;
+pub mod quarantined;
 mod report_address;
 mod srs;
 pub mod user_rules;
@@ -44,6 +46,7 @@ pub use accept::{
     AUTO_REPLY_PARTS, Accepted, Acceptor, Incoming, Outcome, Place, Problem, Source, delivery, delivery_id,
     problem,
 };
+pub use declared_metrics::METRICS;
 pub use estafette_mailstore::Author;
 pub use log::{LogDetails, RecipientDetails, summary, summary_of_blob};
 pub use loops::{forwarding_headers, relay_header};

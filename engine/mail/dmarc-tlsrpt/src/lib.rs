@@ -23,6 +23,7 @@
 #![forbid(unsafe_code)]
 
 mod collect;
+mod declared_metrics;
 mod discover;
 mod error;
 pub mod format;
@@ -35,6 +36,7 @@ mod sessions;
 mod settings;
 mod state;
 
+pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use settings::Settings;
 pub use state::StateMachine;

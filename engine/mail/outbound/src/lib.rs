@@ -41,6 +41,7 @@ mod callout;
 mod config;
 mod connection;
 pub mod convert;
+mod declared_metrics;
 mod dsn;
 mod error;
 mod job;
@@ -65,6 +66,7 @@ use estafette_boxed::boxed;
 
 pub use callout::Callouts;
 pub use config::QueueSettings;
+pub use declared_metrics::METRICS;
 pub use error::{CaFileError, Error};
 pub use leases::LeaseSettings;
 pub use policy::{

@@ -28,6 +28,7 @@
 mod admission;
 mod alert;
 mod content;
+mod declared_metrics;
 mod dsn;
 mod feedback;
 mod hijack;
@@ -40,6 +41,7 @@ mod signals;
 mod usage;
 
 pub use admission::{Admission, Exceeded, Reserved};
+pub use declared_metrics::METRICS;
 pub use dsn::{REPORT_MAX_BYTES, Report};
 pub use feedback::{Handling, Reporter};
 pub use holds::QueueUpdate;

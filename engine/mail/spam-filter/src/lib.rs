@@ -30,6 +30,7 @@
 mod antivirus;
 mod challenge;
 mod clawback;
+mod declared_metrics;
 mod envelope_checks;
 mod expiry;
 mod feedback;
@@ -49,6 +50,7 @@ mod reject;
 mod replicate;
 mod rescan;
 mod scan;
+mod scanner_probe;
 mod settings;
 mod spamtrap;
 mod state;
@@ -59,6 +61,7 @@ mod update;
 
 pub use antivirus::Unscanned;
 pub use challenge::link_name;
+pub use declared_metrics::METRICS;
 pub use envelope_checks::{Caller, Refusal};
 pub use feedback::{AUTHENTICATED_DOMAIN_HEADER, FeedbackQueue, Report};
 pub use greylist::MailTransaction;
@@ -68,6 +71,7 @@ pub use phishing::read_phishing;
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
 pub use scan::{ScanInput, ScanResult};
+pub use scanner_probe::ScannerState;
 pub use settings::Settings;
 pub use state::{StateMachine, StateView};
 pub use stats::stage_seconds;
@@ -124,6 +128,7 @@ pub struct SpamFilter {
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
     reader: Option<Ocr>,
+    scanner_state: Mutex<ScannerState>,
 }
 
 impl SpamFilter {
@@ -170,6 +175,7 @@ impl SpamFilter {
             organizations: Cache::new(phishing::CACHED_MAX),
             network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
+            scanner_state: Mutex::default(),
         });
         spam_filter.load_stored_update();
         Ok(spam_filter)
@@ -193,6 +199,7 @@ impl SpamFilter {
         self.watch("phishing-rules-reload", &self.settings().phishing, jobs, SpamFilter::reload_phishing);
         update::start(self, net, jobs);
         status::serve(self);
+        scanner_probe::start(self, jobs);
         refit::start(&self.state, jobs);
         implicit_ham::start(self, jobs);
         imported::start(self, jobs);

@@ -134,7 +134,7 @@ fn run(cli: Cli) -> Result<(), CommandError> {
     let context = Context::new(cli.options)?;
     match cli.command {
         Command::Serve(arguments) => {
-            estafette_api::recorder();
+            estafette_monitoring::declare(&crate::catalogue::all());
             arguments.run(&context.data)
         }
         Command::Client(command) => Ok(command.run(&context)?),

@@ -13,6 +13,7 @@
 
 mod collection;
 mod context;
+mod declared_metrics;
 mod file;
 pub mod history;
 mod http;
@@ -31,6 +32,7 @@ mod sharing;
 mod subscription;
 mod target;
 
+pub use declared_metrics::METRICS;
 pub use scheduling::observer::CalendarMail;
 pub use settings::Settings;
 

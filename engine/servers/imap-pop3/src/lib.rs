@@ -14,12 +14,14 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod imap;
 mod managesieve;
 mod pop3;
 mod proxy;
 mod settings;
 
+pub use declared_metrics::METRICS;
 pub use settings::{ImapSettings, ManageSieveSettings, Pop3Settings};
 
 use estafette_auth::Authenticator;

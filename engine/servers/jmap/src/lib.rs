@@ -35,6 +35,7 @@
 mod account_call;
 mod blob;
 mod context;
+mod declared_metrics;
 mod email;
 mod error;
 mod http;
@@ -52,6 +53,7 @@ mod subscription;
 mod unsubscribe;
 mod vacation;
 
+pub use declared_metrics::METRICS;
 pub use http::{EVENTS_PATH, PATH_PREFIX, SESSION_PATH};
 pub use identity::identity_destinations;
 pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};

@@ -21,6 +21,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
+mod declared_metrics;
 mod deliver;
 mod feedback;
 mod generated;
@@ -45,6 +46,7 @@ mod submission;
 mod tests;
 mod traffic;
 
+pub use declared_metrics::METRICS;
 pub use estafette_smtp::server::Kind;
 pub use generated::GeneratedMailFilter;
 pub use milter::Milter;

@@ -17,6 +17,7 @@
 
 mod builder;
 mod content;
+mod declared_metrics;
 mod draft;
 mod email;
 mod error;
@@ -38,6 +39,7 @@ mod tests;
 
 pub use builder::is_fully_indexable;
 pub use content::{Content, Source};
+pub use declared_metrics::METRICS;
 pub use email::{EmailFilter, EmailSearch, TERMS_MAX, TextField};
 pub use error::Error;
 pub use filter::Filter;

@@ -36,7 +36,7 @@ pub(crate) async fn live(State(api): State<ClusterApi>) -> Json<wire::Liveness> 
 )]
 pub(crate) async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wire::Readiness>) {
     let health = api.mail.store().health();
-    let led = api.has_leaders();
+    let led = api.health.has_leaders();
     let ready = led && health != Health::Failed;
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };

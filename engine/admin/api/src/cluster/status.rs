@@ -17,32 +17,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))
 }
 
-impl ClusterApi {
-    /// Returns the name and status of every Raft group on this node.
-    pub(crate) fn groups(&self) -> Vec<(String, Status)> {
-        let services = &self.services;
-        let mut groups = vec![
-            ("control".to_owned(), services.peers.control().group().status()),
-            ("shared-state".to_owned(), self.group.shared_state.status()),
-        ];
-        for shard in services.mail.shards().all() {
-            if let Ok(group) = services.mail.shards().group(shard) {
-                groups.push((format!("shard-{shard}"), group.status()));
-            }
-        }
-        groups
-    }
-
-    /// Whether the directory is current, and every group is running and knows a leader. The stale leader
-    /// of a shard counts while another group has a quorum, because the node can still serve other accounts.
-    pub(crate) fn has_leaders(&self) -> bool {
-        // A partitioned node still remembers the previous leaders.
-        !self.peers.is_partitioned()
-            && self.peers.waiting_for().is_none()
-            && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
-    }
-}
-
 fn group(name: &str, status: &Status) -> wire::GroupStatus {
     wire::GroupStatus {
         name: name.to_owned(),
@@ -125,12 +99,13 @@ pub(crate) async fn status(
     let held_accounts = api.directory().sending_holds().count();
     let queued = queued(&api).await?;
     let groups = api
+        .health
         .groups()
         .into_iter()
         .map(|(name, status)| group(&name, &api.peers.without_stale_leader(status)))
         .collect();
-    let services = std::sync::Arc::clone(&api.services);
-    let disk = tokio::task::spawn_blocking(move || crate::cluster::activity::disk(&services)).await?;
+    let health = std::sync::Arc::clone(&api.health);
+    let disk = tokio::task::spawn_blocking(move || health.disk()).await?;
     Ok(Json(wire::NodeStatus {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         hostname: api.hostname.to_string(),
@@ -141,7 +116,7 @@ pub(crate) async fn status(
         started_ms: api.started_ms,
         uptime_seconds: now_ms().saturating_sub(api.started_ms) / 1000,
         health: store_health(api.mail.store().health()),
-        accepts_mail: api.has_leaders() && api.mail.accepts_mail(),
+        accepts_mail: api.health.has_leaders() && api.mail.accepts_mail(),
         domains: counts.0,
         accounts: counts.1,
         aliases: counts.2,

@@ -11,7 +11,6 @@ pub(crate) mod dns;
 mod hosts;
 mod list_policy;
 pub(crate) mod migration;
-pub(crate) mod overcommit;
 pub(crate) mod plans;
 pub(crate) mod reports;
 pub(crate) mod service_mail;

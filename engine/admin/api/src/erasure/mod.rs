@@ -1,8 +1,5 @@
-//! Handlers for `/erasures`. A request only commits the first step, and [`job`] does the rest.
-
-mod job;
-
-pub use job::run_erasures;
+//! Handlers for `/erasures`. A request only commits the first step, and [`estafette_erasure`]
+//! does the rest.
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -159,7 +156,7 @@ async fn show(
     let shown = describe(&api, &find(&api, &id)?);
     let nodes: Vec<_> =
         shown.pending_nodes.iter().copied().map(NodeId).filter(|node| api.peers.reaches(*node)).collect();
-    let (problems, _) = api.peers.call_all(job::PROBLEMS, nodes, &()).await;
+    let (problems, _) = api.peers.call_all(estafette_erasure::PROBLEMS, nodes, &()).await;
     Ok(Json(wire::Erasure { problems: problems.concat(), ..shown }))
 }
 

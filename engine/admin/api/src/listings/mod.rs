@@ -3,10 +3,7 @@
 //! The index selects the IDs of a page, within the domains that the caller may see. The entries are
 //! then read from the directory, and the activity of accounts from their shards.
 
-mod index;
 mod suggestions;
-
-pub use index::{Listings, refresh_listings};
 
 use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
@@ -21,7 +18,6 @@ use estafette_directory_index::{
     AccountSort, AccountState, AliasSort, Cursor, DomainSort, Found, Index, Query,
 };
 use estafette_types::{AccountId, DomainId};
-use index::refresh_if_few;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -129,7 +125,7 @@ pub(super) async fn list_accounts(
     let query = query(ACCOUNT_SORTS, wire::ListQuery { domain, search, sort, order, after, limit })?;
     let by_activity = matches!(query.sort, Used | Usage | LastSignIn | LastReceived);
     if query.after.is_none() && (by_activity || state == Some(AccountState::NearlyFull)) {
-        refresh_if_few(&api, domains.as_ref()).await;
+        api.lists.refresh_if_few(domains.as_ref()).await;
     }
     let found = api.lists.read().await.accounts(&query, domains.as_ref(), own, state);
     let wire::Page { items, more, next, total } = account_page(&api.directory(), caller, found);
@@ -194,7 +190,7 @@ pub(super) async fn list_domains(
     };
     let query = query(DOMAIN_SORTS, wire::ListQuery { domain: None, search, sort, order, after, limit })?;
     if query.after.is_none() {
-        refresh_if_few(&api, domains.as_ref()).await;
+        api.lists.refresh_if_few(domains.as_ref()).await;
     }
     let index = api.lists.read().await;
     let found = index.domains(&query, domains.as_ref(), plan);
@@ -219,7 +215,7 @@ pub(super) async fn usage(
 ) -> Result<Json<wire::DomainUsage>, ApiError> {
     let domain = caller.domain_any(&api.directory(), &name)?.id;
     let family = api.directory().plan_family(domain).collect();
-    refresh_if_few(&api, Some(&family)).await;
+    api.lists.refresh_if_few(Some(&family)).await;
     let index = api.lists.read().await;
     Ok(Json(domain_usage(&api.directory(), &index, domain)))
 }

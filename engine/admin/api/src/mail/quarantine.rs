@@ -2,7 +2,6 @@
 //! message moves it to the inbox and trains the classifier with it as ham.
 
 pub(crate) mod describe;
-pub(crate) mod digest;
 mod list;
 
 pub(crate) use list::routes as list_routes;

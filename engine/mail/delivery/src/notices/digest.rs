@@ -12,19 +12,19 @@ use estafette_model::QuarantineReason;
 use estafette_types::AccountId;
 
 /// The most messages that a digest lists.
-pub const DIGEST_ENTRIES_MAX: usize = 50;
+pub(super) const DIGEST_ENTRIES_MAX: usize = 50;
 /// The longest sender or subject in a digest, in characters.
 const TEXT_MAX_CHARS: usize = 100;
 
 /// A quarantined message in a digest. Its texts are hostile.
 #[derive(Clone, Debug)]
-pub struct DigestEntry {
+pub(super) struct DigestEntry {
     /// The address of the sender; empty if it has none.
-    pub sender: String,
+    pub(super) sender: String,
     /// The decoded subject.
-    pub subject: String,
+    pub(super) subject: String,
     /// Why the message is in the quarantine.
-    pub reason: QuarantineReason,
+    pub(super) reason: QuarantineReason,
 }
 
 impl Notifier {
@@ -33,8 +33,12 @@ impl Notifier {
     ///
     /// # Errors
     /// [`Error::Deferred`] if the account's shard is unavailable.
-    #[crate::boxed]
-    pub async fn store_digest(&self, id: AccountId, day: u64, entries: &[DigestEntry]) -> Result<(), Error> {
+    pub(super) async fn store_digest(
+        &self,
+        id: AccountId,
+        day: u64,
+        entries: &[DigestEntry],
+    ) -> Result<(), Error> {
         let (account, to, language) = {
             let directory = self.mail.directory().read();
             let Some(account) = directory.account(id).cloned() else { return Ok(()) };

@@ -11,6 +11,7 @@
 //! - A notice without an author is never held, and may exceed the quota by 1 MiB.
 
 mod digest;
+mod digest_job;
 mod hold;
 mod quota;
 mod quota_events;
@@ -18,7 +19,7 @@ mod security;
 mod text;
 mod undelivered;
 
-pub use digest::{DIGEST_ENTRIES_MAX, DigestEntry};
+use digest::{DIGEST_ENTRIES_MAX, DigestEntry};
 pub use quota::QuotaChecks;
 pub(crate) use undelivered::Daily;
 
@@ -27,6 +28,7 @@ use crate::{Acceptor, Author, GeneratedFilter, Incoming};
 use estafette_directory::{Directory, DomainState, HostService, Language, Resolution};
 use estafette_mailstore::MailStore;
 use estafette_message_log::QueueId;
+use estafette_node::job::Jobs;
 use estafette_queue::EntryId;
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
@@ -93,6 +95,14 @@ impl Notifier {
             quota_checks,
             quota_reports: quota_events::rate_limit(),
         })
+    }
+
+    /// Starts the jobs that send quota warnings and digests, and that announce changes to credentials and
+    /// forwards. While `announces_changes` returns false, such changes are discarded instead.
+    pub fn start(self: &Arc<Self>, announces_changes: Arc<dyn Fn() -> bool + Send + Sync>, jobs: &mut Jobs) {
+        self.start_quota_warnings(jobs);
+        digest_job::start(self, jobs);
+        self.start_announcements(announces_changes, jobs);
     }
 
     /// The acceptor for all mail that this node writes for accounts. It passes that mail through the

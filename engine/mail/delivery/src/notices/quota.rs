@@ -53,7 +53,7 @@ impl QuotaChecks {
 
 impl Notifier {
     /// Starts sending quota warnings.
-    pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
+    pub(super) fn start_quota_warnings(self: &Arc<Self>, jobs: &mut Jobs) {
         let job = Job::every("quota-warnings", CHECK_INTERVAL);
         jobs.add_with_state(job, self, |notifier, asked| Box::pin(notifier.check_quotas(asked)));
     }

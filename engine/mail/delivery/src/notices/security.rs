@@ -32,7 +32,7 @@ type Paused = BTreeMap<AccountId, Instant>;
 
 impl Notifier {
     /// Starts announcing changes. While `is_enabled` returns false, they are discarded instead.
-    pub fn start_announcements(
+    pub(super) fn start_announcements(
         self: &Arc<Self>,
         is_enabled: Arc<dyn Fn() -> bool + Send + Sync>,
         jobs: &mut Jobs,

@@ -1,4 +1,4 @@
-//! Handlers for `/accounts/{account}/disposable-aliases`, and the task that expires them.
+//! Handlers for `/accounts/{account}/disposable-aliases`.
 
 use super::commit;
 use crate::http::caller::Caller;
@@ -14,17 +14,9 @@ use estafette_api_types as wire;
 use estafette_directory::{
     AliasId, Change, Command, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply,
 };
-use estafette_node::Peers;
-use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_storage::now_ms;
-use std::sync::Arc;
-use std::time::Duration;
 use utoipa_axum::router::OpenApiRouter;
 
-/// The interval at which the leader of the control group looks for expired aliases.
-const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
-/// The most aliases that expire in one interval.
-const EXPIRIES_MAX: usize = 100;
 /// The latest expiry time, the end of the year 9999, in milliseconds since the Unix epoch.
 const EXPIRY_MAX_MS: u64 = 253_402_300_799_999;
 /// The characters of generated names: 32 that are not easily confused.
@@ -46,22 +38,6 @@ const LIST: ShortList<wire::DisposableAlias> = ShortList {
 
 pub(super) fn routes() -> OpenApiRouter<Api> {
     OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(change, delete))
-}
-
-/// Starts proposing the expiry of disposable aliases.
-pub fn expire_disposables(peers: &Arc<Peers>, jobs: &mut Jobs) {
-    jobs.add(Job::every("alias-expiry", EXPIRY_INTERVAL).on_control_leader(), peers, expire);
-}
-
-async fn expire(peers: Arc<Peers>) -> JobResult {
-    let mut result = Ok(Done);
-    let due: Vec<_> = peers.directory().read().due_expiries(now_ms()).take(EXPIRIES_MAX).collect();
-    for change in due {
-        if let Err(error) = peers.system_change(change).await {
-            result = Err(error.into());
-        }
-    }
-    result
 }
 
 fn to_wire(directory: &Directory, id: AliasId) -> Option<wire::DisposableAlias> {

@@ -14,7 +14,6 @@ mod storage;
 
 pub(crate) use rules::parse_script;
 
-pub use disposables::expire_disposables;
 pub(crate) use scripts::checked_script;
 
 use crate::http::caller::Caller;

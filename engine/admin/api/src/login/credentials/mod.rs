@@ -22,7 +22,7 @@ use crate::http::caller::Caller;
 use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::PathParams;
-use crate::{Api, ApiError, Services};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
@@ -30,11 +30,9 @@ use estafette_auth::{Guarded, Method};
 use estafette_directory::{
     Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
 };
-use estafette_node::job::Jobs;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) fn routes() -> OpenApiRouter<Api> {
@@ -47,14 +45,6 @@ pub(crate) fn routes() -> OpenApiRouter<Api> {
         .merge(second_factor::routes())
         .merge(take_back::routes())
         .merge(welcome::routes())
-}
-
-/// Starts the jobs that send quota warnings and digests, and announce changes to credentials and forwards.
-pub fn send_notices(services: &Services, jobs: &mut Jobs) {
-    let auth = Arc::clone(&services.auth);
-    services.notifier.start(jobs);
-    crate::mail::quarantine::digest::start(services, jobs);
-    services.notifier.start_announcements(Arc::new(move || auth.announces_changes()), jobs);
 }
 
 /// Returns the state of an account's credentials.

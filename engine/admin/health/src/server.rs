@@ -1,10 +1,11 @@
 //! The checks of the whole server. A check that depends on another is left out while that one fails.
 
-use super::nodes::{self, Report, ScannerState};
+use super::nodes::{self, Report};
 use super::{List, Outcome, cold_tier, domain, integrations, queue};
-use crate::{Api, Server};
+use crate::Health;
 use estafette_api_types::HealthSeverity::{Critical, Notice, Warning};
 use estafette_api_types::{self as wire, CertificateSource, CertificateState};
+use estafette_spam_filter::ScannerState;
 use estafette_storage::now_ms;
 use estafette_tickets::{Answer, Page, Query, Scope};
 use std::collections::BTreeSet;
@@ -36,16 +37,16 @@ pub(super) struct Cluster {
     pub(super) silent: Vec<u64>,
 }
 
-pub(super) async fn checks(api: &Api) -> Vec<wire::HealthCheck> {
+pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     let ((reports, silent), stuck, certificates, tickets, cold) = tokio::join!(
-        nodes::collect(api),
-        queue::stuck(api),
-        survey_certificates(api),
-        tickets(api),
-        cold_tier::survey(api)
+        nodes::collect(health),
+        queue::stuck(health),
+        survey_certificates(health),
+        tickets(health),
+        cold_tier::survey(health)
     );
     let (groups, held, has_domains) = {
-        let directory = api.directory();
+        let directory = health.directory();
         let shards = directory.shards().iter().map(|shard| format!("shard-{shard}"));
         let groups: Vec<String> =
             ["control", "shared-state"].map(String::from).into_iter().chain(shards).collect();
@@ -65,7 +66,7 @@ pub(super) async fn checks(api: &Api) -> Vec<wire::HealthCheck> {
     cold_tier::add(&mut list, cold);
     cluster.scanners(&mut list);
     cluster.jobs(&mut list);
-    integrations::add(&mut list, &api.directory(), &cluster);
+    integrations::add(&mut list, &health.directory(), &cluster);
     list.add("tickets", Notice, "/operator/tickets", tickets);
     list.finish()
 }
@@ -185,9 +186,9 @@ impl Cluster {
     }
 }
 
-async fn tickets(api: &Api) -> Outcome {
+async fn tickets(health: &Arc<Health>) -> Outcome {
     let page = Page { scope: Scope::Provider, descending: true, after: None, limit: TICKETS_MAX };
-    let answer = tokio::time::timeout(TICKETS_TIME_MAX, api.mail.tickets(Query::Page(page))).await;
+    let answer = tokio::time::timeout(TICKETS_TIME_MAX, health.mail.tickets(Query::Page(page))).await;
     let Ok(Ok(Answer::List(found))) = answer else { return Outcome::unknown() };
     // The open tickets come first.
     let is_complete = found.len() < TICKETS_MAX || found.last().is_some_and(|last| !last.is_open);
@@ -203,13 +204,17 @@ pub(super) struct Certificates {
     lasting: Outcome,
 }
 
-async fn survey_certificates(api: &Api) -> Arc<Option<Certificates>> {
-    let server: Arc<Server> = Arc::clone(&api.server);
+async fn survey_certificates(health: &Arc<Health>) -> Arc<Option<Certificates>> {
+    let records = Arc::clone(&health.records);
     let judge = move || {
-        let (service, host) = (&server.for_domains.certificates, server.public.hostname());
+        let (service, host) = (&records.certificates, records.public.hostname());
         Certificates::judge(&service.list_in_use(), (!service.is_certified(host)).then_some(host), now_ms())
     };
-    api.checks.certificates.get(Box::pin(async move { tokio::task::spawn_blocking(judge).await.ok() })).await
+    health
+        .checks
+        .certificates
+        .get(Box::pin(async move { tokio::task::spawn_blocking(judge).await.ok() }))
+        .await
 }
 
 impl Certificates {

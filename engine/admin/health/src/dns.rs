@@ -9,10 +9,7 @@
 //! - The background pass writes nothing to the directory. In particular, it generates no DKIM key.
 //! - The lock of the results is never held while the directory is locked.
 
-use super::{NAMES_MAX, internal};
-use crate::domains::dns::{look_up, look_up_required};
-use crate::{Api, DomainApi, Server};
-use axum::extract::FromRef;
+use crate::{Health, NAMES_MAX};
 use estafette_api_types::{self as wire, DnsPurpose, DnsStatus};
 use estafette_directory::{DomainState, HostedDomain};
 use estafette_node::admission::{Claimant, Pool, Shares};
@@ -172,69 +169,69 @@ impl Results {
 }
 
 /// Keeps a result on all connected nodes. A node that misses it has the leader's summary anyway.
-async fn share(api: &Api, checked: Checked) {
-    api.checks.dns.keep(checked.clone());
-    let _ = api.peers.call_all(SHARE, api.peers.connected(), &AsJson(checked)).await;
+async fn share(health: &Health, checked: Checked) {
+    health.checks.dns.keep(checked.clone());
+    let _ = health.peers.call_all(SHARE, health.peers.connected(), &AsJson(checked)).await;
 }
 
 /// Records a check of all records of a domain, which began at `began_ms`.
-pub(crate) async fn note(api: &Api, domain: &HostedDomain, began_ms: u64, dns: &wire::DomainDns) {
-    share(api, Checked::new(domain, began_ms, true, Some(dns))).await;
+pub(super) async fn note(health: &Health, domain: &HostedDomain, began_ms: u64, dns: &wire::DomainDns) {
+    share(health, Checked::new(domain, began_ms, true, Some(dns))).await;
 }
 
 /// Has all records of a domain checked in the background. Returns false if too many checks are waiting.
-pub(super) fn request(api: &DomainApi, domain: &Arc<HostedDomain>) -> bool {
-    let mut requested = api.checks.dns.requested.lock();
+pub(super) fn request(health: &Arc<Health>, domain: &Arc<HostedDomain>) -> bool {
+    let mut requested = health.checks.dns.requested.lock();
     if requested.len() >= REQUESTED_MAX {
         return false;
     }
     if requested.insert(domain.id) {
-        tokio::spawn(check_all(api.clone(), Arc::clone(domain)));
+        tokio::spawn(check_all(Arc::clone(health), Arc::clone(domain)));
     }
     true
 }
 
-async fn check_all(api: DomainApi, domain: Arc<HostedDomain>) {
-    let claimant = Claimant::domain(&api.directory(), Some(domain.id));
-    let _permit = api.checks.dns.running.acquire(claimant).await;
+async fn check_all(health: Arc<Health>, domain: Arc<HostedDomain>) {
+    let claimant = Claimant::domain(&health.directory(), Some(domain.id));
+    let _permit = health.checks.dns.running.acquire(claimant).await;
     let began_ms = now_ms();
-    let dns = timeout(TIME_MAX, look_up(&api, &domain.name)).await.ok().and_then(Result::ok);
-    share(&api, Checked::new(&domain, began_ms, true, dns.as_ref())).await;
-    api.checks.dns.requested.lock().remove(&domain.id);
+    let dns = timeout(TIME_MAX, health.records.look_up(&domain.name)).await.ok().and_then(Result::ok);
+    share(&health, Checked::new(&domain, began_ms, true, dns.as_ref())).await;
+    health.checks.dns.requested.lock().remove(&domain.id);
 }
 
-async fn check_required(api: DomainApi, domain: Arc<HostedDomain>) {
+async fn check_required(health: Arc<Health>, domain: Arc<HostedDomain>) {
     let began_ms = now_ms();
-    let dns = timeout(TIME_MAX, look_up_required(&api, &domain.name)).await.ok();
-    share(&api, Checked::new(&domain, began_ms, false, dns.as_ref())).await;
+    let dns = timeout(TIME_MAX, health.records.look_up_required(&domain.name)).await.ok();
+    share(&health, Checked::new(&domain, began_ms, false, dns.as_ref())).await;
 }
 
-pub(super) fn start(server: &Arc<Server>, jobs: &mut Jobs) {
-    server.peers.serve(SHARE, server, |server, _, checked| async move {
-        server.checks.dns.keep(checked.0);
+pub(super) fn start(health: &Arc<Health>, jobs: &mut Jobs) {
+    health.peers.serve(SHARE, health, |health, _, checked| async move {
+        health.checks.dns.keep(checked.0);
         true
     });
-    jobs.add(Job::every("domain-dns-check", PAUSE).on_control_leader(), server, check_batch);
+    jobs.add(Job::every("domain-dns-check", PAUSE).on_control_leader(), health, check_batch);
 }
 
-async fn check_batch(server: Arc<Server>) -> JobResult {
-    let api = DomainApi::from_ref(&internal(Arc::clone(&server)));
+async fn check_batch(health: Arc<Health>) -> JobResult {
+    let own = Arc::clone(&health);
     let mut checks = Vec::new();
-    for domain in spawn_blocking(move || most_due(&server)).await? {
-        checks.push(check_required(api.clone(), domain));
+    for domain in spawn_blocking(move || most_due(&own)).await? {
+        checks.push(check_required(Arc::clone(&health), domain));
     }
     join_all(checks).await;
     Ok(Done)
 }
 
-fn all_domains(server: &Server) -> Vec<Arc<HostedDomain>> {
-    server.directory().all_domains().cloned().collect()
+fn all_domains(health: &Health) -> Vec<Arc<HostedDomain>> {
+    health.directory().all_domains().cloned().collect()
 }
 
 /// The next batch: the unchecked domains from the newest, and then the most overdue. It blocks.
-fn most_due(server: &Server) -> Vec<Arc<HostedDomain>> {
-    let (domains, now_ms) = (all_domains(server), now_ms());
-    let known = server.checks.dns.known.lock();
+fn most_due(health: &Health) -> Vec<Arc<HostedDomain>> {
+    let (domains, now_ms) = (all_domains(health), now_ms());
+    let known = health.checks.dns.known.lock();
     let mut batch = BinaryHeap::new();
     for (index, domain) in domains.iter().enumerate() {
         let checked = known.get(&domain.id).filter(|checked| checked.holds_for(domain, now_ms));
@@ -263,17 +260,16 @@ pub(super) struct Summary {
     pub(super) is_complete: bool,
 }
 
-pub(super) async fn summary(api: &Api) -> Arc<Summary> {
-    let server = Arc::clone(&api.server);
-    let survey =
-        Box::pin(async move { spawn_blocking(move || summarize(&server)).await.unwrap_or_default() });
-    api.checks.domains.get(survey).await
+pub(super) async fn summary(health: &Arc<Health>) -> Arc<Summary> {
+    let own = Arc::clone(health);
+    let survey = Box::pin(async move { spawn_blocking(move || summarize(&own)).await.unwrap_or_default() });
+    health.checks.domains.get(survey).await
 }
 
 /// Also forgets the results that are too old, such as those of deleted domains. It blocks.
-fn summarize(server: &Server) -> Summary {
-    let (domains, now_ms) = (all_domains(server), now_ms());
-    let mut known = server.checks.dns.known.lock();
+fn summarize(health: &Health) -> Summary {
+    let (domains, now_ms) = (all_domains(health), now_ms());
+    let mut known = health.checks.dns.known.lock();
     known.retain(|_, checked| now_ms.abs_diff(checked.began_ms) < AGE_MAX_MS);
     let (mut summary, mut latest) = (Summary::default(), None::<(&Checked, &Arc<HostedDomain>)>);
     for domain in domains.iter().rev() {

@@ -3,7 +3,7 @@
 //! The leader of the control group does this, and records each crossing in the directory, so that
 //! every node gives senders the same answer. Use is read from the index of the lists, and may lag.
 
-use crate::Services;
+use crate::Listings;
 use estafette_directory::{Change, HostingChange};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_types::{CustomerId, DomainId};
@@ -22,23 +22,23 @@ struct Watched {
 }
 
 /// Starts deferring and resuming the mail of customers whose real use crosses the storage of their plan.
-pub fn watch_overcommitted(services: &Arc<Services>, jobs: &mut Jobs) {
-    jobs.add(Job::every("plan-storage", INTERVAL).on_control_leader(), services, compare);
+pub(crate) fn start(lists: &Arc<Listings>, jobs: &mut Jobs) {
+    jobs.add(Job::every("plan-storage", INTERVAL).on_control_leader(), lists, compare);
 }
 
-async fn compare(services: Arc<Services>) -> JobResult {
-    for Watched { customer, domains, limit_bytes, was_full } in watched(&services) {
-        let full = services.lists.used_bytes(&domains).await >= limit_bytes;
+async fn compare(lists: Arc<Listings>) -> JobResult {
+    for Watched { customer, domains, limit_bytes, was_full } in watched(&lists) {
+        let full = lists.used_bytes(&domains).await >= limit_bytes;
         let change = Change::Hosting(HostingChange::StorageFull { customer, full });
         if full != was_full {
-            services.peers.system_change(change).await?;
+            lists.mail.peers().system_change(change).await?;
         }
     }
     Ok(Done)
 }
 
-fn watched(services: &Services) -> Vec<Watched> {
-    let directory = services.peers.directory().read();
+fn watched(lists: &Listings) -> Vec<Watched> {
+    let directory = lists.mail.directory().read();
     let watched = directory.all_customers().filter_map(|customer| {
         Some(Watched {
             limit_bytes: directory.use_limit_bytes(customer.id)?,

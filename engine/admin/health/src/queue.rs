@@ -1,6 +1,6 @@
 //! Finds the mail that is stuck in the queue, in one bounded pass for the server and all domains.
 
-use crate::Api;
+use crate::Health;
 use estafette_directory::Directory;
 use estafette_queue::{EntryInfo, Filter};
 use estafette_storage::now_ms;
@@ -32,27 +32,27 @@ pub(super) struct Stuck {
     pub(super) is_complete: bool,
 }
 
-pub(super) async fn stuck(api: &Api) -> Arc<Stuck> {
+pub(super) async fn stuck(health: &Health) -> Arc<Stuck> {
     let survey = Box::pin(async move {
         let mut stuck = Stuck::default();
         // What was counted before the timeout is still worth a finding.
-        let is_complete = tokio::time::timeout(TIME_MAX, read(api, &mut stuck)).await.unwrap_or(false);
+        let is_complete = tokio::time::timeout(TIME_MAX, read(health, &mut stuck)).await.unwrap_or(false);
         Stuck { is_complete, ..stuck }
     });
-    api.checks.queue.get(survey).await
+    health.checks.queue.get(survey).await
 }
 
 /// Returns whether all entries were read.
-async fn read(api: &Api, stuck: &mut Stuck) -> bool {
-    let shards = api.directory().shards().to_vec();
+async fn read(health: &Health, stuck: &mut Stuck) -> bool {
+    let shards = health.directory().shards().to_vec();
     let mut unfinished = shards.len();
     for shard in shards {
         let mut after = None;
         for _ in 0..PAGES_MAX {
-            let Ok(page) = api.mail.queue_select(shard, Filter::default(), after, PAGE).await else {
+            let Ok(page) = health.mail.queue_select(shard, Filter::default(), after, PAGE).await else {
                 break;
             };
-            stuck.count(&api.directory(), &page.entries);
+            stuck.count(&health.directory(), &page.entries);
             after = page.next;
             if after.is_none() {
                 unfinished = unfinished.saturating_sub(1);

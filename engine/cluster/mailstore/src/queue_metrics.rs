@@ -7,16 +7,18 @@
 //! the entry has left, and at most for about 1% of the time. Until then the reported age is an
 //! upper bound.
 
-use estafette_mailstore::MailStore;
-use estafette_node::job::{Done, JobResult};
+use crate::MailStore;
+use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_queue::{Counters, EntryId, Error, read};
 use estafette_storage::{Store, now_ms};
 use estafette_types::ShardId;
 use metrics::gauge;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+/// The interval at which the gauges are sampled.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of entries that a scan holds in memory.
 const PAGE_ENTRIES: usize = 256;
 /// The minimum interval between two scans of a shard, as a multiple of the last scan's duration.
@@ -24,7 +26,7 @@ const SCAN_BACKOFF_FACTOR: u32 = 100;
 
 /// The result of a scan.
 #[derive(Clone, Copy)]
-pub(super) struct Oldest {
+struct Oldest {
     id: EntryId,
     created_ms: u64,
     next_scan: Instant,
@@ -32,8 +34,13 @@ pub(super) struct Oldest {
 
 type OldestByShard = BTreeMap<ShardId, Oldest>;
 
+pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
+    let job = Job::every("queue-metrics", SAMPLE_INTERVAL).at_once();
+    jobs.add_with_state(job, mail, |mail, oldest| Box::pin(sample(mail, oldest)));
+}
+
 /// Updates the gauges.
-pub(super) async fn sample(mail: Arc<MailStore>, oldest: &mut OldestByShard) -> JobResult {
+async fn sample(mail: Arc<MailStore>, oldest: &mut OldestByShard) -> JobResult {
     let previous = oldest.clone();
     *oldest = tokio::task::spawn_blocking(move || record(&mail, &previous)).await??;
     Ok(Done)

@@ -2,11 +2,14 @@
 //!
 //! A request sees every change of the directory that preceded it. The activity is read from the
 //! shards in batches at a bounded rate, so it is as old as one pass over all accounts.
+#![forbid(unsafe_code)]
 
-use crate::Services;
-use estafette_directory::View;
+mod overcommit;
+
+use estafette_boxed::boxed;
 use estafette_directory_index::{AccountSort, Activity, Domains, Index, Query};
 use estafette_mailbox::AccountRef;
+use estafette_mailstore::MailStore;
 use estafette_node::job::{Job, JobResult, Jobs, NotDue, Pause};
 use estafette_types::{AccountId, DomainId};
 use std::sync::Arc;
@@ -27,25 +30,34 @@ const FEW: usize = 200;
 
 /// The node's index of domains, accounts and aliases.
 pub struct Listings {
-    directory: View,
+    mail: Arc<MailStore>,
     index: Arc<RwLock<Index>>,
 }
 
 impl Listings {
     /// Creates an index, which is built at its first use.
-    pub fn new(directory: View) -> Listings {
-        Listings { directory, index: Arc::default() }
+    pub fn new(mail: Arc<MailStore>) -> Arc<Listings> {
+        Arc::new(Listings { mail, index: Arc::default() })
+    }
+
+    /// Starts refreshing the activity of all accounts, and comparing the use of overcommitted plans with
+    /// their storage. Without `preload`, the refresh begins only after a request has built the index.
+    pub fn start(self: &Arc<Self>, preload: bool, jobs: &mut Jobs) {
+        let job = Job::every("account-list-refresh", FIRST_PAUSE);
+        jobs.add_with_state(job, self, move |lists, pass| Box::pin(refresh_batch(lists, preload, pass)));
+        overcommit::start(self, jobs);
     }
 
     /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
-    pub(crate) async fn read(&self) -> RwLockReadGuard<'_, Index> {
+    #[crate::boxed]
+    pub async fn read(&self) -> RwLockReadGuard<'_, Index> {
         {
             let index = self.index.read().await;
-            if index.is_current(&self.directory.read()) {
+            if index.is_current(&self.mail.directory().read()) {
                 return index;
             }
         }
-        let directory = self.directory.clone();
+        let directory = self.mail.directory().clone();
         self.change(move |index| index.catch_up(|| directory.read())).await;
         self.index.read().await
     }
@@ -57,19 +69,28 @@ impl Listings {
         let _ = spawn_blocking(move || change(&mut index)).await;
     }
 
-    /// The total size of the messages in these domains, in bytes.
+    /// Refreshes the activity in these domains now, unless they have more than 200 accounts.
     #[crate::boxed]
-    pub async fn used_bytes(&self, domains: &[DomainId]) -> u64 {
+    pub async fn refresh_if_few(&self, domains: Domains<'_>) {
+        let query = Query::first(AccountSort::Created, FEW);
+        let found = self.read().await.accounts(&query, domains, None, None);
+        if found.next.is_none() {
+            refresh(self, found.ids).await;
+        }
+    }
+
+    /// The total size of the messages in these domains, in bytes.
+    async fn used_bytes(&self, domains: &[DomainId]) -> u64 {
         let index = self.read().await;
         domains.iter().map(|domain| index.usage(*domain).used_bytes).sum()
     }
 }
 
 /// Reads the activity of these accounts into the index. Those on an unreachable shard keep theirs.
-async fn refresh(services: &Services, ids: Vec<u64>) {
+async fn refresh(lists: &Listings, ids: Vec<u64>) {
     let at: Vec<AccountRef> =
-        ids.into_iter().filter_map(|id| services.mail.account_ref(AccountId(id))).collect();
-    let read = services.mail.activity(&at).await;
+        ids.into_iter().filter_map(|id| lists.mail.account_ref(AccountId(id))).collect();
+    let read = lists.mail.activity(&at).await;
     let known = at.into_iter().zip(read).filter_map(|(at, read)| {
         let read = read?;
         let activity = Activity {
@@ -80,37 +101,19 @@ async fn refresh(services: &Services, ids: Vec<u64>) {
         Some((at.account, activity))
     });
     let known: Vec<_> = known.collect();
-    services.lists.change(move |index| index.set_activity(&known)).await;
-}
-
-/// Refreshes the activity in these domains now, unless they have more than [`FEW`] accounts.
-pub(super) async fn refresh_if_few(services: &Services, domains: Domains<'_>) {
-    let query = Query::first(AccountSort::Created, FEW);
-    let found = services.lists.read().await.accounts(&query, domains, None, None);
-    if found.next.is_none() {
-        refresh(services, found.ids).await;
-    }
-}
-
-/// Starts refreshing the activity of all accounts, again and again. Without `preload`, this begins only
-/// after a request has built the index.
-pub fn refresh_listings(services: &Arc<Services>, preload: bool, jobs: &mut Jobs) {
-    let job = Job::every("account-list-refresh", FIRST_PAUSE);
-    jobs.add_with_state(job, services, move |services, pass| {
-        Box::pin(refresh_batch(services, preload, pass))
-    });
+    lists.change(move |index| index.set_activity(&known)).await;
 }
 
 /// The position of the background refresh, and its pause between batches.
 type Pass = Option<(Query<AccountSort>, Duration)>;
 
-async fn refresh_batch(services: Arc<Services>, preload: bool, pass: &mut Pass) -> JobResult {
-    if !preload && !services.lists.index.read().await.is_built() {
+async fn refresh_batch(lists: Arc<Listings>, preload: bool, pass: &mut Pass) -> JobResult {
+    if !preload && !lists.index.read().await.is_built() {
         return Ok(NotDue);
     }
     let (query, pause) = pass.get_or_insert_with(|| (Query::first(AccountSort::Created, BATCH), FIRST_PAUSE));
-    let found = services.lists.read().await.accounts(query, None, None, None);
-    refresh(&services, found.ids).await;
+    let found = lists.read().await.accounts(query, None, None, None);
+    refresh(&lists, found.ids).await;
     query.after = found.next;
     if query.after.is_some() {
         return Ok(Pause(*pause));

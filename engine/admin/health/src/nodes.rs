@@ -1,14 +1,10 @@
 //! The facts that only a node itself knows, and their collection from all nodes.
 
-use super::{dns, internal};
-use crate::cluster::activity;
-use crate::{Api, ClusterApi, Server};
-use axum::extract::FromRef;
+use super::dns;
+use crate::Health;
 use estafette_api_types::{self as wire, JobSchedule, JobState};
-use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_node::{AsJson, Channel, PeerCall};
-use estafette_spam_checks::antivirus::Scanner;
-use estafette_storage::Health;
+use estafette_spam_filter::ScannerState;
 use estafette_types::CustomerId;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -16,24 +12,12 @@ use std::time::Duration;
 
 const REPORT: PeerCall<(), AsJson<Report>> =
     PeerCall::new("health-report", Channel::Entries, Duration::from_secs(2));
-const PROBE_INTERVAL: Duration = Duration::from_secs(15);
-/// The message that the probe has scanned.
-const PROBE: &[u8] = b"Subject: Probe\r\n\r\nThe mail server checks that its virus scanner responds.\r\n";
 /// A job that runs more often than this counts as failing only after several failures, because an
 /// election interrupts single runs.
 const FREQUENT_MS: u64 = 60_000;
 const FAILURES_MIN: u32 = 3;
 /// The most outside systems of one kind in a report.
 const NAMED_MAX: usize = 1_000;
-
-/// The result of the last probe of the virus scanner.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum ScannerState {
-    #[default]
-    Unprobed,
-    Responding,
-    Failing(String),
-}
 
 /// The state of one node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -61,43 +45,37 @@ pub(super) struct Report {
     pub(super) domains: dns::Summary,
 }
 
-pub(super) fn start(server: &Arc<Server>, jobs: &mut Jobs) {
-    server.peers.serve(
-        REPORT,
-        server,
-        |server, _, ()| async move { AsJson(report(&internal(server)).await) },
-    );
-    jobs.add(Job::every("virus-scanner-probe", PROBE_INTERVAL).at_once(), server, probe);
+/// Answers the other nodes for as long as `health` lives.
+pub(super) fn serve(health: &Arc<Health>) {
+    health.peers.serve(REPORT, health, |health, _, ()| async move { AsJson(report(&health).await) });
 }
 
 /// Returns the reports in the order of the node IDs, and the nodes that gave none.
-pub(super) async fn collect(api: &Api) -> (Vec<Report>, Vec<u64>) {
-    let mut others = api.peers.members();
-    others.retain(|node| *node != api.peers.id());
-    let (own, (theirs, silent)) = tokio::join!(report(api), api.peers.call_all(REPORT, others, &()));
+pub(super) async fn collect(health: &Arc<Health>) -> (Vec<Report>, Vec<u64>) {
+    let mut others = health.peers.members();
+    others.retain(|node| *node != health.peers.id());
+    let (own, (theirs, silent)) = tokio::join!(report(health), health.peers.call_all(REPORT, others, &()));
     let mut reports: Vec<Report> = theirs.into_iter().map(|report| report.0).chain([own]).collect();
     reports.sort_by_key(|report| report.node);
     (reports, silent.into_iter().map(|node| node.0).collect())
 }
 
-async fn report(api: &Api) -> Report {
-    let services = Arc::clone(&api.services);
-    let disk = tokio::task::spawn_blocking(move || activity::disk(&services)).await.ok().flatten();
-    let domains = dns::summary(api).await;
-    let api = ClusterApi::from_ref(api);
-    let leaders = api.groups().into_iter().filter_map(|(name, status)| {
-        let status = api.peers.without_stale_leader(status);
+async fn report(health: &Arc<Health>) -> Report {
+    let own = Arc::clone(health);
+    let disk = tokio::task::spawn_blocking(move || own.disk()).await.ok().flatten();
+    let domains = dns::summary(health).await;
+    let leaders = health.groups().into_iter().filter_map(|(name, status)| {
+        let status = health.peers.without_stale_leader(status);
         Some((name, status.leader.filter(|_| status.running)?.0))
     });
-    let commands = api.group.cluster.local_failed_commands().into_iter();
-    let jobs = api.peers.jobs().list().into_iter().filter(is_failing);
-    let providers = api.auth.failing_identity_providers().into_iter().take(NAMED_MAX);
-    let scanner = api.checks.scanner.lock().clone();
+    let commands = health.cluster.local_failed_commands().into_iter();
+    let jobs = health.peers.jobs().list().into_iter().filter(is_failing);
+    let providers = health.auth.failing_identity_providers().into_iter().take(NAMED_MAX);
     Report {
-        node: api.peers.id().0,
+        node: health.peers.id().0,
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        accepts_mail: api.has_leaders() && api.mail.accepts_mail(),
-        is_writable: api.mail.store().health() == Health::Good,
+        accepts_mail: health.has_leaders() && health.mail.accepts_mail(),
+        is_writable: health.mail.store().health() == estafette_storage::Health::Good,
         disk,
         leaders: leaders.collect(),
         failed_commands: commands
@@ -107,9 +85,9 @@ async fn report(api: &Api) -> Report {
         failing_identity_providers: providers
             .map(|(customer, error)| (customer, error.to_string()))
             .collect(),
-        failing_ldap_syncs: api.auth.failing_ldap_syncs().into_iter().take(NAMED_MAX).collect(),
-        scanner: api.group.spam_filter.is_available("antivirus").then_some(scanner),
-        backups: api.group.backups.condition(),
+        failing_ldap_syncs: health.auth.failing_ldap_syncs().into_iter().take(NAMED_MAX).collect(),
+        scanner: health.spam_filter.scanner_state(),
+        backups: health.backups.condition(),
         domains: dns::Summary::clone(&domains),
     }
 }
@@ -120,21 +98,4 @@ fn is_failing(job: &wire::JobStatus) -> bool {
         || job.interval_ms.is_some_and(|interval_ms| interval_ms > FREQUENT_MS)
         || job.name == "backup";
     job.state != JobState::Standby && job.consecutive_failures >= if is_rare { 1 } else { FAILURES_MIN }
-}
-
-/// Has the scanner examine a message, because a quiet server would otherwise not notice its failure.
-async fn probe(server: Arc<Server>) -> JobResult {
-    let settings = server.for_cluster.spam_filter.settings();
-    let state = match Scanner::parse(&settings.antivirus) {
-        None => ScannerState::Unprobed,
-        Some(scanner) => {
-            let message = futures_util::stream::iter([Ok::<_, std::io::Error>(PROBE.to_vec())]);
-            let scanned =
-                Box::pin(scanner.scan(message, PROBE.len(), settings.antivirus_timeout.get())).await;
-            scanned
-                .map_or_else(|error| ScannerState::Failing(error.to_string()), |_| ScannerState::Responding)
-        }
-    };
-    *server.checks.scanner.lock() = state;
-    Ok(Done)
 }

@@ -3,8 +3,9 @@
 //! `tests/clients/operation/test_monitoring.py` checks the types and labels against a running
 //! cluster.
 
-use super::catalogue::{self, Kind, Label, SECTIONS};
-use std::collections::BTreeSet;
+use crate::catalogue;
+use estafette_metrics::{Kind, Label};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 const INTRODUCTION: &str = "\
 # Metrics
 
-<!-- Generated from engine/admin/api/src/cluster/monitoring/catalogue.rs by `deploy/monitoring/update`. -->
+<!-- Generated from the files declared_metrics.rs of the crates by `deploy/monitoring/update`. -->
 
 Every node serves these metrics in the Prometheus text format at `/metrics`, on the `http` listener
 and on the control socket. The [monitoring guide](../guides/monitoring.md) describes the dashboards
@@ -36,7 +37,7 @@ event. The gauges of the queue, the filter, the caches and the store are sampled
 
 fn root() -> PathBuf {
     // Read at run time, because checkouts that share a target folder share this program.
-    Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).join("../../..")
+    Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).join("../..")
 }
 
 fn type_name(kind: Kind) -> &'static str {
@@ -47,9 +48,9 @@ fn type_name(kind: Kind) -> &'static str {
     }
 }
 
-/// Appends the Rust files below `path` to `text`, except for tests and the catalogue.
+/// Appends the Rust files below `path` to `text`, except for tests and declarations.
 fn read_sources(path: &Path, text: &mut String) {
-    if ["tests", "tests.rs", "catalogue.rs"].iter().any(|name| path.ends_with(name)) {
+    if ["tests", "tests.rs", "declared_metrics.rs"].iter().any(|name| path.ends_with(name)) {
         return;
     }
     if path.is_dir() {
@@ -84,13 +85,37 @@ fn the_catalogue_lists_exactly_the_metrics_of_the_source_code() {
     }
     let emitted = emitted(&source);
     for (name, kind) in &emitted {
-        let metric = catalogue::all().find(|metric| metric.name == *name);
+        let metric = catalogue::all().into_iter().find(|metric| metric.name == *name);
         let metric = metric.unwrap_or_else(|| panic!("{name} is missing from the catalogue"));
         assert!(kind.is_none_or(|kind| kind == type_name(metric.kind)), "{name} is emitted as {kind:?}");
     }
     for metric in catalogue::all() {
         assert!(emitted.iter().any(|(name, _)| *name == metric.name), "{} is never emitted", metric.name);
     }
+}
+
+/// Checks the files `declared_metrics.rs` below `folder`, and returns the number of their metrics.
+fn check_declarations(folder: &Path) -> usize {
+    if let Ok(declarations) = fs::read_to_string(folder.join("src/declared_metrics.rs")) {
+        let mut source = String::new();
+        read_sources(&folder.join("src"), &mut source);
+        let declared = emitted(&declarations);
+        for (name, _) in &declared {
+            assert!(source.contains(&format!("\"{name}\"")), "{} does not emit {name}", folder.display());
+        }
+        return declared.len();
+    }
+    if folder.is_file() || folder.join("Cargo.toml").exists() {
+        return 0;
+    }
+    fs::read_dir(folder).unwrap().map(|entry| check_declarations(&entry.unwrap().path())).sum()
+}
+
+#[test]
+fn each_metric_is_declared_by_a_crate_that_emits_it() {
+    let folders = ["engine", "protocols", "raft", "storage"];
+    let declared: usize = folders.iter().map(|folder| check_declarations(&root().join(folder))).sum();
+    assert_eq!(declared, catalogue::all().len());
 }
 
 #[test]
@@ -114,10 +139,15 @@ fn label_cell((name, values): &Label) -> String {
 
 fn reference_page() -> String {
     let mut page = INTRODUCTION.to_owned();
-    for (title, metrics) in SECTIONS {
+    let mut sections = BTreeMap::<_, Vec<_>>::new();
+    for metric in catalogue::all() {
+        sections.entry(metric.section).or_default().push(metric);
+    }
+    for (section, metrics) in sections {
+        let title = section.title();
         page +=
             &format!("\n## {title}\n\n| name | type | labels | description |\n| --- | --- | --- | --- |\n");
-        for metric in *metrics {
+        for metric in metrics {
             let labels = metric.labels.iter().map(label_cell).collect::<Vec<_>>().join(", ");
             let kind = type_name(metric.kind);
             writeln!(page, "| `{}` | {kind} | {labels} | {} |", metric.name, metric.help).unwrap();

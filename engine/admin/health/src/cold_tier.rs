@@ -2,7 +2,7 @@
 
 use super::server::CLUSTER;
 use super::{List, Outcome};
-use crate::Api;
+use crate::Health;
 use estafette_api_types::HealthSeverity::{Critical, Warning};
 use estafette_api_types::{ColdTierState, ColdTierStatus};
 use std::time::Duration;
@@ -16,9 +16,9 @@ pub(super) struct Results {
 }
 
 /// Returns `None` if the server does not use the tier.
-pub(super) async fn survey(api: &Api) -> Option<Results> {
-    let tier = &api.for_cluster.cold_tier;
-    let has_started = api.directory().cold_tier().is_some();
+pub(super) async fn survey(health: &Health) -> Option<Results> {
+    let tier = &health.cold_tier;
+    let has_started = health.directory().cold_tier().is_some();
     if !tier.is_configured() && !has_started {
         return None;
     }

@@ -1,43 +1,44 @@
 //! The metrics for the state of the node, its disk, its jobs and its Raft groups, read during a scrape.
 
-use crate::{Api, ClusterApi};
 use estafette_api_types::{FailedCommand, JobStatus};
+use estafette_health::Health;
 use estafette_raft::Status;
 use metrics::{counter, gauge};
 
 /// Records the gauges in the current recorder. Blocks for one `statvfs` call.
-pub(super) fn record(api: &ClusterApi) {
+pub(super) fn record(health: &Health) {
     gauge!("estafette_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
-    gauge!("estafette_accepting_mail").set(u8::from(api.has_leaders() && api.mail.accepts_mail()));
+    gauge!("estafette_accepting_mail").set(u8::from(health.has_leaders() && health.mail.accepts_mail()));
 
     let ((domains, accounts, aliases), nodes) = {
-        let directory = api.directory();
+        let directory = health.peers.directory().read();
         (directory.counts(), directory.nodes().count())
     };
     for (kind, count) in [("domains", domains), ("accounts", accounts), ("aliases", aliases)] {
         gauge!("estafette_directory_entries", "kind" => kind).set(count as f64);
     }
     gauge!("estafette_directory_longest_write_seconds")
-        .set(api.peers.directory().longest_write().as_secs_f64());
-    gauge!("estafette_cluster_format").set(api.directory().format());
-    gauge!("estafette_webhooks_failing").set(api.directory().failing_webhooks().count() as f64);
-    gauge!("estafette_purging_accounts").set(api.mail.purging_accounts() as f64);
+        .set(health.peers.directory().longest_write().as_secs_f64());
+    gauge!("estafette_cluster_format").set(health.peers.directory().read().format());
+    gauge!("estafette_webhooks_failing")
+        .set(health.peers.directory().read().failing_webhooks().count() as f64);
+    gauge!("estafette_purging_accounts").set(health.mail.purging_accounts() as f64);
     // The directory lists no nodes until a cluster is initialized.
     gauge!("estafette_cluster_nodes").set(nodes.max(1) as f64);
 
-    gauge!("estafette_storage_disk_min_free_bytes").set(api.min_free_bytes as f64);
-    if let Ok(disk) = rustix::fs::statvfs(api.mail.store().dir()) {
-        gauge!("estafette_storage_disk_size_bytes").set(disk.f_blocks.saturating_mul(disk.f_frsize) as f64);
+    gauge!("estafette_storage_disk_min_free_bytes").set(health.min_free_bytes as f64);
+    if let Some(disk) = health.disk() {
+        gauge!("estafette_storage_disk_size_bytes").set(disk.total_bytes as f64);
     }
 
-    let has_quorum = !api.peers.is_partitioned();
+    let has_quorum = !health.peers.is_partitioned();
     gauge!("estafette_cluster_has_quorum").set(u8::from(has_quorum));
-    for group in api.peers.raft().groups() {
-        record_group(api, &api.peers.without_stale_leader(group.status()));
+    for group in health.peers.raft().groups() {
+        record_group(health, &health.peers.without_stale_leader(group.status()));
     }
-    crate::checks::record_metrics(api);
-    api.peers.jobs().list().into_iter().for_each(record_job);
-    api.group.cluster.local_failed_commands().into_iter().for_each(record_failed_command);
+    health.record_metrics();
+    health.peers.jobs().list().into_iter().for_each(record_job);
+    health.cluster.local_failed_commands().into_iter().for_each(record_failed_command);
 }
 
 /// Accounts are named by their IDs, because the metrics need no login.
@@ -60,11 +61,11 @@ fn record_job(job: JobStatus) {
     gauge!("estafette_job_last_error_timestamp_seconds", &labels).set(seconds(job.last_error_ms));
 }
 
-fn record_group(api: &Api, status: &Status) {
+fn record_group(health: &Health, status: &Status) {
     let group = status.group.to_string();
     let labels = [("group", group.clone())];
     let has_leader = status.running && status.leader.is_some();
-    let reachable = status.voter_ids().into_iter().filter(|node| api.peers.reaches(*node)).count();
+    let reachable = status.voter_ids().into_iter().filter(|node| health.peers.reaches(*node)).count();
     let last_index = status.last.unwrap_or(0);
     gauge!("estafette_raft_has_leader", &labels).set(u8::from(has_leader));
     gauge!("estafette_raft_is_leader", &labels).set(u8::from(status.is_leader));
@@ -75,7 +76,7 @@ fn record_group(api: &Api, status: &Status) {
     if !status.is_leader {
         return;
     }
-    for member in status.members.iter().filter(|member| member.node != api.peers.id()) {
+    for member in status.members.iter().filter(|member| member.node != health.peers.id()) {
         // A member that has acknowledged nothing to this leader counts as lacking the whole log.
         let lag = status.lag(member.node).unwrap_or(last_index);
         let labels = [("group", group.clone()), ("peer", member.node.0.to_string())];

@@ -4,9 +4,8 @@
 //! shard repeats the day, and the mailboxes ignore the digests that they have. The quarantine's index
 //! names the accounts with new messages, and the others cost nothing.
 
-use super::describe;
-use crate::Services;
-use estafette_delivery::notices::{DIGEST_ENTRIES_MAX, DigestEntry, Notifier};
+use super::{DIGEST_ENTRIES_MAX, DigestEntry, Notifier};
+use crate::quarantined;
 use estafette_directory::{AccountHome, Directory};
 use estafette_mailstore::{MailStore, QuarantineEntry, QuarantineOrder, QuarantinePosition};
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
@@ -22,30 +21,27 @@ const DAY_START_MS: u64 = 6 * 3600 * 1000;
 /// The most digests of one shard that are written at once.
 const CONCURRENT_MAX: usize = 16;
 
-type Context = (Arc<MailStore>, Arc<Notifier>);
-
 /// The start of the day whose digests this node has sent, and the accounts for which that has failed.
 type Sent = Option<(u64, Vec<AccountId>)>;
 
-pub(crate) fn start(services: &Services, jobs: &mut Jobs) {
-    let context = (Arc::clone(&services.mail), Arc::clone(&services.notifier));
+pub(super) fn start(notifier: &Arc<Notifier>, jobs: &mut Jobs) {
     let job = Job::hourly("quarantine-digests");
-    jobs.add_per_shard(job, &context, |context, shard, sent| Box::pin(run(context, shard, sent)));
+    jobs.add_per_shard(job, notifier, |notifier, shard, sent| Box::pin(run(notifier, shard, sent)));
 }
 
-async fn run(context: Context, shard: ShardId, sent: &mut Sent) -> JobResult {
+async fn run(notifier: Arc<Notifier>, shard: ShardId, sent: &mut Sent) -> JobResult {
     let today = now_ms().saturating_sub(DAY_START_MS) / DAY_MS;
     let start_ms = today.saturating_sub(1) * DAY_MS + DAY_START_MS;
     let accounts = match sent.as_ref().filter(|(done_ms, _)| *done_ms == start_ms) {
         Some((_, failed)) if failed.is_empty() => return Ok(NotDue),
         Some((_, failed)) => failed.clone(),
-        None => with_news(&context.0, shard, start_ms).await?,
+        None => with_news(&notifier.mail, shard, start_ms).await?,
     };
     let mut failed = Vec::new();
     for some in accounts.chunks(CONCURRENT_MAX) {
         let mut writing = Vec::new();
         for account in some {
-            writing.push(write(&context, *account, start_ms));
+            writing.push(write(&notifier, *account, start_ms));
         }
         let results = join_all(writing).await;
         failed
@@ -82,10 +78,10 @@ fn gets_digest(directory: &Directory, id: AccountId, shard: ShardId) -> bool {
 }
 
 /// Returns false if the digest is to be tried again.
-async fn write((mail, notifier): &Context, account: AccountId, start_ms: u64) -> bool {
+async fn write(notifier: &Notifier, account: AccountId, start_ms: u64) -> bool {
     let before = QuarantinePosition { time_ms: start_ms.saturating_sub(1), account, uid: u32::MAX };
     let order = QuarantineOrder { oldest_first: true, after: Some(before) };
-    let found = mail.quarantine_entries(&[(account, u64::MAX)], order, DIGEST_ENTRIES_MAX + 1).await;
+    let found = notifier.mail.quarantine_entries(&[(account, u64::MAX)], order, DIGEST_ENTRIES_MAX + 1).await;
     if !found.unreachable.is_empty() {
         return false;
     }
@@ -101,7 +97,11 @@ async fn write((mail, notifier): &Context, account: AccountId, start_ms: u64) ->
 
 fn entry(entry: &QuarantineEntry) -> DigestEntry {
     let message = Message::read(&entry.header, false);
-    let field = |name| message.field(name).map(|value| describe::line(&value)).unwrap_or_default();
-    let (reason, _) = describe::reason(&field("x-spam-status"), message.has("x-denylist-reason"));
-    DigestEntry { sender: describe::sender(&message).unwrap_or_default(), subject: field("subject"), reason }
+    let field = |name| message.field(name).map(|value| quarantined::line(&value)).unwrap_or_default();
+    let (reason, _) = quarantined::reason(&field("x-spam-status"), message.has("x-denylist-reason"));
+    DigestEntry {
+        sender: quarantined::sender(&message).unwrap_or_default(),
+        subject: field("subject"),
+        reason,
+    }
 }

@@ -1,0 +1,20 @@
+//! The metrics that this crate emits.
+
+use estafette_metrics::Section::Sessions;
+use estafette_metrics::{Metric, counter};
+
+/// This crate's part of the catalogue of metrics.
+pub const METRICS: &[Metric] = &[
+    counter(
+        Sessions,
+        "estafette_search_indexed_messages_total",
+        &[],
+        "Messages that were added to the search index.",
+    ),
+    counter(
+        Sessions,
+        "estafette_search_index_corruptions_total",
+        &[],
+        "Parts of the search index that were damaged or outdated, and were dropped for a rebuild.",
+    ),
+];
