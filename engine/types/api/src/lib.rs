@@ -1,4 +1,5 @@
-//! The requests, queries and responses of the HTTP API, shared by the server and its clients.
+//! The [operations] of the HTTP API, and their requests, queries and responses. The server and its
+//! clients share them.
 //!
 //! These types are the wire format that `docs/reference/api.md` describes. Their doc comments become the
 //! descriptions of the OpenAPI schemas. The following conventions hold throughout:
@@ -50,6 +51,7 @@ mod mailbox;
 mod message_log;
 mod migration;
 mod openid;
+pub mod operations;
 mod own_account;
 mod passkey;
 mod permissions;
