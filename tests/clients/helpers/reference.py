@@ -3,8 +3,8 @@
 - The settings come from deploy/estafette.example.toml. Tests in engine/main check that this file
   lists every setting with its default.
 - The command line and the manual page come from the program itself.
-- The API comes from the program's OpenAPI document, which is derived from the annotations of the
-  handlers in engine/admin/api and from the types in engine/types.
+- The API comes from the program's OpenAPI document, which is derived from the declarations of the
+  operations and from their types, in engine/types.
 """
 
 import collections
@@ -153,7 +153,7 @@ def endpoint_blocks(endpoint):
     facts = [f"- Request: {content(operation['requestBody'])}"] if "requestBody" in operation else []
     facts += [f"- Response {status}: {content(response)}" for status, response in operation["responses"].items()
               if status != "default"]
-    facts += ["- Needs no login."] if operation.get("security") == [{}] else []
+    facts += [f"- {rule}" for rule in operation["x-access"]]
     rows = [[f"`{parameter['name']}`" + (" (required)" if parameter["required"] else ""), type_name(parameter["schema"]),
              prose(parameter.get("description"))] for parameter in operation.get("parameters", []) if parameter["in"] == "query"]
     return [f"### `{endpoint.method} {endpoint.path}`", fill(prose(operation.get("summary"), operation.get("description"))),

@@ -784,6 +784,7 @@ def test_an_original_takes_its_packs_back_from_a_recovered_copy(start, tmp_path)
         tier(node, "resume", succeeds=False)
         time.sleep(GRACE_SECONDS)
         assert tier(node, "take-over")["messages"] == len(tenant.old)
+        assert "POST /cold-tier/take-over" in str(cli(node, "audit"))
         node.stop()
         tier(copy.start(), "run", succeeds=False)
 

@@ -2,31 +2,36 @@
 
 mod activity;
 
-pub(super) use activity::{Recent, record, write as record_activity};
+pub(super) use activity::{Recent, Recording, request_line, write as record_activity};
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, QueryParams};
 use crate::http::paging::{decode_cursor, encode_cursor};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     AUDIT_PAGE_MAX, AuditEntry, AuditPage, AuditQuery, AuditScope, Directory, Origin, StoreRows, audit,
 };
+use estafette_types::AccountId;
 use futures_util::stream::{self, StreamExt};
 use std::io;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The byte order mark makes spreadsheets read the file as UTF-8.
 const CSV_HEAD: &str = "\u{feff}time,sequence,actor,origin,domain,action,object,changes\r\n";
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(export)).routes(routes!(history))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListAuditEntries => list,
+        op::ListAccountHistory => history,
+        op::ExportAuditEntries => export,
+    ]
 }
 
 fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
@@ -113,13 +118,7 @@ async fn page(api: &Api, query: AuditQuery) -> Result<Json<wire::Page<wire::Audi
     Ok(Json(wire::Page::with_next(items, next.as_ref().map(encode_cursor))))
 }
 
-/// Returns the audit log, newest first. With selective conditions a page may be short or empty
-/// although more follow.
-#[utoipa::path(
-    get, path = "/audit", operation_id = "list_audit_entries", tag = "audit",
-    params(wire::AuditQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
-)]
+/// Handles [`op::ListAuditEntries`].
 async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -128,21 +127,15 @@ async fn list(
     page(&api, domain_query(&api, caller, &params)?).await
 }
 
-/// Returns what others changed or opened in an account, newest first. `domain` is ignored.
-#[utoipa::path(
-    get, path = "/accounts/{account}/history", operation_id = "list_account_history", tag = "audit",
-    params(wire::AuditQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AuditEntry>)),
-)]
+/// Handles [`op::ListAccountHistory`].
 async fn history(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(params): QueryParams<wire::AuditQuery>,
 ) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
     let query = {
         let directory = api.directory();
-        let account = caller.account(&directory, &name)?.id;
         let query = query_of(&directory, caller, Some(AuditScope::Account(account)), &params)?;
         AuditQuery { not_by: Some(account), ..query }
     };
@@ -155,17 +148,12 @@ async fn history(
     Ok(page)
 }
 
-/// Returns all matching entries of the audit log as CSV (RFC 4180), newest first. `limit` is ignored.
-#[utoipa::path(
-    get, path = "/audit/export", operation_id = "export_audit_entries", tag = "audit",
-    params(wire::AuditQuery),
-    responses((status = 200, description = "Success.", body = String, content_type = "text/csv")),
-)]
+/// Handles [`op::ExportAuditEntries`].
 async fn export(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::AuditQuery>,
-) -> Result<impl IntoResponse, ApiError> {
+) -> Result<Response, ApiError> {
     let first = AuditQuery { limit: AUDIT_PAGE_MAX, ..domain_query(&api, caller, &params)? };
     let pages = stream::try_unfold(Some(first), move |query: Option<AuditQuery>| {
         let api = api.clone();
@@ -180,7 +168,7 @@ async fn export(
         (header::CONTENT_TYPE, "text/csv; charset=utf-8"),
         (header::CONTENT_DISPOSITION, "attachment; filename=\"audit.csv\""),
     ];
-    Ok((headers, Body::from_stream(stream::iter([Ok(Vec::from(CSV_HEAD))]).chain(pages))))
+    Ok((headers, Body::from_stream(stream::iter([Ok(Vec::from(CSV_HEAD))]).chain(pages))).into_response())
 }
 
 fn csv_rows(entries: &[wire::AuditEntry]) -> io::Result<Vec<u8>> {

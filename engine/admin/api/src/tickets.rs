@@ -5,22 +5,23 @@
 //! mail to the other side; a failure of that mail does not fail the request.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::{ShortList, decode_cursor, encode_cursor};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_delivery::Author;
 use estafette_delivery::notices::Notice;
-use estafette_directory::{BrandingChange, Change, Directory, Permission, Refusal, Right};
+use estafette_directory::{Account, BrandingChange, Change, Directory, Permission, Refusal, Right};
 use estafette_directory_index::fold;
 use estafette_tickets::{self as tickets, Answer, Command, Comment, Query, Response, Scope, TicketAction};
-use estafette_types::{AccountId, Address};
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, Address, DomainId};
+use std::sync::Arc;
 
 const SUBJECT_MAX_CHARS: usize = 200;
 const TEXT_MAX_CHARS: usize = 8000;
@@ -49,63 +50,45 @@ const LIST: ShortList<wire::TicketSummary> = ShortList {
 
 type TicketPage = Result<Json<wire::Page<wire::TicketSummary>>, ApiError>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list_of_account, open))
-        .routes(routes!(list_of_domain))
-        .routes(routes!(list_escalated))
-        .routes(routes!(show))
-        .routes(routes!(comment))
-        .routes(routes!(show_settings, set_settings))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListAccountTickets => list_of_account,
+        op::ListDomainTickets => list_of_domain,
+        op::ListEscalatedTickets => list_escalated,
+        op::OpenTicket => open,
+        op::ShowTicket => show,
+        op::CommentOnTicket => comment,
+        op::ShowSupportSettings => show_settings,
+        op::SetSupportSettings => set_settings,
+    ]
 }
 
-/// Lists the tickets of an account.
-///
-/// The default sort key is `open`, descending: the open tickets and then the closed ones, each from
-/// the newest. The keys `updated`, `number`, `subject`, `account` and `state` sort the first 5,000
-/// tickets of that order.
-#[utoipa::path(
-    get, path = "/accounts/{account}/tickets", operation_id = "list_account_tickets", tag = "support",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::TicketSummary>)),
-)]
+/// Handles [`op::ListAccountTickets`].
 async fn list_of_account(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
-    let account = caller.account_for(&api.directory(), &name, Right::Tickets)?.id;
     list(&api, caller, Scope::Account(account), &query).await
 }
 
-/// Lists the tickets of a domain's accounts.
-#[utoipa::path(
-    get, path = "/domains/{domain}/tickets", operation_id = "list_domain_tickets", tag = "support",
-    params(("domain" = String, Path, description = "The name of the domain."), wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::TicketSummary>)),
-)]
+/// Handles [`op::ListDomainTickets`].
 async fn list_of_domain(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
-    let domain = caller.domain_for(&api.directory(), &name, Right::Tickets)?.id;
     list(&api, caller, Scope::Domain(domain), &query).await
 }
 
-/// Lists the tickets that were passed to the provider.
-#[utoipa::path(
-    get, path = "/tickets", operation_id = "list_escalated_tickets", tag = "support", params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::TicketSummary>)),
-)]
+/// Handles [`op::ListEscalatedTickets`].
 async fn list_escalated(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> TicketPage {
-    caller.require_operator(&api.directory())?;
     list(&api, caller, Scope::Provider, &query).await
 }
 
@@ -156,19 +139,13 @@ async fn list_indexed(api: &Api, caller: Caller, scope: Scope, query: &wire::Lis
     Ok(Json(wire::Page { items, more, next, total }))
 }
 
-/// Opens a ticket. It goes to the domain's administrators, or to the provider if the account is one.
-#[utoipa::path(
-    post, path = "/accounts/{account}/tickets", operation_id = "open_ticket", tag = "support",
-    request_body = wire::NewTicket,
-    responses((status = 201, description = "Created.", body = wire::Ticket)),
-)]
+/// Handles [`op::OpenTicket`].
 async fn open(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewTicket>,
-) -> Result<(StatusCode, Json<wire::Ticket>), ApiError> {
-    let account = caller.account_for(&api.directory(), &name, Right::Tickets)?;
+) -> Result<Json<wire::Ticket>, ApiError> {
     let domain = account.domain.ok_or(Refusal::NotAllowed)?;
     let subject = text("subject", &input.subject.replace(char::is_control, " "), SUBJECT_MAX_CHARS, true)?;
     if !wire::TICKET_CATEGORIES.contains(&input.category.as_str()) {
@@ -185,35 +162,24 @@ async fn open(
     let transition = api.directory().administers(account.id, domain).then_some(TicketAction::Escalate);
     let comment = new_comment(&api, caller, account.id, transition, description)?;
     let command = Command::Open { account: account.id, domain, subject, category: input.category, comment };
-    Ok((StatusCode::CREATED, change(&api, caller, &command).await?))
+    Ok(change(&api, caller, &command).await?)
 }
 
-/// Returns a ticket with its comments.
-#[utoipa::path(
-    get, path = "/tickets/{number}", operation_id = "show_ticket", tag = "support",
-    params(("number" = u64, Path, description = "The number of the ticket.")),
-    responses((status = 200, description = "Success.", body = wire::Ticket)),
-)]
+/// Handles [`op::ShowTicket`].
 async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(number): PathParams<u64>,
+    PathParam(number): PathParam<u64>,
 ) -> Result<Json<wire::Ticket>, ApiError> {
     let ticket = find(&api, caller, number).await?;
     Ok(Json(details(&api.directory(), caller, ticket)))
 }
 
-/// Adds a comment to a ticket, and optionally closes it, reopens it or passes it to the provider.
-#[utoipa::path(
-    post, path = "/tickets/{number}/comments", operation_id = "comment_on_ticket", tag = "support",
-    params(("number" = u64, Path, description = "The number of the ticket.")),
-    request_body = wire::NewTicketComment,
-    responses((status = 200, description = "Success.", body = wire::Ticket)),
-)]
+/// Handles [`op::CommentOnTicket`].
 async fn comment(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(number): PathParams<u64>,
+    PathParam(number): PathParam<u64>,
     JsonBody(input): JsonBody<wire::NewTicketComment>,
 ) -> Result<Json<wire::Ticket>, ApiError> {
     let ticket = find(&api, caller, number).await?.summary;
@@ -226,11 +192,7 @@ async fn comment(
     change(&api, caller, &Command::Comment { number, comment }).await
 }
 
-/// Returns how the provider offers support.
-#[utoipa::path(
-    get, path = "/support", operation_id = "show_support_settings", tag = "support",
-    responses((status = 200, description = "Success.", body = wire::SupportSettings)),
-)]
+/// Handles [`op::ShowSupportSettings`].
 async fn show_settings(
     State(api): State<Api>,
     caller: Caller,
@@ -239,18 +201,12 @@ async fn show_settings(
     Ok(Json(wire::SupportSettings { url, address: address.filter(|_| caller.is_operator(&api.directory())) }))
 }
 
-/// Replaces the provider's support settings.
-#[utoipa::path(
-    put, path = "/support", operation_id = "set_support_settings", tag = "support",
-    request_body = wire::SupportSettings,
-    responses((status = 200, description = "Success.", body = wire::SupportSettings)),
-)]
+/// Handles [`op::SetSupportSettings`].
 async fn set_settings(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::SupportSettings>,
 ) -> Result<Json<wire::SupportSettings>, ApiError> {
-    caller.require_operator(&api.directory())?;
     input.address.as_deref().map(|address| extract::address("address", address)).transpose()?;
     if input.url != help_desk_url(&api) {
         let change = BrandingChange { help_desk_url: Some(input.url.clone()), ..BrandingChange::default() };

@@ -3,21 +3,21 @@
 //! Invariant: a secret is in no response but that of the request which generated it.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Directory, Refusal, Sealed, Webhook, WebhookChange, WebhookFields};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// How long a replaced secret signs as well, unless the request says otherwise.
 const OVERLAP_MS: u64 = 24 * 3600 * 1000;
@@ -33,12 +33,16 @@ const WEBHOOKS: ShortList<wire::Webhook> = ShortList {
     order: wire::Order::Asc,
 };
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(show, change, delete))
-        .routes(routes!(rotate))
-        .routes(routes!(send_test))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListWebhooks => list,
+        op::CreateWebhook => create,
+        op::ShowWebhook => show,
+        op::ChangeWebhook => change,
+        op::DeleteWebhook => delete,
+        op::RotateWebhookSecret => rotate,
+        op::TestWebhook => send_test,
+    ]
 }
 
 /// The reseller to whose webhooks the caller is limited; `None` for an operator.
@@ -123,13 +127,7 @@ fn new_secret(api: &Api) -> Result<(Sealed, String), ApiError> {
     Ok((api.peers.directory().data_key().seal(&secret), estafette_webhooks::encode_secret(&secret)))
 }
 
-/// Lists the webhooks that the caller manages. The sort keys are `created` (the default), `url` and
-/// `state`.
-#[utoipa::path(
-    get, path = "/webhooks", operation_id = "list_webhooks", tag = "webhooks",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Webhook>)),
-)]
+/// Handles [`op::ListWebhooks`].
 async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -141,17 +139,12 @@ async fn list(
     WEBHOOKS.page(visible.map(|webhook| describe(&directory, webhook)), &params).map(Json)
 }
 
-/// Creates a webhook, which gets the events of all later changes. The response shows its secret once.
-#[utoipa::path(
-    post, path = "/webhooks", operation_id = "create_webhook", tag = "webhooks",
-    request_body = wire::NewWebhook,
-    responses((status = 201, description = "Created.", body = wire::WebhookSecret)),
-)]
+/// Handles [`op::CreateWebhook`].
 async fn create(
     State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewWebhook>,
-) -> Result<(StatusCode, Json<wire::WebhookSecret>), ApiError> {
+) -> Result<Json<wire::WebhookSecret>, ApiError> {
     let wire::NewWebhook { url, description, events, reseller } = input;
     let own = limited_to(&api.directory(), caller)?;
     let reseller = match reseller {
@@ -164,7 +157,7 @@ async fn create(
     let (sealed, secret) = new_secret(&api)?;
     let change = WebhookChange::Create { id: id.clone(), reseller, fields, secret: sealed };
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
-    Ok((StatusCode::CREATED, Json(wire::WebhookSecret { webhook: details(&api, caller, &id)?, secret })))
+    Ok(Json(wire::WebhookSecret { webhook: details(&api, caller, &id)?, secret }))
 }
 
 fn reseller_named(directory: &Directory, name: &str) -> Result<AccountId, Coded> {
@@ -174,32 +167,20 @@ fn reseller_named(directory: &Directory, name: &str) -> Result<AccountId, Coded>
     })
 }
 
-/// Returns a webhook with the state of its delivery.
-#[utoipa::path(
-    get, path = "/webhooks/{id}", operation_id = "show_webhook", tag = "webhooks",
-    params(("id" = String, Path, description = "The ID of the webhook.")),
-    responses((status = 200, description = "Success.", body = wire::Webhook)),
-)]
+/// Handles [`op::ShowWebhook`].
 async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::Webhook>, ApiError> {
     details(&api, caller, &id).map(Json)
 }
 
-/// Changes, pauses or resumes a webhook. After any change, even an empty one, its failed events are
-/// retried at once.
-#[utoipa::path(
-    patch, path = "/webhooks/{id}", operation_id = "change_webhook", tag = "webhooks",
-    params(("id" = String, Path, description = "The ID of the webhook.")),
-    request_body = wire::WebhookUpdate,
-    responses((status = 200, description = "Success.", body = wire::Webhook)),
-)]
+/// Handles [`op::ChangeWebhook`].
 async fn change(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
     JsonBody(input): JsonBody<wire::WebhookUpdate>,
 ) -> Result<Json<wire::Webhook>, ApiError> {
     find(&api, caller, &id)?;
@@ -208,33 +189,22 @@ async fn change(
     details(&api, caller, &id).map(Json)
 }
 
-/// Deletes a webhook. The events that wait for it are not sent.
-#[utoipa::path(
-    delete, path = "/webhooks/{id}", operation_id = "delete_webhook", tag = "webhooks",
-    params(("id" = String, Path, description = "The ID of the webhook.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::DeleteWebhook`].
 async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     find(&api, caller, &id)?;
     api.peers.change(caller.actor, caller.origin, WebhookChange::Delete(id).into()).await?;
     Ok(Json(wire::Empty {}))
 }
 
-/// Replaces the secret of a webhook. During the overlap, requests carry a signature for each secret.
-#[utoipa::path(
-    post, path = "/webhooks/{id}/secret", operation_id = "rotate_webhook_secret", tag = "webhooks",
-    params(("id" = String, Path, description = "The ID of the webhook.")),
-    request_body = wire::WebhookRotation,
-    responses((status = 200, description = "Success.", body = wire::WebhookSecret)),
-)]
+/// Handles [`op::RotateWebhookSecret`].
 async fn rotate(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
     JsonBody(input): JsonBody<wire::WebhookRotation>,
 ) -> Result<Json<wire::WebhookSecret>, ApiError> {
     find(&api, caller, &id)?;
@@ -244,16 +214,11 @@ async fn rotate(
     Ok(Json(wire::WebhookSecret { webhook: details(&api, caller, &id)?, secret }))
 }
 
-/// Sends one event of the type `webhook.test`, and waits up to 15 seconds for the receiver.
-#[utoipa::path(
-    post, path = "/webhooks/{id}/test", operation_id = "test_webhook", tag = "webhooks",
-    params(("id" = String, Path, description = "The ID of the webhook.")),
-    responses((status = 200, description = "The result of the attempt.", body = wire::WebhookTest)),
-)]
+/// Handles [`op::TestWebhook`].
 async fn send_test(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::WebhookTest>, ApiError> {
     let webhook = find(&api, caller, &id)?;
     if caller.own().is_some_and(|account| !api.webhook_tests.admit(account)) {

@@ -1,17 +1,18 @@
 //! Handlers for `/accounts/{account}/mailboxes/acl`. The directory decides who may change a grant.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, GrantKind};
-use estafette_directory::{AclChange, Change, Grantee, OwnerChange, Shared};
+use estafette_directory::{Account, AclChange, Change, Grantee, OwnerChange, Right, Shared};
 use estafette_mailbox::{MailboxName, Refusal};
 use estafette_types::{AccountId, Rights, RightsEdit};
 use std::collections::BTreeMap;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The name of the whole mailbox.
 const WHOLE: &str = "*";
@@ -22,45 +23,34 @@ const WORDS: [&str; 10] =
 /// The objects that can be shared, with their names.
 type Objects = BTreeMap<Shared, String>;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(grant, revoke))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListMailboxGrants => list,
+        op::GrantMailboxRights => grant,
+        op::RevokeMailboxRights => revoke,
+    ]
 }
 
-/// Lists the rights that other accounts have on the mail, calendars and address books of an account.
-/// A colleague sees the grants on the objects on which it has the right `a`.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mailboxes/acl", operation_id = "list_mailbox_grants", tag = "mailboxes",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::MailboxGrant>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListMailboxGrants`].
+async fn list(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let owner = Owner::find(&api, caller, &name)?;
+    let owner = Owner::new(&api, caller, &account);
     let objects = owner.objects(&api).await?;
     Ok(Json(grants(&api, owner.account, &objects)))
 }
 
-/// Shares the whole mailbox, a folder, a calendar or an address book with another account of the same
-/// customer, or with all accounts of the domain. A delegate, a token or an app password may only take
-/// rights away.
-#[utoipa::path(
-    put, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "grant_mailbox_rights",
-    tag = "mailboxes",
-    params(
-        ("grantee" = String, Path, description = "The username or an address of an account, or `anyone`."),
-    ),
-    request_body = wire::NewMailboxGrant,
-    responses((status = 200, description = "Success.", body = wire::Page<wire::MailboxGrant>)),
-)]
-pub(crate) async fn grant(
+/// Handles [`op::GrantMailboxRights`].
+async fn grant(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, grantee)): PathParams<(String, String)>,
+    Authorized(account): Authorized<Arc<Account>>,
+    PathParam(grantee): PathParam<String>,
     JsonBody(input): JsonBody<wire::NewMailboxGrant>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let owner = Owner::find(&api, caller, &account)?;
+    let owner = Owner::new(&api, caller, &account);
     let wire::NewMailboxGrant { mailbox, calendar, address_book, rights } = input;
     let edit = parse_rights(&rights)?;
     if edit.apply(Rights::NONE) != Rights::NONE {
@@ -71,24 +61,15 @@ pub(crate) async fn grant(
     set(&api, caller, owner, &grantee, Some(named.unwrap_or_else(whole_mailbox)), edit).await.map(Json)
 }
 
-/// Removes one grant to a grantee, or all of them. The rights of `anyone` still apply to it, and those on
-/// the whole mailbox still apply to each folder.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/mailboxes/acl/{grantee}", operation_id = "revoke_mailbox_rights",
-    tag = "mailboxes",
-    params(
-        ("grantee" = String, Path, description = "The username or an address of an account, or `anyone`."),
-        wire::MailboxGrantQuery,
-    ),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::MailboxGrant>)),
-)]
-pub(crate) async fn revoke(
+/// Handles [`op::RevokeMailboxRights`].
+async fn revoke(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, grantee)): PathParams<(String, String)>,
+    Authorized(account): Authorized<Arc<Account>>,
+    PathParam(grantee): PathParam<String>,
     QueryParams(query): QueryParams<wire::MailboxGrantQuery>,
 ) -> Result<Json<wire::Page<wire::MailboxGrant>>, ApiError> {
-    let owner = Owner::find(&api, caller, &account)?;
+    let owner = Owner::new(&api, caller, &account);
     let is_whole = query == wire::MailboxGrantQuery { mailbox: Some(WHOLE.to_owned()), ..Default::default() };
     let named = if is_whole { Some(whole_mailbox()) } else { subject(query)? };
     set(&api, caller, owner, &grantee, named, RightsEdit::Replace(Rights::NONE)).await.map(Json)
@@ -103,20 +84,10 @@ struct Owner {
 }
 
 impl Owner {
-    fn find(api: &Api, caller: Caller, name: &str) -> Result<Owner, ApiError> {
-        let directory = api.directory();
-        let refusal = match caller.account(&directory, name) {
-            Ok(account) => return Ok(Owner { account: account.id, holder: None }),
-            Err(refusal) => refusal,
-        };
-        let holder = caller.own().filter(|_| caller.require_direct().is_ok());
-        let found = directory.login(name).map(|login| login.account.id).zip(holder);
-        let administers = |&(account, holder): &(AccountId, AccountId)| {
-            let mut all = directory.grants_of(account);
-            all.any(|(on, ..)| directory.rights_on(account, on, holder).has(Rights::ADMINISTER))
-        };
-        let (account, holder) = found.filter(administers).ok_or(refusal)?;
-        Ok(Owner { account, holder: Some(holder) })
+    /// The router lets in a caller who does not manage the account only as a holder of the right `a`.
+    fn new(api: &Api, caller: Caller, account: &Account) -> Owner {
+        let manages = caller.opens(&api.directory(), account, Right::Accounts);
+        Owner { account: account.id, holder: if manages { None } else { caller.own() } }
     }
 
     /// The objects whose grants the caller may see.

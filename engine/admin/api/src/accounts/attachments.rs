@@ -1,29 +1,34 @@
 //! Handlers for `/accounts/{account}/files`, the files that auto-replies can attach. Each file is
 //! stored as a message in a hidden mailbox.
 
-use super::mailboxes::{locate, locate_named};
+use super::mailboxes::locate;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, RawBody};
+use crate::http::extract::{Authorized, PathParam, RawBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_delivery::user_rules::files::{self, AttachmentFile, FILES_MAX};
-use estafette_directory::Refusal;
+use estafette_directory::{Account, Refusal};
 use estafette_mailbox::{
     AccountRef, Action, DeliveryId, Flags, MailboxName, NewMessage, Response, Target, read,
 };
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Uid, UidSet};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The maximum length of a file name in characters.
 const NAME_MAX_CHARS: usize = 200;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(put, delete))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListFiles => list,
+        op::PutFile => put,
+        op::DeleteFile => delete,
+    ]
 }
 
 async fn stored(api: &Api, at: AccountRef) -> Result<Vec<AttachmentFile>, ApiError> {
@@ -40,35 +45,23 @@ async fn listing(api: &Api, at: AccountRef) -> Result<Json<wire::Page<wire::Atta
     Ok(Json(wire::Page::complete(items.collect())))
 }
 
-/// Lists the files that auto-replies can attach.
-#[utoipa::path(
-    get, path = "/accounts/{account}/files", operation_id = "list_files", tag = "user-rules",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListFiles`].
+async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
-    let at = locate_named(&api, caller, &name).await?;
+    let at = locate(&api, account).await?;
     listing(&api, at).await
 }
 
-/// Stores the body as a file of at most 10 MiB, replacing any file of the same name.
-#[utoipa::path(
-    put, path = "/accounts/{account}/files/{name}", operation_id = "put_file", tag = "user-rules",
-    params(("name" = String, Path, description = "The name of the file.")),
-    request_body(content = String, content_type = "application/octet-stream"),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
-)]
-pub(crate) async fn put(
+/// Handles [`op::PutFile`].
+async fn put(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams((account, name)): PathParams<(String, String)>,
+    Authorized(account): Authorized<Arc<Account>>,
+    PathParam(name): PathParam<String>,
     headers: HeaderMap,
     RawBody(content): RawBody,
 ) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
-    let account = caller.account(&api.directory(), &account)?;
     let is_bad = |c: char| c.is_control() || c == '/' || c == '\\';
     // The name is stored in a header, which loses extra spaces and decodes `=?` as an encoded word.
     let is_odd = name.trim() != name || name.contains("=?") || name.contains("  ");
@@ -105,18 +98,12 @@ pub(crate) async fn put(
     listing(&api, locate(&api, account.id).await?).await
 }
 
-/// Deletes a file.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/files/{name}", operation_id = "delete_file", tag = "user-rules",
-    params(("name" = String, Path, description = "The name of the file.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Attachment>)),
-)]
-pub(crate) async fn delete(
+/// Handles [`op::DeleteFile`].
+async fn delete(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams((account, name)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Page<wire::Attachment>>, ApiError> {
-    let account: AccountId = caller.account(&api.directory(), &account)?.id;
     let at = locate(&api, account).await?;
     let found = stored(&api, at).await?.into_iter().filter(|file| file.name == name);
     let found: Vec<Uid> = found.map(|file| file.uid).collect();

@@ -5,25 +5,29 @@
 
 use crate::domains::address_test::address_in;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
 use crate::login::passwords::{self, Names};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts, convert};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::account_import::{self, CREATED_MAX, CsvError, ROWS_MAX, Row};
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Change, Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Right,
     Role,
 };
 use estafette_types::{Address, Size};
 use std::collections::HashMap;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(preview)).routes(routes!(create))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::PreviewAccountImport => preview,
+        op::ImportAccounts => create,
+    ]
 }
 
 /// The error for a file that cannot be read as a whole. `columns` lists the names that it may use.
@@ -155,18 +159,16 @@ impl Judge<'_> {
 fn judge(
     api: &Api,
     caller: Caller,
-    name: &str,
+    domain: &HostedDomain,
     input: &wire::AccountImport,
 ) -> Result<Vec<(Row, wire::AccountImportRow)>, ApiError> {
-    let domain = caller.domain_for(&api.directory(), name, Right::Accounts)?;
     let columns = "address, name, quota, password, send_to";
     let mut rows = account_import::parse(&input.csv).map_err(|error| unreadable(&error, columns))?;
     if let Some(lines) = &input.lines {
         let lines: std::collections::HashSet<&u64> = lines.iter().collect();
         rows.retain(|row| lines.contains(&row.line));
     }
-    let mut judge =
-        Judge { api, caller, domain: &domain, seen: HashMap::new(), mailboxes: 0, quota_bytes: 0 };
+    let mut judge = Judge { api, caller, domain, seen: HashMap::new(), mailboxes: 0, quota_bytes: 0 };
     let judged = rows.into_iter().map(|row| {
         let mut result = wire::AccountImportRow {
             line: row.line,
@@ -184,40 +186,28 @@ fn judge(
     Ok(judged.collect())
 }
 
-/// Checks a CSV file of accounts, and marks each row that could not be created. Nothing is changed.
-#[utoipa::path(
-    post, path = "/domains/{domain}/account-imports/preview", operation_id = "preview_account_import",
-    tag = "accounts",
-    request_body = wire::AccountImport,
-    responses((status = 200, description = "Success, even if rows are bad.", body = wire::AccountImportResult)),
-)]
-pub(crate) async fn preview(
+/// Handles [`op::PreviewAccountImport`].
+async fn preview(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
-    let rows = tokio::task::spawn_blocking(move || judge(&api, caller, &name, &input)).await??;
+    let rows = tokio::task::spawn_blocking(move || judge(&api, caller, &domain, &input)).await??;
     let ignored_columns = ignored_columns(&rows);
     let rows = rows.into_iter().map(|(_, result)| result).collect();
     Ok(Json(wire::AccountImportResult { rows, ignored_columns }))
 }
 
-/// Creates up to 50 accounts from a CSV file, and reports on each. For more, repeat the request with
-/// other `lines`.
-#[utoipa::path(
-    post, path = "/domains/{domain}/account-imports", operation_id = "import_accounts", tag = "accounts",
-    request_body = wire::AccountImport,
-    responses((status = 200, description = "Success, even if rows failed.", body = wire::AccountImportResult)),
-)]
-pub(crate) async fn create(
+/// Handles [`op::ImportAccounts`].
+async fn create(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
     let (own_api, own_input) = (api.clone(), input.clone());
-    let judged = tokio::task::spawn_blocking(move || judge(&own_api, caller, &name, &own_input)).await??;
+    let judged = tokio::task::spawn_blocking(move || judge(&own_api, caller, &domain, &own_input)).await??;
     let bad = judged.iter().find(|(_, result)| result.error.is_some()).filter(|_| input.lines.is_none());
     if let Some((Row { line, .. }, _)) = bad {
         return Err(refuse_bad_row(*line));
@@ -237,7 +227,7 @@ pub(crate) async fn create(
                 onboarding: Some(input.onboarding(&row)),
             };
             match accounts::create(State(api.clone()), caller, JsonBody(new)).await {
-                Ok((_, Json(created))) => {
+                Ok(Json(created)) => {
                     result.username = Some(created.account.account.username);
                     (result.password, result.onboarding) = (created.password, created.onboarding);
                 }

@@ -5,31 +5,33 @@
 
 use super::purge;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts, domains};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Change, DeletedAccount, DeletedDomain, Directory, HostingChange, Refusal, Removed, Reply, Right,
 };
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show_settings, set_settings))
-        .routes(routes!(list_accounts))
-        .routes(routes!(purge_account))
-        .routes(routes!(restore_account))
-        .routes(routes!(list_domains))
-        .routes(routes!(purge_domain))
-        .routes(routes!(restore_domain))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowDeletionSettings => show_settings,
+        op::SetDeletionSettings => set_settings,
+        op::ListDeletedAccounts => list_accounts,
+        op::RestoreAccount => restore_account,
+        op::PurgeAccount => purge_account,
+        op::ListDeletedDomains => list_domains,
+        op::RestoreDomain => restore_domain,
+        op::PurgeDomain => purge_domain,
+    ]
 }
 
 const ACCOUNTS: ShortList<wire::DeletedAccount> = ShortList {
@@ -114,26 +116,13 @@ fn require_domain(directory: &Directory, id: Option<DomainId>) -> Result<(), Cod
     Err(Coded::new(StatusCode::CONFLICT, "domain-deleted", message).value("domain", name))
 }
 
-/// Returns how long deletions can be undone.
-#[utoipa::path(
-    get, path = "/deleted/settings", operation_id = "show_deletion_settings", tag = "deleted",
-    responses((status = 200, description = "Success.", body = wire::DeletionSettings)),
-)]
-async fn show_settings(
-    State(api): State<Api>,
-    caller: Caller,
-) -> Result<Json<wire::DeletionSettings>, ApiError> {
+/// Handles [`op::ShowDeletionSettings`].
+async fn show_settings(State(api): State<Api>) -> Result<Json<wire::DeletionSettings>, ApiError> {
     let directory = api.directory();
-    caller.require_staff(&directory)?;
     Ok(Json(wire::DeletionSettings { keep_ms: directory.keep_deleted_ms() }))
 }
 
-/// Sets how long deletions can be undone. Whatever was deleted longer ago is purged.
-#[utoipa::path(
-    put, path = "/deleted/settings", operation_id = "set_deletion_settings", tag = "deleted",
-    request_body = wire::DeletionSettings,
-    responses((status = 200, description = "Success.", body = wire::DeletionSettings)),
-)]
+/// Handles [`op::SetDeletionSettings`].
 async fn set_settings(
     State(api): State<Api>,
     caller: Caller,
@@ -143,13 +132,7 @@ async fn set_settings(
     Ok(Json(input))
 }
 
-/// Lists the accounts that were deleted on their own, newest first. Only operators may omit
-/// `domain`. The sort keys are `deleted`, `address` and `username`.
-#[utoipa::path(
-    get, path = "/deleted/accounts", operation_id = "list_deleted_accounts", tag = "deleted",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DeletedAccount>)),
-)]
+/// Handles [`op::ListDeletedAccounts`].
 async fn list_accounts(
     State(api): State<Api>,
     caller: Caller,
@@ -166,17 +149,11 @@ async fn list_accounts(
     ACCOUNTS.page(single.map(|one| account(&directory, caller, one)), &query).map(Json)
 }
 
-/// Restores a deleted account with its mail, settings and credentials. Its addresses must be free,
-/// and the plan must have room.
-#[utoipa::path(
-    post, path = "/deleted/accounts/{id}/restore", operation_id = "restore_account", tag = "deleted",
-    params(("id" = u64, Path, description = "The identifier of the account.")),
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
+/// Handles [`op::RestoreAccount`].
 async fn restore_account(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<u64>,
+    PathParam(id): PathParam<u64>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (id, restore) = (AccountId(id), HostingChange::RestoreAccount(AccountId(id)));
     {
@@ -188,28 +165,17 @@ async fn restore_account(
     accounts::details(&api, id).await.map(Json)
 }
 
-/// Removes a deleted account and its mail for good.
-#[utoipa::path(
-    delete, path = "/deleted/accounts/{id}", operation_id = "purge_account", tag = "deleted",
-    params(("id" = u64, Path, description = "The identifier of the account.")),
-    responses((status = 200, description = "Success.", body = wire::Deletion)),
-)]
+/// Handles [`op::PurgeAccount`].
 async fn purge_account(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<u64>,
+    PathParam(id): PathParam<u64>,
 ) -> Result<Json<wire::Deletion>, ApiError> {
     let reply = change(&api, caller, HostingChange::PurgeAccount(AccountId(id))).await?;
     Ok(Json(finish(&api, id, reply, 0).await))
 }
 
-/// Lists the deleted domains, newest first, or with `domain` the deleted subdomains of that one.
-/// Only operators and resellers may omit it. The sort keys are `deleted` and `name`.
-#[utoipa::path(
-    get, path = "/deleted/domains", operation_id = "list_deleted_domains", tag = "deleted",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DeletedDomain>)),
-)]
+/// Handles [`op::ListDeletedDomains`].
 async fn list_domains(
     State(api): State<Api>,
     caller: Caller,
@@ -228,18 +194,11 @@ async fn list_domains(
     DOMAINS.page(found.map(|one| domain(&directory, caller, one)), &query).map(Json)
 }
 
-/// Restores a deleted domain with its accounts, mail, aliases and DKIM keys. Its names must be free,
-/// and the plan must have room.
-#[utoipa::path(
-    post, path = "/deleted/domains/{id}/restore", operation_id = "restore_domain", tag = "deleted",
-    params(("id" = u64, Path, description = "The identifier of the domain.")),
-    request_body = wire::DomainRestore,
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
+/// Handles [`op::RestoreDomain`].
 async fn restore_domain(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<u64>,
+    PathParam(id): PathParam<u64>,
     JsonBody(input): JsonBody<wire::DomainRestore>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let domain = DomainId(id);
@@ -257,16 +216,11 @@ async fn restore_domain(
     domains::details(&api.directory(), domain).map(Json)
 }
 
-/// Removes a deleted domain, its accounts and their mail for good.
-#[utoipa::path(
-    delete, path = "/deleted/domains/{id}", operation_id = "purge_domain", tag = "deleted",
-    params(("id" = u64, Path, description = "The identifier of the domain.")),
-    responses((status = 200, description = "Success.", body = wire::Deletion)),
-)]
+/// Handles [`op::PurgeDomain`].
 async fn purge_domain(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<u64>,
+    PathParam(id): PathParam<u64>,
 ) -> Result<Json<wire::Deletion>, ApiError> {
     let reply = change(&api, caller, HostingChange::PurgeDomain(DomainId(id))).await?;
     Ok(Json(finish(&api, id, reply, 0).await))

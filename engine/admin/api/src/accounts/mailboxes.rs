@@ -2,18 +2,23 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
+use estafette_directory::Account;
 use estafette_mailbox::{AccountRef, Action, MailboxName, Refusal, Response};
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListMailboxes => list,
+        op::CreateMailbox => create,
+    ]
 }
 
 /// Locates the account's mailboxes on this node, after a read barrier on their shard.
@@ -22,23 +27,11 @@ pub(crate) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, 
     Ok(api.mail.read_barrier(at).await?)
 }
 
-/// Locates the mailboxes of the named account as [`locate`] does, if the caller may see it.
-pub(crate) async fn locate_named(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
-    let account = caller.account(&api.directory(), name)?.id;
-    locate(api, account).await
-}
-
-/// Lists the mailboxes of an account with their counters.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mailboxes", operation_id = "list_mailboxes", tag = "mailboxes",
-    responses((status = 200, description = "Success.", body = wire::MailboxList)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListMailboxes`].
+async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::MailboxList>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     let (items, (bytes, messages)) = match api.mail.account_ref(account.id) {
         Some(at) => api.mail.mailboxes(at).await?,
         None => (Vec::new(), (0, 0)),
@@ -53,19 +46,13 @@ pub(crate) async fn list(
     }))
 }
 
-/// Creates a mailbox and its missing parents. A mailbox that exists already is no error.
-#[utoipa::path(
-    post, path = "/accounts/{account}/mailboxes", operation_id = "create_mailbox", tag = "mailboxes",
-    request_body = wire::NewMailbox,
-    responses((status = 200, description = "Success.", body = wire::CreatedMailbox)),
-)]
-pub(crate) async fn create(
+/// Handles [`op::CreateMailbox`].
+async fn create(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(account): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewMailbox>,
 ) -> Result<Json<wire::CreatedMailbox>, ApiError> {
-    let at = messages::target(&api, caller, &account)?;
+    let at = messages::target(&api, &account)?;
     let name = MailboxName::parse(&input.name)?;
     let refused = |refusal: Refusal| estafette_mailstore::Error::from(refusal).into();
     let action = Action::Create { name: name.clone(), special_use: None };

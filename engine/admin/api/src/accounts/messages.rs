@@ -4,8 +4,8 @@
 //! nothing. A batch is applied in order.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::body::{Body, HttpBody};
@@ -14,15 +14,16 @@ use axum::http::{HeaderMap, header};
 use bytes::Bytes;
 use estafette_api_types as wire;
 use estafette_api_types::batch;
-use estafette_directory::Refusal;
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, Refusal};
 use estafette_mailbox::{AccountRef, DeliveryId, Flags, Imported, MailboxName};
 use estafette_mailfile::import::BATCH_BYTES;
 use estafette_mailstore::ImportedMessage;
 use estafette_node::admission::Permit;
 use estafette_types::AccountId;
 use http_body_util::BodyExt;
+use std::sync::Arc;
 use std::time::Duration;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The amount by which a batch may exceed the maximum size of one message.
 const BATCH_MORE_BYTES: u64 = 8 * 1024 * 1024;
@@ -31,8 +32,11 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(300);
 /// The maximum number of flags and keywords of one message. Further ones are ignored.
 const FLAGS_MAX: usize = 256;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(one)).routes(routes!(batch))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ImportMessage => one,
+        op::ImportBatch => batch,
+    ]
 }
 
 /// The maximum size of a batch.
@@ -40,22 +44,15 @@ pub(crate) fn batch_max_bytes(api: &Api) -> u64 {
     api.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
 }
 
-/// Imports the `message/rfc822` body unchanged; its lines should end with CRLF. An import ID that
-/// the account has seen before adds nothing, even if that message was deleted.
-#[utoipa::path(
-    post, path = "/accounts/{account}/messages", operation_id = "import_message", tag = "mailboxes",
-    params(wire::ImportQuery),
-    request_body(content = String, content_type = "message/rfc822"),
-    responses((status = 200, description = "Success.", body = wire::ImportedMessage)),
-)]
-pub(crate) async fn one(
+/// Handles [`op::ImportMessage`].
+async fn one(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(account): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(params): QueryParams<wire::ImportQuery>,
     request: Request,
 ) -> Result<Json<wire::ImportedMessage>, ApiError> {
-    let at = target(&api, caller, &account)?;
+    let at = target(&api, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
     let id = import_id(&params.id)?;
     let flags = flags(params.flags.split(' ').filter(|flag| !flag.is_empty()))?;
@@ -67,23 +64,15 @@ pub(crate) async fn one(
     imported.first().map(to_wire).map(Json).ok_or(ApiError::Unexpected)
 }
 
-/// Imports several messages in order. The `application/x-estafette-messages` body has, for each
-/// message, a `BatchHeader` as one line of JSON, a line feed, and `size` bytes. After an error, the
-/// first messages may have been stored; the request can be repeated.
-#[utoipa::path(
-    post, path = "/accounts/{account}/messages/batch", operation_id = "import_batch", tag = "mailboxes",
-    params(wire::BatchQuery),
-    request_body(content = String, content_type = "application/x-estafette-messages"),
-    responses((status = 200, description = "Success.", body = wire::ImportedBatch)),
-)]
-pub(crate) async fn batch(
+/// Handles [`op::ImportBatch`].
+async fn batch(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(account): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(params): QueryParams<wire::BatchQuery>,
     request: Request,
 ) -> Result<Json<wire::ImportedBatch>, ApiError> {
-    let at = target(&api, caller, &account)?;
+    let at = target(&api, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
     let (body, _permit) = body(&api, at.account, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
     let messages = parse_batch(body, api.message_max_bytes)?;
@@ -108,8 +97,7 @@ fn to_wire(imported: &Imported) -> wire::ImportedMessage {
 }
 
 /// Returns the location of the target account.
-pub(crate) fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
-    let account = caller.account(&api.directory(), name)?;
+pub(crate) fn target(api: &Api, account: &Account) -> Result<AccountRef, ApiError> {
     let shard = account.shard.filter(|_| account.services.mailbox).ok_or(Refusal::NoMailbox)?;
     if !api.mail.accepts_mail() {
         return Err(ApiError::DiskFull);

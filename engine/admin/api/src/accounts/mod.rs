@@ -15,31 +15,36 @@ pub(crate) mod services;
 pub(crate) mod user_rules;
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::Names;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
-    AccountChange, AccountInfo, Change, HostingChange, NewAccount, QuotaChoice, Refusal, Reply, Right,
+    Account, AccountChange, AccountInfo, Change, HostingChange, NewAccount, QuotaChoice, Refusal, Reply,
+    Right,
 };
 use estafette_mailbox::{AccountRef, Action};
 use estafette_mailstore::AccountActivity;
 use estafette_types::AccountId;
 use std::collections::BTreeMap;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(me))
-        .routes(routes!(create))
-        .routes(routes!(show, change, delete))
-        .routes(routes!(references))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowMe => me,
+        op::ShowAccount => show,
+        op::CreateAccount => create,
+        op::ChangeAccount => change,
+        op::ListAccountReferences => references,
+        op::DeleteAccount => delete,
+    ]
 }
 
 /// Returns an account with its current storage use.
@@ -77,44 +82,26 @@ pub(super) async fn with_usage(api: &Api, infos: Vec<AccountInfo>) -> Vec<wire::
     infos.into_iter().map(with_usage).collect()
 }
 
-/// Returns the caller's own account.
-#[utoipa::path(
-    get, path = "/me", operation_id = "show_me", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(super) async fn me(
-    State(api): State<Api>,
-    caller: Caller,
-) -> Result<Json<wire::AccountDetails>, ApiError> {
+/// Handles [`op::ShowMe`].
+async fn me(State(api): State<Api>, caller: Caller) -> Result<Json<wire::AccountDetails>, ApiError> {
     let id = caller.own().ok_or(Refusal::UnknownAccount)?;
     details(&api, id).await.map(Json)
 }
 
-/// Returns an account with its storage use.
-#[utoipa::path(
-    get, path = "/accounts/{account}", operation_id = "show_account", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(super) async fn show(
+/// Handles [`op::ShowAccount`].
+async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(id): Authorized<AccountId>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let id = caller.account(&api.directory(), &name)?.id;
     details(&api, id).await.map(Json)
 }
 
-/// Creates an account.
-#[utoipa::path(
-    post, path = "/accounts", operation_id = "create_account", tag = "accounts",
-    request_body = wire::NewAccount,
-    responses((status = 201, description = "Created.", body = wire::CreatedAccount)),
-)]
+/// Handles [`op::CreateAccount`].
 pub(super) async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewAccount>,
-) -> Result<(StatusCode, Json<wire::CreatedAccount>), ApiError> {
+) -> Result<Json<wire::CreatedAccount>, ApiError> {
     caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
     let address = extract::address("address", &input.address)?;
     let (domain, shard) = {
@@ -140,10 +127,7 @@ pub(super) async fn create(
     ensure_mailboxes(&api, id).await;
     let onboarding = onboarding.finish(&api, caller, id).await;
     let account = details(&api, id).await?;
-    Ok((
-        StatusCode::CREATED,
-        Json(wire::CreatedAccount { account, password: password.generated, onboarding }),
-    ))
+    Ok(Json(wire::CreatedAccount { account, password: password.generated, onboarding }))
 }
 
 /// Creates the default mailboxes of a new account. The first delivery would also create them, so a
@@ -183,28 +167,21 @@ async fn check_quota(api: &Api, caller: Caller, id: AccountId, quota: QuotaChoic
     Ok(())
 }
 
-/// Changes an account.
-#[utoipa::path(
-    patch, path = "/accounts/{account}", operation_id = "change_account", tag = "accounts",
-    request_body = wire::AccountUpdate,
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(super) async fn change(
+/// Handles [`op::ChangeAccount`].
+async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::AccountUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     caller.may_give_role(input.role.is_some_and(|role| role != wire::Role::Owner))?;
     // These decide who reaches the account's mail.
     let is_sensitive = input.role.is_some() || input.locked.is_some() || input.primary.is_some();
     if is_sensitive && caller.method() == Some(estafette_auth::Method::Link) {
         return Err(crate::http::authentication::not_recent());
     }
-    let primary =
-        input.primary.map(|text| crate::accounts::addresses::find(&api, caller, &name, &text)).transpose()?;
-    let primary = primary.map(|(_, local)| local);
+    let primary = input.primary.map(|text| addresses::local_part_in(&api, &account, &text)).transpose()?;
+    let account = account.id;
     let change = AccountChange {
         real_name: input.real_name,
         quota: input.quota.map(convert::quota),
@@ -222,39 +199,28 @@ pub(super) async fn change(
     details(&api, account).await.map(Json)
 }
 
-/// Lists the aliases, groups, forwards and catch-alls in the caller's domains that lead to an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/references", operation_id = "list_account_references", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountReference>)),
-)]
+/// Handles [`op::ListAccountReferences`].
 async fn references(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Page<wire::AccountReference>>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, &name)?.id;
     caller.require_permission(&directory, &Change::DeleteAccount { account })?;
     let mut all = directory.references_to(account);
     all.retain(|(domain, _)| caller.has_right(&directory, *domain, Right::Accounts));
     Ok(Json(wire::Page::complete(all.into_iter().map(|(_, reference)| reference).collect())))
 }
 
-/// Deletes an account. Unless `purge` is given, its mail and settings are kept for a restore.
-#[utoipa::path(
-    delete, path = "/accounts/{account}", operation_id = "delete_account", tag = "accounts",
-    params(wire::AccountDeleteQuery),
-    responses((status = 200, description = "Success.", body = wire::Deletion)),
-)]
-pub(super) async fn delete(
+/// Handles [`op::DeleteAccount`].
+async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(wire::AccountDeleteQuery { confirm, purge, successor }): QueryParams<
         wire::AccountDeleteQuery,
     >,
 ) -> Result<Json<wire::Deletion>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     let change = Change::DeleteAccount { account: account.id };
     caller.require_permission(&api.directory(), &change)?;
     extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())?;

@@ -2,71 +2,59 @@
 
 use crate::http::authentication::scope::out_of_scope;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::PathParams;
+use crate::http::extract::{Authorized, PathParam};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, SenderPattern};
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(grant, revoke))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListSendAsGrants => list,
+        op::GrantSendAs => grant,
+        op::RevokeSendAs => revoke,
+    ]
 }
 
-/// Lists the senders that an account may use besides its own addresses.
-#[utoipa::path(
-    get, path = "/accounts/{account}/send-as", operation_id = "list_send_as_grants", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListSendAsGrants`].
+async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Page<wire::SendAsGrant>>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     Ok(Json(grants(&api, account)))
 }
 
-/// Lets an account send as `user@domain`, `@domain` or `*`. A domain administrator may grant only
-/// addresses of its own domains.
-#[utoipa::path(
-    put, path = "/accounts/{account}/send-as/{sender}", operation_id = "grant_send_as", tag = "accounts",
-    params(("sender" = String, Path, description = "An address, `@domain` or `*`.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
-)]
-pub(crate) async fn grant(
+/// Handles [`op::GrantSendAs`].
+async fn grant(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, sender)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(sender): PathParam<String>,
 ) -> Result<Json<wire::Page<wire::SendAsGrant>>, ApiError> {
-    set(&api, caller, &account, &sender, true).await.map(Json)
+    set(&api, caller, account, &sender, true).await.map(Json)
 }
 
-/// Revokes a grant.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/send-as/{sender}", operation_id = "revoke_send_as", tag = "accounts",
-    params(("sender" = String, Path, description = "An address, `@domain` or `*`.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::SendAsGrant>)),
-)]
-pub(crate) async fn revoke(
+/// Handles [`op::RevokeSendAs`].
+async fn revoke(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, sender)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(sender): PathParam<String>,
 ) -> Result<Json<wire::Page<wire::SendAsGrant>>, ApiError> {
-    set(&api, caller, &account, &sender, false).await.map(Json)
+    set(&api, caller, account, &sender, false).await.map(Json)
 }
 
 async fn set(
     api: &Api,
     caller: Caller,
-    account: &str,
+    account: AccountId,
     sender: &str,
     granted: bool,
 ) -> Result<wire::Page<wire::SendAsGrant>, ApiError> {
-    let account = caller.account(&api.directory(), account)?.id;
     let sender = SenderPattern::parse(sender).map_err(|error| {
         ApiError::invalid("sender", "invalid-sender-pattern", format!("'{sender}': {error}"))
     })?;

@@ -1,22 +1,28 @@
 //! Handlers for the services, the forwarding and the group members of an account.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, Forwarding, HostingChange, Owner, OwnerChange, Restriction};
+use estafette_api_types::operations as op;
+use estafette_directory::{
+    Account, Change, Forwarding, HostingChange, Owner, OwnerChange, Refusal, Restriction,
+};
 use estafette_directory::{Permission, PermissionScope, PermissionsChange};
+use estafette_types::AccountId;
 use std::collections::BTreeSet;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(change))
-        .routes(routes!(set_forward, remove_forward))
-        .routes(routes!(change_members))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ChangeServices => change,
+        op::SetForward => set_forward,
+        op::RemoveForward => remove_forward,
+        op::ChangeMembers => change_members,
+    ]
 }
 
 /// The protocols that an update names, as a change of permissions.
@@ -33,20 +39,13 @@ fn protocol_switches(input: &wire::ServicesUpdate) -> Vec<(Permission, Option<bo
     all.into_iter().filter(|(_, given)| given.is_some()).collect()
 }
 
-/// Enables or disables the services of an account. The protocols and the webmail are permissions,
-/// which only an administrator can change; `disabled_features` in the response shows their state.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/services", operation_id = "change_services", tag = "accounts",
-    request_body = wire::ServicesUpdate,
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(crate) async fn change(
+/// Handles [`op::ChangeServices`].
+async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::ServicesUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     let switches = protocol_switches(&input);
     if !switches.is_empty() {
         let scope = PermissionScope::Account(account.id);
@@ -75,21 +74,15 @@ pub(crate) async fn change(
     accounts::details(&api, account.id).await.map(Json)
 }
 
-/// Forwards the mail of an account, or switches forwarding off and keeps the list.
-#[utoipa::path(
-    put, path = "/accounts/{account}/forward", operation_id = "set_forward", tag = "accounts",
-    request_body = wire::Forward,
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(crate) async fn set_forward(
+/// Handles [`op::SetForward`].
+async fn set_forward(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::Forward>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (account, to) = {
         let directory = api.directory();
-        let account = caller.account(&directory, &name)?;
         (account.id, extract::destinations(&directory, caller, account.domain, &input.to)?)
     };
     let forwarding = Forwarding { to, keep_copy: input.keep_copy };
@@ -101,43 +94,32 @@ pub(crate) async fn set_forward(
     accounts::details(&api, account).await.map(Json)
 }
 
-/// Stops forwarding.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/forward", operation_id = "remove_forward", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(crate) async fn remove_forward(
+/// Handles [`op::RemoveForward`].
+async fn remove_forward(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     let change = Change::SetForwarding { account, forwarding: None };
     api.change_forwards(caller, change).await?;
     accounts::details(&api, account).await.map(Json)
 }
 
-/// Changes the members of a group account.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/members", operation_id = "change_members", tag = "accounts",
-    request_body = wire::MembersUpdate,
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
-pub(crate) async fn change_members(
+/// Handles [`op::ChangeMembers`].
+async fn change_members(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(group): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::MembersUpdate>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let (group, add, remove) = {
         let directory = api.directory();
-        let group = caller.account(&directory, &name)?;
         let parse = |texts: &[String]| extract::destinations(&directory, caller, group.domain, texts);
         (group.id, parse(&input.add)?, parse(&input.remove)?)
     };
     let change = Change::ChangeMembers { group, add, remove, keep_copy: input.keep_copy };
     api.change_forwards(caller, change).await?;
-    let mut services = caller.account(&api.directory(), &name)?.services;
+    let mut services = api.directory().account(group).ok_or(Refusal::UnknownAccount)?.services;
     if !services.group && !input.add.is_empty() && input.enable != Some(false) {
         services.group = true;
         api.change_forwards(caller, Change::SetServices { account: group, services }).await?;

@@ -1,16 +1,15 @@
 //! Writes to the audit log what administrators and delegates do outside the directory: opening an
 //! account, changing its mail, and operating the server.
 //!
-//! The activity follows from the request's method and path, so no handler can forget it. Requests on
-//! the control socket are not recorded: its user can read the data directory anyway.
+//! The activity follows from the declaration of the operation, so no handler can forget it. Requests on
+//! the control socket are recorded only if their declaration says so: its user can read the data
+//! directory anyway.
 
 use crate::http::caller::Caller;
-use crate::{Api, ApiError, ListenerKind};
-use axum::extract::{FromRequestParts, OriginalUri, Query, RawPathParams, Request, State};
-use axum::http::Method;
-use axum::middleware::Next;
-use axum::response::Response;
-use estafette_api_types as wire;
+use crate::http::extract::query_parameter;
+use crate::{Api, ListenerKind};
+use axum::http::{StatusCode, Uri};
+use estafette_api_types::operations::{Audit, Declaration};
 use estafette_directory::{Activity, Change, Directory, PermissionsChange, Right};
 use estafette_types::AccountId;
 use parking_lot::Mutex;
@@ -28,11 +27,11 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The activities that were recorded lately, with their actors.
 #[derive(Default)]
-pub(crate) struct Recent(Mutex<HashMap<(AccountId, Activity), Instant>>);
+pub(crate) struct Recent(Mutex<HashMap<(Option<AccountId>, Activity), Instant>>);
 
 impl Recent {
     /// Remembers an activity. Returns false if it has a recent entry.
-    fn insert(&self, key: (AccountId, Activity)) -> bool {
+    fn insert(&self, key: (Option<AccountId>, Activity)) -> bool {
         let mut recent = self.0.lock();
         if recent.get(&key).is_some_and(|at| at.elapsed() < COALESCE_PERIOD) {
             return false;
@@ -43,51 +42,6 @@ impl Recent {
         recent.insert(key, Instant::now());
         true
     }
-}
-
-/// What a request does.
-#[derive(Debug, PartialEq)]
-enum Kind {
-    Opens(&'static str),
-    Changes(&'static str),
-    Operates,
-}
-
-/// Classifies a request by the segments of its path below the API's base. `None` stands for the
-/// administrator's own records, and for changes that the directory audits itself.
-fn kind(is_read: bool, segments: &[&str]) -> Option<Kind> {
-    let area = match segments {
-        [
-            "accounts",
-            _,
-            "access" | "permissions" | "preferences" | "references" | "send-as" | "login-names" | "oidc"
-            | "credentials",
-        ] => return None,
-        ["accounts", _, "mailboxes", "acl", _] => return None,
-        ["accounts", _, "storage", "backups", "browse"] => return Some(Kind::Opens("mail")),
-        ["accounts", _, "quarantine", ..] => "quarantine",
-        ["accounts", _, "mailboxes" | "messages" | "storage" | "mail-history", ..] => "mail",
-        ["accounts", _, "rules", "preview"] => return Some(Kind::Opens("mail")),
-        ["accounts", _, "rules", "apply"] => "mail",
-        ["accounts", _, "files", ..] => "files",
-        ["accounts", _, "dav-import", ..] => "calendars",
-        ["accounts", _, "filter", "training"] => "training",
-        ["accounts", _, "sign-ins" | "history" | "links" | "app-passwords", ..] if is_read => "security",
-        ["accounts", _, _, ..] if is_read => "settings",
-        ["traces"] => "log",
-        ["sessions" | "login-blocks" | "search-index" | "store", ..]
-        | ["queue" | "backups", ..]
-        | ["filter", "training"]
-        | ["cluster", "failed-commands", ..]
-        | ["reports", "send"]
-        | ["senders", _, "purge"]
-            if !is_read =>
-        {
-            return Some(Kind::Operates);
-        }
-        _ => return None,
-    };
-    Some(if is_read { Kind::Opens(area) } else { Kind::Changes(area) })
 }
 
 /// Whether a request may change something although it gets no answer. A stranger's request cannot, and
@@ -102,81 +56,118 @@ fn may_take_effect(directory: &Directory, caller: Caller, activity: &Activity) -
     }
 }
 
-/// Records its activity when it is dropped: the client has disconnected, or the outcome is unknown.
-struct Unanswered<'a> {
+/// Describes a request for an entry, such as `POST /queue/actions`. `target` is its path, and may have
+/// the query.
+pub(crate) fn request_line(declaration: &Declaration, target: &str) -> String {
+    let target = target.strip_prefix(declaration.prefix()).unwrap_or(target);
+    format!("{} {target}", declaration.method.as_str())
+}
+
+/// Returns the activity that a declaration asks to record. `subject` is the account that the path names.
+fn activity_of(
+    directory: &Directory,
+    caller: Caller,
+    declaration: &Declaration,
+    subject: Option<AccountId>,
+    uri: &Uri,
+) -> Option<Activity> {
+    let in_query = || Some(directory.login(&query_parameter(uri, "account")?)?.account.id);
+    let operated = |area: &str| {
+        let target = uri.path_and_query().map_or(uri.path(), |target| target.as_str());
+        Activity::Operated(area.to_owned(), request_line(declaration, target))
+    };
+    let is_foreign = |account: &AccountId| Some(*account) != caller.own();
+    match declaration.audit {
+        Audit::Nothing | Audit::Directory => None,
+        Audit::Opens(area) => {
+            let account = subject.or_else(in_query).filter(is_foreign)?;
+            Some(Activity::Opened(account, area.to_owned()))
+        }
+        Audit::Changes(area) => match subject.or_else(in_query) {
+            Some(account) => is_foreign(&account).then(|| Activity::Changed(account, area.to_owned())),
+            None => Some(operated(area)),
+        },
+        Audit::Operates(area) | Audit::OperatesAlways(area) => Some(operated(area)),
+    }
+}
+
+/// The activity of a request whose handler is running.
+///
+/// If the client disconnects, the value is dropped. A change is then recorded although its outcome is
+/// unknown.
+pub(crate) struct Recording<'a> {
     api: &'a Api,
     caller: Caller,
     activity: Option<Activity>,
 }
 
-impl Drop for Unanswered<'_> {
-    fn drop(&mut self) {
-        if let Some(activity) = self.activity.take() {
-            begin_write(self.api, self.caller, activity);
+impl<'a> Recording<'a> {
+    pub(crate) fn begin(
+        api: &'a Api,
+        caller: Caller,
+        declaration: &Declaration,
+        subject: Option<AccountId>,
+        uri: &Uri,
+    ) -> Recording<'a> {
+        let is_recorded = match api.listener {
+            // The node that has received the request records it.
+            ListenerKind::OtherNode => false,
+            ListenerKind::LocalSocket => matches!(declaration.audit, Audit::OperatesAlways(_)),
+            // The authentication has recorded what support opens.
+            ListenerKind::Network | ListenerKind::Internet => {
+                !caller.inspects && is_accountable(&api.directory(), caller)
+            }
+        };
+        let mut activity = None;
+        if is_recorded {
+            activity = activity_of(&api.directory(), caller, declaration, subject, uri);
+        }
+        Recording { api, caller, activity }
+    }
+
+    /// Records a successful request before it is answered.
+    pub(crate) async fn finish(mut self, status: StatusCode) {
+        // After a server error the outcome is unknown, as after a disconnection.
+        if status.is_server_error() {
+            return;
+        }
+        if let Some(activity) = self.activity.take()
+            && status.is_success()
+        {
+            commit(self.api, self.caller, activity).await;
         }
     }
 }
 
-/// Middleware that records the activity of a successful request before it is answered. A change whose
-/// outcome stays unknown is recorded too.
-pub(crate) async fn record(
-    State(api): State<Api>,
-    request: Request,
-    next: Next,
-) -> Result<Response, ApiError> {
-    let (mut parts, body) = request.into_parts();
-    let uri = parts.extensions.get::<OriginalUri>().map_or(&parts.uri, |original| &original.0).clone();
-    let path = uri.path().strip_prefix(wire::BASE_PATH).unwrap_or_default();
-    let segments: Vec<&str> = path.split('/').skip(1).collect();
-    let is_first_node = !matches!(api.listener, ListenerKind::LocalSocket | ListenerKind::OtherNode);
-    let is_read = matches!(parts.method, Method::GET | Method::HEAD);
-    let Some(kind) = kind(is_read, &segments).filter(|_| is_first_node) else {
-        return Ok(next.run(Request::from_parts(parts, body)).await);
-    };
-    let caller = Caller::from_request_parts(&mut parts, &api).await?;
-    parts.extensions.insert(caller);
-    let in_path = RawPathParams::from_request_parts(&mut parts, &api)
-        .await
-        .ok()
-        .and_then(|params| params.iter().find(|(key, _)| *key == "account").map(|(_, name)| name.to_owned()));
-    let in_query = || Query::<HashMap<String, String>>::try_from_uri(&uri).ok()?.remove("account");
-    let target =
-        in_path.or_else(in_query).and_then(|name| api.directory().login(&name)).map(|login| login.account.id);
-    let area = segments.first().copied().unwrap_or_default().to_owned();
-    let activity = match (kind, target) {
-        // The authentication has recorded what support opens.
-        _ if caller.inspects => None,
-        (_, Some(target)) if Some(target) == caller.own() => None,
-        (Kind::Opens(area), target) => target.map(|target| Activity::Opened(target, area.to_owned())),
-        (Kind::Changes(area), target) => target.map(|target| Activity::Changed(target, area.to_owned())),
-        (Kind::Operates, Some(target)) => Some(Activity::Changed(target, area)),
-        (Kind::Operates, None) => {
-            let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-            Some(Activity::Operated(area, format!("{} {path}{query}", parts.method)))
+impl Drop for Recording<'_> {
+    fn drop(&mut self) {
+        let Some(activity) = self.activity.take() else { return };
+        if may_take_effect(&self.api.directory(), self.caller, &activity) {
+            begin_commit(self.api, self.caller, activity);
         }
-    };
-    let attempt = activity.clone().filter(|activity| may_take_effect(&api.directory(), caller, activity));
-    let mut unanswered = Unanswered { api: &api, caller, activity: attempt };
-    let response = next.run(Request::from_parts(parts, body)).await;
-    if !response.status().is_server_error() {
-        unanswered.activity.take();
     }
-    if let Some(activity) = activity.filter(|_| response.status().is_success()) {
-        write(&api, caller, activity).await;
-    }
-    Ok(response)
+}
+
+/// Whether the caller is an account with power over others.
+fn is_accountable(directory: &Directory, caller: Caller) -> bool {
+    caller.own().is_some_and(|id| caller.inspects || directory.is_staff(id))
 }
 
 /// Records an activity. Handlers call this for the accounts that only a request's body names.
 pub(crate) async fn write(api: &Api, caller: Caller, activity: Activity) {
-    if let Some(written) = begin_write(api, caller, activity) {
+    if is_accountable(&api.directory(), caller) {
+        commit(api, caller, activity).await;
+    }
+}
+
+async fn commit(api: &Api, caller: Caller, activity: Activity) {
+    if let Some(written) = begin_commit(api, caller, activity) {
         let _ = tokio::time::timeout(RECORD_TIMEOUT, written).await;
     }
 }
 
-fn begin_write(api: &Api, caller: Caller, activity: Activity) -> Option<JoinHandle<()>> {
-    let actor = caller.own().filter(|id| caller.inspects || api.directory().is_staff(*id))?;
-    let key = (actor, activity.clone());
+fn begin_commit(api: &Api, caller: Caller, activity: Activity) -> Option<JoinHandle<()>> {
+    let key = (caller.own(), activity.clone());
     if !matches!(activity, Activity::Operated(..)) && !api.recent_activity.insert(key.clone()) {
         return None;
     }
@@ -185,7 +176,7 @@ fn begin_write(api: &Api, caller: Caller, activity: Activity) -> Option<JoinHand
     let written = Handle::try_current().ok()?.spawn(async move {
         let change = Change::Permissions(PermissionsChange::Note(activity));
         if let Err(error) = api.peers.change(caller.actor, caller.origin, change).await {
-            tracing::warn!(%error, actor = actor.0, activity = ?key.1, "cannot write an entry to the audit log");
+            tracing::warn!(%error, actor = key.0.map(|id| id.0), activity = ?key.1, "cannot write an entry to the audit log");
             api.recent_activity.0.lock().remove(&key);
         }
     });

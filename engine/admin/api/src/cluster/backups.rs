@@ -4,42 +4,41 @@
 //! on a repository is a job: the response describes it, and the client polls it until it has ended.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_backup::{Error, Requester, Task};
-use estafette_directory::{Activity, Directory, Refusal};
+use estafette_directory::{Account, Activity, Directory, Refusal};
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The most characters of a name in an entry of the audit log.
 const AUDITED_CHARS_MAX: usize = 320;
 
 type Job = Result<Json<wire::BackupJob>, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(verify))
-        .routes(routes!(prune))
-        .routes(routes!(restore))
-        .routes(routes!(browse))
-        .routes(routes!(export))
-        .routes(routes!(import))
-        .routes(routes!(job))
-}
-
-pub(crate) fn account_routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list_own))
-        .routes(routes!(restore_own))
-        .routes(routes!(browse_own))
-        .routes(routes!(own_job))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListBackups => list,
+        op::CreateBackup => create,
+        op::VerifyBackup => verify,
+        op::PruneBackups => prune,
+        op::RestoreFromBackup => restore,
+        op::BrowseBackup => browse,
+        op::ExportImage => export,
+        op::ImportImage => import,
+        op::GetBackupJob => job,
+        op::ListAccountBackups => list_own,
+        op::RestoreAccountBackup => restore_own,
+        op::BrowseAccountBackup => browse_own,
+        op::GetAccountBackupJob => own_job,
+    ]
 }
 
 pub(crate) fn failure(error: Error) -> ApiError {
@@ -52,8 +51,7 @@ pub(crate) fn failure(error: Error) -> ApiError {
     .into()
 }
 
-fn own(api: &Api, caller: Caller, name: &str) -> Result<Option<AccountId>, Refusal> {
-    let account = caller.account(&api.directory(), name)?;
+fn own(account: &Account) -> Result<Option<AccountId>, Refusal> {
     account.shard.map(|_| Some(account.id)).ok_or(Refusal::NoMailbox)
 }
 
@@ -99,7 +97,6 @@ fn check_location(caller: Caller, location: &wire::BackupLocation) -> Result<(),
 async fn submit(api: &ClusterApi, caller: Caller, only: Option<AccountId>, task: Task) -> Job {
     match only {
         None => {
-            caller.require_operator(&api.directory())?;
             check_location(caller, &task.location())?;
             let activities = activities(&api.directory(), &task);
             for activity in activities {
@@ -113,28 +110,17 @@ async fn submit(api: &ClusterApi, caller: Caller, only: Option<AccountId>, task:
     std::sync::Arc::clone(&api.group.backups).submit(task, by).await.map(Json).map_err(failure)
 }
 
-/// Lists the backups of a repository, and the latest jobs.
-#[utoipa::path(
-    get, path = "/backups", operation_id = "list_backups", tag = "backups",
-    params(wire::BackupLocation),
-    responses((status = 200, description = "Success.", body = wire::BackupList)),
-)]
+/// Handles [`op::ListBackups`].
 async fn list(
     State(api): State<ClusterApi>,
     caller: Caller,
     QueryParams(location): QueryParams<wire::BackupLocation>,
 ) -> Result<Json<wire::BackupList>, ApiError> {
-    caller.require_operator(&api.directory())?;
     check_location(caller, &location)?;
     api.group.backups.list(location, None).await.map(Json).map_err(failure)
 }
 
-/// Starts a backup of the whole cluster.
-#[utoipa::path(
-    post, path = "/backups", operation_id = "create_backup", tag = "backups",
-    request_body = wire::BackupLocation,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::CreateBackup`].
 async fn create(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -143,12 +129,7 @@ async fn create(
     submit(&api, caller, None, Task::Create(input)).await
 }
 
-/// Starts verifying a backup.
-#[utoipa::path(
-    post, path = "/backups/verify", operation_id = "verify_backup", tag = "backups",
-    request_body = wire::BackupVerify,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::VerifyBackup`].
 async fn verify(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -157,12 +138,7 @@ async fn verify(
     submit(&api, caller, None, Task::Verify(input)).await
 }
 
-/// Starts deleting old backups, and the data that only they need.
-#[utoipa::path(
-    post, path = "/backups/prune", operation_id = "prune_backups", tag = "backups",
-    request_body = wire::BackupPrune,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::PruneBackups`].
 async fn prune(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -171,12 +147,7 @@ async fn prune(
     submit(&api, caller, None, Task::Prune(input)).await
 }
 
-/// Starts restoring messages, a folder, an account, a domain or a customer.
-#[utoipa::path(
-    post, path = "/backups/restore", operation_id = "restore_from_backup", tag = "backups",
-    request_body = wire::BackupRestore,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::RestoreFromBackup`].
 async fn restore(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -190,12 +161,7 @@ async fn restore(
     submit(&api, caller, None, Task::Restore(Box::new(input))).await
 }
 
-/// Starts listing the folders and messages of an account in a backup.
-#[utoipa::path(
-    post, path = "/backups/browse", operation_id = "browse_backup", tag = "backups",
-    request_body = wire::BackupBrowse,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::BrowseBackup`].
 async fn browse(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -204,105 +170,62 @@ async fn browse(
     submit(&api, caller, None, Task::Browse(input)).await
 }
 
-/// Starts writing an image for another cluster. Only the control socket accepts this request.
-#[utoipa::path(
-    post, path = "/backups/export", operation_id = "export_image", tag = "backups",
-    request_body = wire::ImageExport,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::ExportImage`].
 async fn export(
     State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::ImageExport>,
 ) -> Job {
-    caller.require_console()?;
     submit(&api, caller, None, Task::Export(input)).await
 }
 
-/// Starts importing an image. Only the control socket accepts this request.
-#[utoipa::path(
-    post, path = "/backups/import", operation_id = "import_image", tag = "backups",
-    request_body = wire::ImageImport,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::ImportImage`].
 async fn import(
     State(api): State<ClusterApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::ImageImport>,
 ) -> Job {
-    caller.require_console()?;
     submit(&api, caller, None, Task::Import(input)).await
 }
 
-/// Returns the state and the results of a job.
-#[utoipa::path(
-    get, path = "/backups/jobs/{job}", operation_id = "get_backup_job", tag = "backups",
-    params(("job" = String, Path, description = "The ID of the job.")),
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
-async fn job(State(api): State<ClusterApi>, caller: Caller, PathParams(id): PathParams<String>) -> Job {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::GetBackupJob`].
+async fn job(State(api): State<ClusterApi>, PathParam(id): PathParam<String>) -> Job {
     api.group.backups.job(&id, None).await.map(Json).map_err(failure)
 }
 
-/// Lists the backups from which an account can be restored, and its latest restores.
-#[utoipa::path(
-    get, path = "/accounts/{account}/storage/backups", operation_id = "list_account_backups", tag = "backups",
-    responses((status = 200, description = "Success.", body = wire::BackupList)),
-)]
+/// Handles [`op::ListAccountBackups`].
 async fn list_own(
     State(api): State<ClusterApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::BackupList>, ApiError> {
-    api.group
-        .backups
-        .list(wire::BackupLocation::default(), own(&api, caller, &name)?)
-        .await
-        .map(Json)
-        .map_err(failure)
+    api.group.backups.list(wire::BackupLocation::default(), own(&account)?).await.map(Json).map_err(failure)
 }
 
-/// Starts restoring an account's own mail, within its quota.
-#[utoipa::path(
-    post, path = "/accounts/{account}/storage/backups/restore", operation_id = "restore_account_backup", tag = "backups",
-    request_body = wire::BackupRestore,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::RestoreAccountBackup`].
 async fn restore_own(
     State(api): State<ClusterApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::BackupRestore>,
 ) -> Job {
-    submit(&api, caller, own(&api, caller, &name)?, Task::Restore(Box::new(input))).await
+    submit(&api, caller, own(&account)?, Task::Restore(Box::new(input))).await
 }
 
-/// Starts listing an account's own folders and messages in a backup.
-#[utoipa::path(
-    post, path = "/accounts/{account}/storage/backups/browse", operation_id = "browse_account_backup", tag = "backups",
-    request_body = wire::BackupBrowse,
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::BrowseAccountBackup`].
 async fn browse_own(
     State(api): State<ClusterApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::BackupBrowse>,
 ) -> Job {
-    submit(&api, caller, own(&api, caller, &name)?, Task::Browse(input)).await
+    submit(&api, caller, own(&account)?, Task::Browse(input)).await
 }
 
-/// Returns the state and the results of a job of an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/storage/backups/jobs/{job}", operation_id = "get_account_backup_job", tag = "backups",
-    params(("job" = String, Path, description = "The ID of the job.")),
-    responses((status = 200, description = "Success.", body = wire::BackupJob)),
-)]
+/// Handles [`op::GetAccountBackupJob`].
 async fn own_job(
     State(api): State<ClusterApi>,
-    caller: Caller,
-    PathParams((name, id)): PathParams<(String, String)>,
+    Authorized(account): Authorized<Arc<Account>>,
+    PathParam(id): PathParam<String>,
 ) -> Job {
-    api.group.backups.job(&id, own(&api, caller, &name)?).await.map(Json).map_err(failure)
+    api.group.backups.job(&id, own(&account)?).await.map(Json).map_err(failure)
 }

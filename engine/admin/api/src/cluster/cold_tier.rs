@@ -4,44 +4,35 @@
 //! response does not wait for that, so the client polls the status.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, ColdTierChange, Directory, FORMAT_COLD_TIER, Refusal};
-use utoipa_axum::router::OpenApiRouter;
 
 type Status = Result<Json<wire::ColdTierStatus>, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .routes(routes!(run))
-        .routes(routes!(recall))
-        .routes(routes!(resume))
-        .routes(routes!(take_over))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowColdTier => show,
+        op::RunColdTier => run,
+        op::RecallColdTier => recall,
+        op::ResumeColdTier => resume,
+        op::TakeOverColdTier => take_over,
+    ]
 }
 
-/// Returns the state of the cold tier, and the result of the last pass over each shard.
-#[utoipa::path(
-    get, path = "/cold-tier", operation_id = "show_cold_tier", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
-)]
-async fn show(State(api): State<ClusterApi>, caller: Caller) -> Status {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowColdTier`].
+async fn show(State(api): State<ClusterApi>) -> Status {
     Ok(Json(api.group.cold_tier.status().await))
 }
 
-/// Starts a pass of the cold tier over every shard, without waiting for its end.
-#[utoipa::path(
-    post, path = "/cold-tier/run", operation_id = "run_cold_tier", tag = "cluster",
-    request_body = wire::ColdTierRun,
-    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
-)]
+/// Handles [`op::RunColdTier`].
 async fn run(
     State(api): State<ClusterApi>,
     caller: Caller,
@@ -50,32 +41,19 @@ async fn run(
     request(&api, caller, ColdTierChange::Run { verify: input.verify }).await
 }
 
-/// Stops moving mail to the cold tier, and starts to bring all of it back to the nodes.
-#[utoipa::path(
-    post, path = "/cold-tier/recall", operation_id = "recall_cold_tier", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
-)]
+/// Handles [`op::RecallColdTier`].
 async fn recall(State(api): State<ClusterApi>, caller: Caller) -> Status {
     request(&api, caller, ColdTierChange::Recall).await
 }
 
-/// Ends a recall, so that old mail moves to the cold tier again. A lost owner marker is written anew.
-#[utoipa::path(
-    post, path = "/cold-tier/resume", operation_id = "resume_cold_tier", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
-)]
+/// Handles [`op::ResumeColdTier`].
 async fn resume(State(api): State<ClusterApi>, caller: Caller) -> Status {
     request(&api, caller, ColdTierChange::Resume).await
 }
 
-/// Lets copies of data directories replace their stopped originals, and starts a pass that verifies every
-/// pack. The packs that only the originals know are deleted.
-#[utoipa::path(
-    post, path = "/cold-tier/take-over", operation_id = "take_over_cold_tier", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::ColdTierStatus)),
-)]
+/// Handles [`op::TakeOverColdTier`].
 async fn take_over(State(api): State<ClusterApi>, caller: Caller) -> Status {
-    require_usable(&api, &caller).await?;
+    require_usable(&api).await?;
     api.group.cold_tier.take_over().await.map_err(failed)?;
     request(&api, caller, ColdTierChange::Run { verify: true }).await
 }
@@ -84,8 +62,7 @@ fn failed(error: estafette_cold_tier::Error) -> Coded {
     Coded::new(StatusCode::SERVICE_UNAVAILABLE, "cold-tier-failed", error)
 }
 
-async fn require_usable(api: &ClusterApi, caller: &Caller) -> Result<(), ApiError> {
-    caller.require_operator(&api.directory())?;
+async fn require_usable(api: &ClusterApi) -> Result<(), ApiError> {
     if !api.group.cold_tier.is_configured() {
         let message = "this node has no cold tier; set cold_tier.bucket on all nodes, and restart them";
         return Err(Coded::new(StatusCode::CONFLICT, "cold-tier-not-configured", message).into());
@@ -95,7 +72,7 @@ async fn require_usable(api: &ClusterApi, caller: &Caller) -> Result<(), ApiErro
 }
 
 async fn request(api: &ClusterApi, caller: Caller, change: ColdTierChange) -> Status {
-    require_usable(api, &caller).await?;
+    require_usable(api).await?;
     let tier = &api.group.cold_tier;
     if change == ColdTierChange::Resume {
         tier.write_marker().await.map_err(failed)?;

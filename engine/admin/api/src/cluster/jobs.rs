@@ -1,23 +1,18 @@
 //! The handler for `/status/jobs`. The status of jobs is local, so it can be read without a quorum.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_api_types::operations as op;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ListJobs => list]
 }
 
-/// Lists the background jobs of this node, each with its last run and its last error.
-#[utoipa::path(
-    get, path = "/status/jobs", operation_id = "list_jobs", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::JobList)),
-)]
-pub(crate) async fn list(State(api): State<Api>, caller: Caller) -> Result<Json<wire::JobList>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ListJobs`].
+async fn list(State(api): State<Api>) -> Result<Json<wire::JobList>, ApiError> {
     Ok(Json(wire::JobList { node: api.peers.id().0, items: api.peers.jobs().list() }))
 }

@@ -1,25 +1,20 @@
 //! The handler of `/cluster/abandoned-data`, by which an operator gives up data that a recovery lacked.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::JsonBody;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, HostingChange};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(abandon))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::AbandonData => abandon]
 }
 
-/// Lets accounts that await their data start empty, and names them. Other accounts are left alone.
-#[utoipa::path(
-    post, path = "/cluster/abandoned-data", operation_id = "abandon_data", tag = "cluster",
-    request_body = wire::AbandonData,
-    responses((status = 200, description = "Success.", body = wire::AbandonedData)),
-)]
+/// Handles [`op::AbandonData`].
 async fn abandon(
     State(api): State<Api>,
     caller: Caller,
@@ -28,7 +23,6 @@ async fn abandon(
     api.peers.directory_barrier().await?;
     let awaiting: Vec<_> = {
         let directory = api.directory();
-        caller.require_operator(&directory)?;
         let named =
             input.account.map(|name| caller.account(&directory, &name).map(|one| one.id)).transpose()?;
         let chosen = directory.accounts_awaiting_data().filter(|id| input.all || named == Some(*id));

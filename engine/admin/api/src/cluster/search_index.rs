@@ -1,18 +1,21 @@
 //! Handlers for `/search-index`. Each node derives its own index, so they concern only this node.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::Refusal;
 use estafette_mailbox::AccountRef;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(rebuild))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::GetSearchIndex => show,
+        op::RebuildSearchIndex => rebuild,
+    ]
 }
 
 fn selected(
@@ -22,7 +25,7 @@ fn selected(
 ) -> Result<Option<AccountRef>, ApiError> {
     let at = {
         let directory = api.directory();
-        caller.require_operator(&directory)?;
+
         let Some(name) = &query.account else { return Ok(None) };
         let account = caller.account(&directory, name)?;
         AccountRef { shard: account.shard.ok_or(Refusal::NoMailbox)?, account: account.id }
@@ -34,13 +37,8 @@ fn selected(
     Ok(Some(at))
 }
 
-/// Returns the extent of this node's search index.
-#[utoipa::path(
-    get, path = "/search-index", operation_id = "get_search_index", tag = "cluster",
-    params(wire::SearchIndexQuery),
-    responses((status = 200, description = "Success.", body = wire::SearchIndex)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::GetSearchIndex`].
+async fn show(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::SearchIndexQuery>,
@@ -56,13 +54,8 @@ pub(crate) async fn show(
     }))
 }
 
-/// Starts rebuilding this node's search index from the messages. Searches stay exact meanwhile.
-#[utoipa::path(
-    post, path = "/search-index/rebuild", operation_id = "rebuild_search_index", tag = "cluster",
-    params(wire::SearchIndexQuery),
-    responses((status = 200, description = "Success.", body = wire::SearchIndexRebuild)),
-)]
-pub(crate) async fn rebuild(
+/// Handles [`op::RebuildSearchIndex`].
+async fn rebuild(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::SearchIndexQuery>,

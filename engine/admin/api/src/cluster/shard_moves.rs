@@ -2,30 +2,30 @@
 //! shard moves. `GET /cluster` reports their progress.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_controller::plan_rebalance;
-use estafette_directory::{Change, Directory, Rebalancing, Refusal};
+use estafette_directory::{Account, Change, Directory, Rebalancing, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, ShardId};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(start)).routes(routes!(abort)).routes(routes!(rebalance))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::StartMigration => start,
+        op::AbortMigration => abort,
+        op::RebalanceShards => rebalance,
+    ]
 }
 
-/// Starts migrating an account to another shard.
-#[utoipa::path(
-    post, path = "/cluster/migrations", operation_id = "start_migration", tag = "cluster",
-    request_body = wire::NewMigration,
-    responses((status = 200, description = "Success.", body = wire::StartedMigration)),
-)]
-pub(crate) async fn start(
+/// Handles [`op::StartMigration`].
+async fn start(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewMigration>,
@@ -33,7 +33,6 @@ pub(crate) async fn start(
     api.peers.directory_barrier().await?;
     let (account, from, to) = {
         let directory = api.directory();
-        caller.require_operator(&directory)?;
         let account = caller.account(&directory, &input.account)?;
         let from = account.shard.ok_or(Refusal::NoMailbox)?;
         let to = input.to.map(ShardId).or_else(|| emptiest_other(&directory, account.id, from));
@@ -51,23 +50,14 @@ fn emptiest_other(directory: &Directory, account: AccountId, from: ShardId) -> O
     shard_move.or_else(|| directory.emptiest_shard_but(Some(from)))
 }
 
-/// Aborts a migration in progress.
-#[utoipa::path(
-    delete, path = "/cluster/migrations/{account}", operation_id = "abort_migration", tag = "cluster",
-    responses((status = 200, description = "Success.", body = wire::AbortedMigration)),
-)]
-pub(crate) async fn abort(
+/// Handles [`op::AbortMigration`].
+async fn abort(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::AbortedMigration>, ApiError> {
-    api.peers.directory_barrier().await?;
-    let shard_move = {
-        let directory = api.directory();
-        caller.require_operator(&directory)?;
-        let account = caller.account(&directory, &name)?;
-        *directory.shard_move_of(account.id).ok_or(Refusal::NoShardMove)?
-    };
+    let shard_move = *api.directory().shard_move_of(account).ok_or(Refusal::NoShardMove)?;
     api.peers.change(caller.actor, caller.origin, Change::AbortShardMove(shard_move)).await?;
     // The shard move scheduler removes the partial copy from the target shard later.
     let from = AccountRef { shard: shard_move.from, account: shard_move.account };
@@ -77,20 +67,13 @@ pub(crate) async fn abort(
     Ok(Json(wire::AbortedMigration { account: name, shard: shard_move.from.0 }))
 }
 
-/// Plans and starts up to 500 migrations that balance the shards. The cluster goes on emptying the
-/// shards in `without` by itself, and assigns no accounts to them until a later request omits them.
-#[utoipa::path(
-    post, path = "/cluster/rebalance", operation_id = "rebalance_shards", tag = "cluster",
-    request_body = wire::RebalanceRequest,
-    responses((status = 200, description = "Success.", body = wire::RebalancePlan)),
-)]
-pub(crate) async fn rebalance(
+/// Handles [`op::RebalanceShards`].
+async fn rebalance(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::RebalanceRequest>,
 ) -> Result<Json<wire::RebalancePlan>, ApiError> {
     api.peers.directory_barrier().await?;
-    caller.require_operator(&api.directory())?;
     let without: Vec<ShardId> = input.without.into_iter().map(ShardId).collect();
     {
         let directory = api.directory();

@@ -2,19 +2,22 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_queue::Counters;
 use estafette_raft::Status;
 use estafette_spam_checks::bayes::{ACCOUNTS_MIN, HTML_HAM_MIN, READY_MIN, Tested};
 use estafette_storage::{Health, now_ms};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(limits)).routes(routes!(status))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowStatus => status,
+        op::ShowLimits => limits,
+    ]
 }
 
 fn group(name: &str, status: &Status) -> wire::GroupStatus {
@@ -77,18 +80,10 @@ async fn queued(api: &Api) -> Result<Counters, ApiError> {
     Ok(sum)
 }
 
-/// Returns the state of the responding node.
-#[utoipa::path(
-    get, path = "/status", operation_id = "show_status", tag = "monitoring",
-    responses((status = 200, description = "Success.", body = wire::NodeStatus)),
-)]
-pub(crate) async fn status(
-    State(api): State<ClusterApi>,
-    caller: Caller,
-) -> Result<Json<wire::NodeStatus>, ApiError> {
+/// Handles [`op::ShowStatus`].
+async fn status(State(api): State<ClusterApi>) -> Result<Json<wire::NodeStatus>, ApiError> {
     let (counts, shards) = {
         let directory = api.directory();
-        caller.require_operator(&directory)?;
         let shards = directory
             .shards()
             .iter()
@@ -132,12 +127,8 @@ pub(crate) async fn status(
     }))
 }
 
-/// Returns the size limits for imports.
-#[utoipa::path(
-    get, path = "/limits", operation_id = "show_limits", tag = "monitoring",
-    responses((status = 200, description = "Success.", body = wire::Limits)),
-)]
-pub(crate) async fn limits(State(api): State<Api>, _caller: Caller) -> Json<wire::Limits> {
+/// Handles [`op::ShowLimits`].
+async fn limits(State(api): State<Api>) -> Json<wire::Limits> {
     Json(wire::Limits {
         message_max_bytes: api.message_max_bytes,
         batch_max_messages: wire::batch::MESSAGES_MAX,

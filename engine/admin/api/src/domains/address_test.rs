@@ -6,35 +6,31 @@
 //! caller, so that it reveals no forward that the caller could not read otherwise.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, QueryParams};
+use crate::router::{self, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_delivery::{Acceptor, Problem, Route};
 use estafette_directory::{Directory, HostedDomain, Poster, Right, RouteStep, Writers};
 use estafette_types::{AccountId, Address, ForwardPath};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(test))
+pub(crate) fn routes() -> Vec<router::Route> {
+    routes![op::TestAddress => test]
 }
 
-/// Shows every final recipient of an address, and why. No mail is sent.
-#[utoipa::path(
-    get, path = "/domains/{domain}/address-test", operation_id = "test_address", tag = "aliases",
-    params(wire::AddressTestQuery),
-    responses((status = 200, description = "Success.", body = wire::AddressTest)),
-)]
+/// Handles [`op::TestAddress`].
 async fn test(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(query): QueryParams<wire::AddressTestQuery>,
 ) -> Result<Json<wire::AddressTest>, ApiError> {
-    let (address, sender) = addresses(&api.directory(), caller, &name, &query)?;
+    let (address, sender) = addresses(&api.directory(), &domain, &query)?;
     let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
     let mut route = acceptor.resolve(&path, false);
     let is_asked = route.needs_verification();
@@ -70,20 +66,18 @@ async fn test(
     Ok(Json(wire::AddressTest { verdict, steps: visible(&directory, caller, steps), truncated }))
 }
 
-/// Parses the tested address and the sender. A local part belongs to the domain called `name`.
+/// Parses the tested address and the sender. A local part belongs to `domain`.
 fn addresses(
     directory: &Directory,
-    caller: Caller,
-    name: &str,
+    domain: &HostedDomain,
     query: &wire::AddressTestQuery,
 ) -> Result<(Address, Option<Address>), ApiError> {
-    let domain = caller.domain_for(directory, name, Right::Aliases)?;
     let sender = match query.sender.as_deref().map(str::trim) {
         None | Some("") => None,
         Some(text) if text.contains('@') => Some(extract::address("sender", text)?),
-        Some(local) => Some(address_in(directory, &domain, "sender", local)?),
+        Some(local) => Some(address_in(directory, domain, "sender", local)?),
     };
-    Ok((address_in(directory, &domain, "address", &query.address)?, sender))
+    Ok((address_in(directory, domain, "address", &query.address)?, sender))
 }
 
 /// Parses an address, or a local part, of a domain.

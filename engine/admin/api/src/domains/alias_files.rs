@@ -8,21 +8,21 @@ use super::address_test::address_in;
 use super::aliases::Edit;
 use crate::accounts::bulk_creation::{duplicate, extra_cells, refuse_bad_row, unreadable};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::alias_import::{self, AliasImportAction as Action, Row, SAVED_MAX};
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Alias, AliasId, Command, DEPTH_MAX, Destination, Directory, HostedDomain, LimitKind, Refusal, Right,
 };
-use estafette_types::{Address, Username};
+use estafette_types::{Address, DomainId, Username};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The largest export.
 const EXPORT_MAX_BYTES: usize = 32 * 1024 * 1024;
@@ -30,8 +30,12 @@ const EXPORT_MAX_BYTES: usize = 32 * 1024 * 1024;
 const COLUMNS: &str =
     "address, destinations, writers, allowed_senders, members_send_as, deliver_locally, everyone, bounce";
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(preview)).routes(routes!(import)).routes(routes!(export))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::PreviewAliasImport => preview,
+        op::ImportAliases => import,
+        op::ExportAliases => export,
+    ]
 }
 
 /// Names a destination by its address, because a username means another account on another server.
@@ -182,9 +186,9 @@ impl Judge {
         Ok(judged.collect())
     }
 
-    fn new(api: &Api, caller: Caller, name: &str) -> Result<Judge, ApiError> {
-        let domain = caller.domain_for(&api.directory(), name, Right::Aliases)?;
-        Ok(Judge { api: api.clone(), caller, domain, seen: HashMap::new(), coming: HashSet::new() })
+    fn new(api: &Api, caller: Caller, domain: &Arc<HostedDomain>) -> Judge {
+        let domain = Arc::clone(domain);
+        Judge { api: api.clone(), caller, domain, seen: HashMap::new(), coming: HashSet::new() }
     }
 
     async fn save(&self, row: &Row) -> Result<(), ApiError> {
@@ -199,38 +203,26 @@ impl Judge {
     }
 }
 
-/// Checks a CSV file of aliases, and says for each row what an import would do. Nothing is changed.
-#[utoipa::path(
-    post, path = "/domains/{domain}/alias-imports/preview", operation_id = "preview_alias_import",
-    tag = "aliases",
-    request_body = wire::AliasImport,
-    responses((status = 200, description = "Success, even if rows are bad.", body = wire::AliasImportResult)),
-)]
+/// Handles [`op::PreviewAliasImport`].
 async fn preview(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AliasImport>,
 ) -> Result<Json<wire::AliasImportResult>, ApiError> {
-    let judge = Judge::new(&api, caller, &name)?;
+    let judge = Judge::new(&api, caller, &domain);
     let rows = tokio::task::spawn_blocking(move || judge.run(&input)).await??;
     Ok(Json(wire::AliasImportResult { rows: rows.into_iter().map(|(_, result)| result).collect() }))
 }
 
-/// Creates or changes up to 50 aliases from a CSV file, and reports on each. For more, repeat the request
-/// with other `lines`.
-#[utoipa::path(
-    post, path = "/domains/{domain}/alias-imports", operation_id = "import_aliases", tag = "aliases",
-    request_body = wire::AliasImport,
-    responses((status = 200, description = "Success, even if rows failed.", body = wire::AliasImportResult)),
-)]
+/// Handles [`op::ImportAliases`].
 async fn import(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AliasImport>,
 ) -> Result<Json<wire::AliasImportResult>, ApiError> {
-    let (judge, takes_all) = (Judge::new(&api, caller, &name)?, input.lines.is_none());
+    let (judge, takes_all) = (Judge::new(&api, caller, &domain), input.lines.is_none());
     let judged = tokio::task::spawn_blocking(move || judge.run(&input)).await??;
     if let Some((row, _)) = judged.iter().find(|(_, result)| takes_all && result.error.is_some()) {
         return Err(refuse_bad_row(row.line));
@@ -240,7 +232,7 @@ async fn import(
     if judged.iter().filter(|(_, result)| is_due(result)).count() > SAVED_MAX {
         return Err(Refusal::TooMany { field: "lines".to_owned(), max: SAVED_MAX as u64 }.into());
     }
-    let (saver, mut rows) = (Judge::new(&api, caller, &name)?, Vec::new());
+    let (saver, mut rows) = (Judge::new(&api, caller, &domain), Vec::new());
     for (row, mut result) in judged {
         if is_due(&result)
             && let Err(error) = saver.save(&row).await
@@ -269,19 +261,13 @@ fn write_file(api: &Api, aliases: Vec<AliasId>) -> Result<String, ApiError> {
     Ok(csv)
 }
 
-/// Returns the aliases of a domain as a CSV file, without the disposable ones.
-#[utoipa::path(
-    get, path = "/domains/{domain}/alias-export", operation_id = "export_aliases", tag = "aliases",
-    responses((status = 200, description = "Success.", body = wire::AliasExport)),
-)]
+/// Handles [`op::ExportAliases`].
 async fn export(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::AliasExport>, ApiError> {
     let aliases: Vec<AliasId> = {
         let directory = api.directory();
-        let domain = caller.domain_for(&directory, &name, Right::Aliases)?.id;
         directory.alias_ids_in(domain).collect()
     };
     let csv = tokio::task::spawn_blocking(move || write_file(&api, aliases)).await??;

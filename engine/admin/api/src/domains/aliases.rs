@@ -2,26 +2,28 @@
 
 use super::list_policy::allowed_senders;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Alias, AliasId, AliasOptions, AllowedSender, Change, Destination, Directory, ListChange, NewAlias,
     Refusal, Reply, Right,
 };
 use estafette_types::{DomainId, LocalPart};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(create))
-        .routes(routes!(show, change, delete))
-        .merge(super::alias_files::routes())
-        .merge(super::list_policy::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowAlias => show,
+        op::CreateAlias => create,
+        op::ChangeAlias => change,
+        op::DeleteAlias => delete,
+    ]
 }
 
 /// The changes that save an alias. Until the second one, a new list of senders admits nobody.
@@ -68,33 +70,21 @@ fn info(directory: &Directory, id: AliasId) -> Result<wire::AliasInfo, ApiError>
     Ok(directory.alias_info(directory.alias(id).ok_or(Refusal::UnknownAlias)?))
 }
 
-/// Returns an alias.
-#[utoipa::path(
-    get, path = "/aliases/{alias}", operation_id = "show_alias", tag = "aliases",
-    params(("alias" = String, Path, description = "The address of the alias.")),
-    responses((status = 200, description = "Success.", body = wire::AliasInfo)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowAlias`].
+async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(alias): Authorized<Arc<Alias>>,
 ) -> Result<Json<wire::AliasInfo>, ApiError> {
     let directory = api.directory();
-    let alias = caller.alias(&directory, &name)?;
     Ok(Json(directory.alias_info(&alias)))
 }
 
-/// Creates an alias.
-#[utoipa::path(
-    post, path = "/aliases", operation_id = "create_alias", tag = "aliases",
-    request_body = wire::NewAlias,
-    responses((status = 201, description = "Created.", body = wire::AliasInfo)),
-)]
-pub(crate) async fn create(
+/// Handles [`op::CreateAlias`].
+async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewAlias>,
-) -> Result<(StatusCode, Json<wire::AliasInfo>), ApiError> {
+) -> Result<Json<wire::AliasInfo>, ApiError> {
     let address = extract::address("address", &input.address)?;
     let edit = {
         let directory = api.directory();
@@ -104,25 +94,18 @@ pub(crate) async fn create(
         Edit::new(&directory, caller, (domain, address.local), None, (destinations, input.options), senders)?
     };
     let id = edit.commit(&api, caller).await?;
-    Ok((StatusCode::CREATED, Json(info(&api.directory(), id)?)))
+    Ok(Json(info(&api.directory(), id)?))
 }
 
-/// Changes an alias.
-#[utoipa::path(
-    patch, path = "/aliases/{alias}", operation_id = "change_alias", tag = "aliases",
-    params(("alias" = String, Path, description = "The address of the alias.")),
-    request_body = wire::AliasUpdate,
-    responses((status = 200, description = "Success.", body = wire::AliasInfo)),
-)]
-pub(crate) async fn change(
+/// Handles [`op::ChangeAlias`].
+async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(alias): Authorized<Arc<Alias>>,
     JsonBody(input): JsonBody<wire::AliasUpdate>,
 ) -> Result<Json<wire::AliasInfo>, ApiError> {
     let edit = {
         let directory = api.directory();
-        let alias = caller.alias(&directory, &name)?;
         let mut destinations = match &input.destinations {
             Some(texts) => extract::destinations(&directory, caller, Some(alias.domain), texts)?,
             None => alias.destinations.clone(),
@@ -148,18 +131,13 @@ pub(crate) async fn change(
     Ok(Json(info(&api.directory(), alias)?))
 }
 
-/// Deletes an alias.
-#[utoipa::path(
-    delete, path = "/aliases/{alias}", operation_id = "delete_alias", tag = "aliases",
-    params(("alias" = String, Path, description = "The address of the alias.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn delete(
+/// Handles [`op::DeleteAlias`].
+async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(alias): Authorized<Arc<Alias>>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let alias = caller.alias(&api.directory(), &name)?.id;
+    let alias = alias.id;
     api.peers.change(caller.actor, caller.origin, Change::DeleteAlias { alias }).await?;
     Ok(Json(wire::Empty {}))
 }

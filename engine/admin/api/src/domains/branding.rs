@@ -6,8 +6,8 @@
 
 use crate::http::authentication::cookie;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
@@ -15,16 +15,21 @@ use axum::http::{HeaderMap, header};
 use axum::response::Response;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::Stage;
 use estafette_directory::{
     BrandingChange, BrandingRefusal, Change, Directory, HostService, ImageFile, Logo, Refusal,
 };
 use estafette_types::{CustomerId, Domain};
 use estafette_web::{BRANDING_PATH, Color, Look};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show, change)).routes(routes!(show_customer, change_customer))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowBranding => show,
+        op::ChangeBranding => change,
+        op::ShowCustomerBranding => show_customer,
+        op::ChangeCustomerBranding => change_customer,
+    ]
 }
 
 /// The number 0, which no customer has, stands for the provider.
@@ -145,59 +150,35 @@ async fn update(
     Ok(describe(api, caller, customer))
 }
 
-/// Returns the provider's name, logo, colour, help link and sender of service mail.
-#[utoipa::path(
-    get, path = "/branding", operation_id = "show_branding", tag = "branding",
-    responses((status = 200, description = "Success.", body = wire::Branding)),
-)]
+/// Handles [`op::ShowBranding`].
 async fn show(State(api): State<DomainApi>, caller: Caller) -> Result<Json<wire::Branding>, ApiError> {
-    caller.require_operator(&api.directory())?;
     Ok(describe(&api, caller, None))
 }
 
-/// Changes the provider's branding, which all customers inherit.
-#[utoipa::path(
-    patch, path = "/branding", operation_id = "change_branding", tag = "branding",
-    request_body = wire::BrandingUpdate,
-    responses((status = 200, description = "Success.", body = wire::Branding)),
-)]
+/// Handles [`op::ChangeBranding`].
 async fn change(
     State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::BrandingUpdate>,
 ) -> Result<Json<wire::Branding>, ApiError> {
-    caller.require_operator(&api.directory())?;
     update(&api, caller, None, input).await
 }
 
-/// Returns the branding of a customer.
-#[utoipa::path(
-    get, path = "/customers/{customer}/branding", operation_id = "show_customer_branding", tag = "branding",
-    params(("customer" = String, Path, description = "The name of the customer.")),
-    responses((status = 200, description = "Success.", body = wire::Branding)),
-)]
+/// Handles [`op::ShowCustomerBranding`].
 async fn show_customer(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
 ) -> Result<Json<wire::Branding>, ApiError> {
-    let customer = caller.customer(&api.directory(), &name)?.id;
     Ok(describe(&api, caller, Some(customer)))
 }
 
-/// Changes the branding of a customer.
-#[utoipa::path(
-    patch, path = "/customers/{customer}/branding", operation_id = "change_customer_branding", tag = "branding",
-    params(("customer" = String, Path, description = "The name of the customer.")),
-    request_body = wire::BrandingUpdate,
-    responses((status = 200, description = "Success.", body = wire::Branding)),
-)]
+/// Handles [`op::ChangeCustomerBranding`].
 async fn change_customer(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::BrandingUpdate>,
 ) -> Result<Json<wire::Branding>, ApiError> {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     update(&api, caller, Some(customer), input).await
 }

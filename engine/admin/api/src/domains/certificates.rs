@@ -3,20 +3,25 @@
 //! Operators manage all certificates. Domain administrators see and request those of their domains.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_acme::Error;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_types::Domain;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, import)).routes(routes!(delete)).routes(routes!(request))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListCertificates => list,
+        op::RequestCertificate => request,
+        op::ImportCertificate => import,
+        op::DeleteCertificate => delete,
+    ]
 }
 
 impl From<Error> for ApiError {
@@ -53,15 +58,8 @@ fn urgency(certificate: &wire::Certificate) -> u64 {
     }
 }
 
-/// Lists the certificates in the directory, the host names that are to get one by ACME, and the
-/// certificate files of the node that answers. The sort keys are `name`, `expires` and `state`.
-/// Domain administrators must name a domain.
-#[utoipa::path(
-    get, path = "/certificates", operation_id = "list_certificates", tag = "certificates",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Certificate>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListCertificates`].
+async fn list(
     State(api): State<DomainApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
@@ -74,18 +72,12 @@ pub(crate) async fn list(
     Ok(Json(LIST.page(items, &params)?))
 }
 
-/// Orders certificates by ACME at once. The orders run in the background; an entry's `requested`
-/// is true until its order has ended.
-#[utoipa::path(
-    post, path = "/certificate-requests", operation_id = "request_certificate", tag = "certificates",
-    request_body = wire::CertificateRequest,
-    responses((status = 202, description = "Accepted.", body = wire::Page<wire::Certificate>)),
-)]
-pub(crate) async fn request(
+/// Handles [`op::RequestCertificate`].
+async fn request(
     State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::CertificateRequest>,
-) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
+) -> Result<Json<wire::Page<wire::Certificate>>, ApiError> {
     let is_operator = caller.is_operator(&api.directory());
     let rollover = input.rollover.unwrap_or_default();
     if input.renew || rollover {
@@ -100,37 +92,25 @@ pub(crate) async fn request(
         true => certificates.roll_over(by, &name).await?,
         false => certificates.request(by, &name, is_operator, input.renew).await?,
     };
-    Ok((StatusCode::ACCEPTED, Json(wire::Page::complete(items))))
+    Ok(Json(wire::Page::complete(items)))
 }
 
-/// Stores a certificate in the directory, so that every node serves it for its DNS names.
-#[utoipa::path(
-    post, path = "/certificates", operation_id = "import_certificate", tag = "certificates",
-    request_body = wire::NewCertificate,
-    responses((status = 201, description = "Created.", body = wire::Page<wire::Certificate>)),
-)]
-pub(crate) async fn import(
+/// Handles [`op::ImportCertificate`].
+async fn import(
     State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewCertificate>,
-) -> Result<(StatusCode, Json<wire::Page<wire::Certificate>>), ApiError> {
-    caller.require_operator(&api.directory())?;
+) -> Result<Json<wire::Page<wire::Certificate>>, ApiError> {
     let items = api.group.certificates.import((caller.actor, caller.origin), input.chain, input.key).await?;
-    Ok((StatusCode::CREATED, Json(wire::Page::complete(items))))
+    Ok(Json(wire::Page::complete(items)))
 }
 
-/// Removes the certificate of a host name from the directory, without revoking it.
-#[utoipa::path(
-    delete, path = "/certificates/{name}", operation_id = "delete_certificate", tag = "certificates",
-    params(("name" = String, Path, description = "The host name.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn delete(
+/// Handles [`op::DeleteCertificate`].
+async fn delete(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    caller.require_operator(&api.directory())?;
     api.group.certificates.remove((caller.actor, caller.origin), &name).await?;
     Ok(Json(wire::Empty {}))
 }

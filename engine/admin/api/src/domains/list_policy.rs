@@ -1,23 +1,26 @@
 //! Handlers for `/accounts/{account}/group-policy`, and the allowed senders of aliases and groups.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     ALLOWED_SENDERS_MAX, AllowedSender, Change, Directory, GroupPolicy, ListChange, Refusal, SenderPattern,
     Writers,
 };
 use estafette_types::{AccountId, CustomerId};
-use utoipa_axum::router::OpenApiRouter;
 
 const FIELD: &str = "allowed_senders";
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show, change))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowGroupPolicy => show,
+        op::ChangeGroupPolicy => change,
+    ]
 }
 
 fn allowed_sender(
@@ -69,36 +72,24 @@ fn describe(directory: &Directory, id: AccountId) -> wire::GroupPolicy {
     wire::GroupPolicy { writers, allowed_senders, members_send_as }
 }
 
-/// Returns who may write to a group, and whether its members may send from its addresses.
-#[utoipa::path(
-    get, path = "/accounts/{account}/group-policy", operation_id = "show_group_policy", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::GroupPolicy)),
-)]
+/// Handles [`op::ShowGroupPolicy`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(id): Authorized<AccountId>,
 ) -> Result<Json<wire::GroupPolicy>, ApiError> {
     let directory = api.directory();
-    let id = caller.account(&directory, &name)?.id;
     Ok(Json(describe(&directory, id)))
 }
 
-/// Changes who may write to a group, and whether its members may send from its addresses.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/group-policy", operation_id = "change_group_policy", tag = "accounts",
-    request_body = wire::GroupPolicyUpdate,
-    responses((status = 200, description = "Success.", body = wire::GroupPolicy)),
-)]
+/// Handles [`op::ChangeGroupPolicy`].
 async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(id): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::GroupPolicyUpdate>,
 ) -> Result<Json<wire::GroupPolicy>, ApiError> {
     let (id, change) = {
         let directory = api.directory();
-        let id = caller.account(&directory, &name)?.id;
         let customer = directory.customer_of_account(id).ok_or(Refusal::NoMailbox)?;
         let before = directory.group_policy(id);
         let policy = GroupPolicy {

@@ -1,7 +1,7 @@
 //! Handlers for `/domains`, including domain aliases and the catch-all address.
 
 pub(crate) mod address_test;
-mod alias_files;
+pub(crate) mod alias_files;
 pub(crate) mod aliases;
 pub(crate) mod branding;
 pub(crate) mod certificates;
@@ -9,7 +9,7 @@ pub(crate) mod claims;
 pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;
-mod list_policy;
+pub(crate) mod list_policy;
 pub(crate) mod migration;
 pub(crate) mod plans;
 pub(crate) mod reports;
@@ -18,29 +18,35 @@ pub(crate) mod signing;
 
 use crate::accounts::{self, deleted};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, PathParam, QueryParams};
 use crate::login::credentials::Onboarding;
 use crate::login::passwords::{Names, NewPassword};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, convert};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Administrator, CatchAll, Change, DEFAULT_ADDRESSES, Directory, DomainChange, HostedDomain, HostingChange,
     NewAccount, NewDomain, PlanSource, Refusal, Reply, Right,
 };
 use estafette_types::{Address, Domain, DomainId, LocalPart, ShardId};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(create))
-        .routes(routes!(show, change, delete))
-        .routes(routes!(add_alias, remove_alias))
-        .routes(routes!(set_catch_all, remove_catch_all))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowDomain => show,
+        op::CreateDomain => create,
+        op::ChangeDomain => change,
+        op::DeleteDomain => delete,
+        op::AddDomainAlias => add_alias,
+        op::RemoveDomainAlias => remove_alias,
+        op::SetCatchAll => set_catch_all,
+        op::RemoveCatchAll => remove_catch_all,
+    ]
 }
 
 pub(super) fn domain_name(text: &str) -> Result<Domain, ApiError> {
@@ -64,18 +70,12 @@ fn default_address(directory: &Directory, domain: &HostedDomain, name: &str) -> 
     Some(wire::DefaultAddress { address: address.to_string(), destinations })
 }
 
-/// Returns a domain with its use of the plan.
-#[utoipa::path(
-    get, path = "/domains/{domain}", operation_id = "show_domain", tag = "domains",
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
-pub(super) async fn show(
+/// Handles [`op::ShowDomain`].
+async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain_any(&directory, &name)?.id;
     details(&directory, domain).map(Json)
 }
 
@@ -133,22 +133,16 @@ async fn new_administrator(
     Ok((Administrator::New(account), password))
 }
 
-/// Creates a domain with its administrator and its default addresses.
-#[utoipa::path(
-    post, path = "/domains", operation_id = "create_domain", tag = "domains",
-    request_body = wire::NewDomain,
-    responses((status = 201, description = "Created.", body = wire::CreatedDomain)),
-)]
-pub(super) async fn create(
+/// Handles [`op::CreateDomain`].
+async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewDomain>,
-) -> Result<(StatusCode, Json<wire::CreatedDomain>), ApiError> {
+) -> Result<Json<wire::CreatedDomain>, ApiError> {
     let name = domain_name(&input.name)?;
     let contact = input.contact.as_deref().map(|text| extract::address("contact", text)).transpose()?;
     let (plan_source, shard) = {
         let directory = api.directory();
-        caller.require_administrator(&directory)?;
         let plan_source = plan_source(&directory, caller, &input)?;
         if !matches!(plan_source, PlanSource::Subdomain { .. }) {
             caller.require_seller(&directory)?;
@@ -192,19 +186,14 @@ pub(super) async fn create(
     let onboarding = onboarding.finish(&api, caller, administrator).await;
     let details = details(&api.directory(), id)?;
     let administrator = wire::Credentials { username: username.to_string(), password: password.generated };
-    Ok((StatusCode::CREATED, Json(wire::CreatedDomain { details, administrator, onboarding })))
+    Ok(Json(wire::CreatedDomain { details, administrator, onboarding }))
 }
 
-/// Changes a domain.
-#[utoipa::path(
-    patch, path = "/domains/{domain}", operation_id = "change_domain", tag = "domains",
-    request_body = wire::DomainUpdate,
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
-pub(super) async fn change(
+/// Handles [`op::ChangeDomain`].
+async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::DomainUpdate>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     caller.may_give_role(input.administrator.is_some())?;
@@ -215,7 +204,6 @@ pub(super) async fn change(
     };
     let (domain, change) = {
         let directory = api.directory();
-        let domain = caller.domain(&directory, &name)?.id;
         let plan = input.plan.map(|plan| caller.plan(&directory, &plan)).transpose()?;
         let account = input.administrator.map(|account| caller.account(&directory, &account)).transpose()?;
         let change = DomainChange {
@@ -261,19 +249,13 @@ fn require_no_srs_domain(directory: &Directory, id: DomainId) -> Result<(), ApiE
     directory.srs().domain.as_ref().filter(is_own).map_or(Ok(()), |name| Err(srs_domain_in_use(name)))
 }
 
-/// Deletes a domain with its accounts. Unless `purge` is given, all is kept for a restore.
-#[utoipa::path(
-    delete, path = "/domains/{domain}", operation_id = "delete_domain", tag = "domains",
-    params(wire::DeleteQuery),
-    responses((status = 200, description = "Success.", body = wire::Deletion)),
-)]
-pub(super) async fn delete(
+/// Handles [`op::DeleteDomain`].
+async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(wire::DeleteQuery { confirm, purge }): QueryParams<wire::DeleteQuery>,
 ) -> Result<Json<wire::Deletion>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     let change = Change::DeleteDomain { domain: domain.id };
     caller.require_permission(&api.directory(), &change)?;
     require_no_srs_domain(&api.directory(), domain.id)?;
@@ -285,19 +267,14 @@ pub(super) async fn delete(
     Ok(Json(deleted::finish(&api, domain.id.0, reply, accounts).await))
 }
 
-/// Adds a domain alias.
-#[utoipa::path(
-    put, path = "/domains/{domain}/aliases/{alias}", operation_id = "add_domain_alias", tag = "domains",
-    params(("alias" = String, Path, description = "The name of the domain alias.")),
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
-pub(super) async fn add_alias(
+/// Handles [`op::AddDomainAlias`].
+async fn add_alias(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(hosted): Authorized<Arc<HostedDomain>>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let name = domain_name(&name)?;
-    let hosted = caller.domain(&api.directory(), &domain)?;
     claims::check_further_name(&api, caller, &hosted, &name).await?;
     let domain = hosted.id;
     api.peers.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
@@ -307,22 +284,16 @@ pub(super) async fn add_alias(
 /// The most accounts and aliases that the removal of a domain alias lists.
 const STILL_NAMED_MAX: usize = 1000;
 
-/// Removes a domain alias, and lists the accounts and aliases whose destinations still name it.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/aliases/{alias}",
-    operation_id = "remove_domain_alias", tag = "domains",
-    params(("alias" = String, Path, description = "The name of the domain alias.")),
-    responses((status = 200, description = "Success.", body = wire::RemovedDomainAlias)),
-)]
-pub(super) async fn remove_alias(
+/// Handles [`op::RemoveDomainAlias`].
+async fn remove_alias(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::RemovedDomainAlias>, ApiError> {
     let name = domain_name(&name)?;
     let domain = {
         let directory = api.directory();
-        let domain = caller.domain(&directory, &domain)?.id;
         if directory.domain_named(&name).is_none_or(|found| found.id != domain) {
             return Err(Refusal::UnknownDomain.into());
         }
@@ -354,38 +325,27 @@ fn catch_all(
     }
 }
 
-/// Sets the recipient of mail to unknown addresses.
-#[utoipa::path(
-    put, path = "/domains/{domain}/catch-all", operation_id = "set_catch_all", tag = "domains",
-    request_body = wire::CatchAll,
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
-pub(super) async fn set_catch_all(
+/// Handles [`op::SetCatchAll`].
+async fn set_catch_all(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::CatchAll>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let (domain, to) = {
         let directory = api.directory();
-        let domain = caller.domain_for(&directory, &name, Right::Aliases)?.id;
         (domain, catch_all(&directory, caller, domain, &input.to)?)
     };
     api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: Some(to) }).await?;
     details(&api.directory(), domain).map(Json)
 }
 
-/// Removes the catch-all, so that mail to unknown addresses is rejected.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/catch-all", operation_id = "remove_catch_all", tag = "domains",
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
-pub(super) async fn remove_catch_all(
+/// Handles [`op::RemoveCatchAll`].
+async fn remove_catch_all(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
-    let domain = caller.domain_for(&api.directory(), &name, Right::Aliases)?.id;
     api.peers.change(caller.actor, caller.origin, Change::SetCatchAll { domain, to: None }).await?;
     details(&api.directory(), domain).map(Json)
 }

@@ -1,19 +1,25 @@
 //! Handlers for `/plans`.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, Directory, PlanId, PlanInfo, Reply};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(show, change, delete))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListPlans => list,
+        op::ShowPlan => show,
+        op::CreatePlan => create,
+        op::ChangePlan => change,
+        op::DeletePlan => delete,
+    ]
 }
 
 /// Converts a plan, counting only the domains that the caller may see.
@@ -41,71 +47,48 @@ const PLANS: ShortList<wire::PlanInfo> = ShortList {
     order: wire::Order::Asc,
 };
 
-/// Lists the plans. The sort keys are `created` (the default), `name`, `storage`, `mailboxes`,
-/// `subdomains`, `aliases` and `domains`.
-#[utoipa::path(
-    get, path = "/plans", operation_id = "list_plans", tag = "plans",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::PlanInfo>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListPlans`].
+async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::PlanInfo>>, ApiError> {
     let directory = api.directory();
-    caller.require_administrator(&directory)?;
     let known =
         directory.plan_list().into_iter().filter(|plan| caller.sees_plan(&directory, PlanId(plan.id)));
     let plans = known.map(|plan| visible(&directory, caller, plan));
     PLANS.page(plans, &params).map(Json)
 }
 
-/// Returns a plan.
-#[utoipa::path(
-    get, path = "/plans/{plan}", operation_id = "show_plan", tag = "plans",
-    params(("plan" = String, Path, description = "The name of the plan.")),
-    responses((status = 200, description = "Success.", body = wire::PlanInfo)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowPlan`].
+async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::PlanInfo>, ApiError> {
     let directory = api.directory();
     let plan = caller.plan(&directory, &name)?;
     Ok(Json(visible(&directory, caller, directory.plan_info(&plan))))
 }
 
-/// Creates a plan.
-#[utoipa::path(
-    post, path = "/plans", operation_id = "create_plan", tag = "plans",
-    request_body = wire::PlanFields,
-    responses((status = 201, description = "Created.", body = wire::PlanInfo)),
-)]
-pub(crate) async fn create(
+/// Handles [`op::CreatePlan`].
+async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::PlanFields>,
-) -> Result<(StatusCode, Json<wire::PlanInfo>), ApiError> {
+) -> Result<Json<wire::PlanInfo>, ApiError> {
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreatePlan(input)).await?;
     let Reply::Plan(id) = reply else { return Err(ApiError::Unexpected) };
     let directory = api.directory();
     let plan = directory.plan(id).ok_or(ApiError::Unexpected)?;
-    Ok((StatusCode::CREATED, Json(directory.plan_info(plan))))
+    Ok(Json(directory.plan_info(plan)))
 }
 
-/// Changes a plan.
-#[utoipa::path(
-    patch, path = "/plans/{plan}", operation_id = "change_plan", tag = "plans",
-    params(("plan" = String, Path, description = "The name of the plan.")),
-    request_body = wire::PlanUpdate,
-    responses((status = 200, description = "Success.", body = wire::PlanInfo)),
-)]
-pub(crate) async fn change(
+/// Handles [`op::ChangePlan`].
+async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
     JsonBody(input): JsonBody<wire::PlanUpdate>,
 ) -> Result<Json<wire::PlanInfo>, ApiError> {
     let plan = caller.plan(&api.directory(), &name)?;
@@ -117,16 +100,11 @@ pub(crate) async fn change(
     Ok(Json(directory.plan_info(plan)))
 }
 
-/// Deletes a plan that no domain uses.
-#[utoipa::path(
-    delete, path = "/plans/{plan}", operation_id = "delete_plan", tag = "plans",
-    params(("plan" = String, Path, description = "The name of the plan.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn delete(
+/// Handles [`op::DeletePlan`].
+async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let plan = caller.plan(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::DeletePlan { plan }).await?;

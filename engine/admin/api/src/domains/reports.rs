@@ -3,79 +3,53 @@
 //! Domain administrators read the reports of their domains. Only operators send reports.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_api_types::operations as op;
+use estafette_types::DomainId;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list))
-        .routes(routes!(summary))
-        .routes(routes!(show))
-        .routes(routes!(send))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListReports => list,
+        op::ShowReport => show,
+        op::SummarizeReports => summary,
+        op::SendReports => send,
+    ]
 }
 
-/// Lists the DMARC and TLS reports that a domain has received, the newest first.
-#[utoipa::path(
-    get, path = "/domains/{domain}/reports", operation_id = "list_reports", tag = "reports",
-    params(wire::ReportQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::ReportInfo>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListReports`].
+async fn list(
     State(api): State<DomainApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::ReportQuery>,
 ) -> Result<Json<wire::Page<wire::ReportInfo>>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     Ok(Json(api.group.reports.list(domain, query).await?))
 }
 
-/// Shows a received report with all its records.
-#[utoipa::path(
-    get, path = "/domains/{domain}/reports/{id}", operation_id = "show_report", tag = "reports",
-    params(("id" = String, Path, description = "The ID of the report.")),
-    responses((status = 200, description = "Success.", body = wire::ReportDetails)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowReport`].
+async fn show(
     State(api): State<DomainApi>,
-    caller: Caller,
-    PathParams((name, id)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::ReportDetails>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     api.group.reports.show(domain, id).await?.map(Json).ok_or(ApiError::UnknownReport)
 }
 
-/// Sums the reports of a domain: who sends as the domain, and which TLS sessions with it fail.
-#[utoipa::path(
-    get, path = "/domains/{domain}/reports/summary", operation_id = "summarize_reports", tag = "reports",
-    params(wire::ReportQuery),
-    responses((status = 200, description = "Success.", body = wire::ReportSummary)),
-)]
-pub(crate) async fn summary(
+/// Handles [`op::SummarizeReports`].
+async fn summary(
     State(api): State<DomainApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::ReportQuery>,
 ) -> Result<Json<wire::ReportSummary>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     Ok(Json(api.group.reports.summary(domain, query).await?))
 }
 
-/// Sends the reports on all that was counted so far, without waiting for the end of the day.
-#[utoipa::path(
-    post, path = "/reports/send", operation_id = "send_reports", tag = "reports",
-    responses((status = 200, description = "Success.", body = wire::SentReports)),
-)]
-pub(crate) async fn send(
-    State(api): State<DomainApi>,
-    caller: Caller,
-) -> Result<Json<wire::SentReports>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::SendReports`].
+async fn send(State(api): State<DomainApi>, caller: Caller) -> Result<Json<wire::SentReports>, ApiError> {
     let by = caller.name(&api.directory());
     tracing::info!(by, "sending the pending reports on request");
     Ok(Json(api.group.reports.send_now().await?))

@@ -4,17 +4,20 @@
 use super::branding::parsed;
 use crate::accounts::deleted;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::{self, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{BrandingChange, Change, HostingChange, ServiceMail};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show, change))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowServiceMail => show,
+        op::ChangeServiceMail => change,
+    ]
 }
 
 fn describe(api: &DomainApi) -> wire::ServiceMail {
@@ -30,28 +33,17 @@ fn describe(api: &DomainApi) -> wire::ServiceMail {
     }
 }
 
-/// Returns the sender and the default language of invitations, warnings and other service mail.
-#[utoipa::path(
-    get, path = "/service-mail", operation_id = "show_service_mail", tag = "support",
-    responses((status = 200, description = "Success.", body = wire::ServiceMail)),
-)]
-async fn show(State(api): State<DomainApi>, caller: Caller) -> Result<Json<wire::ServiceMail>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowServiceMail`].
+async fn show(State(api): State<DomainApi>) -> Result<Json<wire::ServiceMail>, ApiError> {
     Ok(Json(describe(&api)))
 }
 
-/// Changes the sender or the default language of service mail.
-#[utoipa::path(
-    patch, path = "/service-mail", operation_id = "change_service_mail", tag = "support",
-    request_body = wire::ServiceMailUpdate,
-    responses((status = 200, description = "Success.", body = wire::ServiceMail)),
-)]
+/// Handles [`op::ChangeServiceMail`].
 async fn change(
     State(api): State<DomainApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::ServiceMailUpdate>,
 ) -> Result<Json<wire::ServiceMail>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let sender = BrandingChange {
         sender: parsed(input.address, |text| extract::address("address", text))?,
         sender_name: parsed(input.name.map(Some), |text| Ok(text.to_owned()))?,

@@ -2,28 +2,30 @@
 //! it has keys of its own.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal, SrsChange};
 use estafette_outbound::signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list))
-        .routes(routes!(check))
-        .routes(routes!(rotate))
-        .routes(routes!(import))
-        .routes(routes!(remove))
-        .routes(routes!(activate))
-        .routes(routes!(show_srs, change_srs))
-        .routes(routes!(add_secrets))
-        .routes(routes!(remove_old_secrets))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListDkimKeys => list,
+        op::CheckDkimKeys => check,
+        op::RotateDkimKey => rotate,
+        op::ImportDkimKey => import,
+        op::ActivateDkimKey => activate,
+        op::RemoveDkimKey => remove,
+        op::ShowSrs => show_srs,
+        op::ChangeSrs => change_srs,
+        op::AddSrsSecrets => add_secrets,
+        op::RemoveOldSrsSecrets => remove_old_secrets,
+    ]
 }
 
 type Keys = Result<Json<wire::Page<wire::DkimKey>>, ApiError>;
@@ -40,62 +42,40 @@ impl From<Error> for ApiError {
     }
 }
 
-/// Lists the DKIM keys of a domain or domain alias, and makes the first one if there is none.
-#[utoipa::path(
-    get, path = "/domains/{domain}/dkim", operation_id = "list_dkim_keys", tag = "signing",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListDkimKeys`].
+async fn list(
     State(api): State<DomainApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(name): Authorized<Domain>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
-    keys(&api, &visible(&api, caller, &name)?).await
+    keys(&api, &name).await
 }
 
-/// Looks up the records, and activates the pending keys that they show.
-#[utoipa::path(
-    post, path = "/domains/{domain}/dkim/check", operation_id = "check_dkim_keys", tag = "signing",
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn check(
+/// Handles [`op::CheckDkimKeys`].
+async fn check(
     State(api): State<DomainApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(name): Authorized<Domain>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
-    checked_keys(&api, &visible(&api, caller, &name)?).await
+    checked_keys(&api, &name).await
 }
 
-/// Generates a pending key.
-#[utoipa::path(
-    post, path = "/domains/{domain}/dkim/rotate", operation_id = "rotate_dkim_key", tag = "signing",
-    request_body = wire::DkimRotation,
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn rotate(
+/// Handles [`op::RotateDkimKey`].
+async fn rotate(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(name): Authorized<Domain>,
     JsonBody(input): JsonBody<wire::DkimRotation>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
-    let name = visible(&api, caller, &name)?;
     api.group.keyring.rotate((caller.actor, caller.origin), &name, input.algorithm, input.selector).await?;
     keys(&api, &name).await
 }
 
-/// Imports a key. Its record usually exists, so a pending key is checked at once.
-#[utoipa::path(
-    post, path = "/domains/{domain}/dkim/import", operation_id = "import_dkim_key", tag = "signing",
-    request_body = wire::DkimImport,
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn import(
+/// Handles [`op::ImportDkimKey`].
+async fn import(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(name): Authorized<Domain>,
     JsonBody(input): JsonBody<wire::DkimImport>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
-    let name = visible(&api, caller, &name)?;
     let key = (input.selector, input.private_key);
     match api.group.keyring.import((caller.actor, caller.origin), &name, key, input.activate).await {
         Err(Error::Key(reason)) => return Err(ApiError::invalid("private_key", "invalid-dkim-key", reason)),
@@ -106,46 +86,29 @@ pub(crate) async fn import(
     if is_pending { checked_keys(&api, &name).await } else { keys(&api, &name).await }
 }
 
-/// Activates a key without regard to the DNS.
-#[utoipa::path(
-    post, path = "/domains/{domain}/dkim/keys/{selector}/activate",
-    operation_id = "activate_dkim_key", tag = "signing",
-    params(("selector" = String, Path, description = "The selector of the DKIM key.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn activate(
+/// Handles [`op::ActivateDkimKey`].
+async fn activate(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams((name, selector)): PathParams<(String, String)>,
+    Authorized(name): Authorized<Domain>,
+    PathParam(selector): PathParam<String>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     change_keys(&api, caller, &name, DkimChange::Activate { selector }).await
 }
 
-/// Deletes a key other than the active RSA key.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/dkim/keys/{selector}",
-    operation_id = "remove_dkim_key", tag = "signing",
-    params(("selector" = String, Path, description = "The selector of the DKIM key.")),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DkimKey>)),
-)]
-pub(crate) async fn remove(
+/// Handles [`op::RemoveDkimKey`].
+async fn remove(
     State(api): State<DomainApi>,
     caller: Caller,
-    PathParams((name, selector)): PathParams<(String, String)>,
+    Authorized(name): Authorized<Domain>,
+    PathParam(selector): PathParam<String>,
 ) -> Result<Json<wire::Page<wire::DkimKey>>, ApiError> {
     change_keys(&api, caller, &name, DkimChange::Remove { selector }).await
 }
 
-async fn change_keys(api: &DomainApi, caller: Caller, name: &str, change: DkimChange) -> Keys {
-    let name = visible(api, caller, name)?;
+async fn change_keys(api: &DomainApi, caller: Caller, name: &Domain, change: DkimChange) -> Keys {
     api.peers.change(caller.actor, caller.origin, Change::Dkim { name: name.clone(), change }).await?;
-    keys(api, &name).await
-}
-
-/// Parses the name of a domain or domain alias that the caller administers.
-fn visible(api: &Api, caller: Caller, name: &str) -> Result<Domain, Refusal> {
-    caller.domain(&api.directory(), name)?;
-    Domain::parse(name).map_err(|_| Refusal::UnknownDomain)
+    keys(api, name).await
 }
 
 async fn keys(api: &DomainApi, name: &Domain) -> Keys {
@@ -182,23 +145,13 @@ fn describe(key: &DkimKey, name: &Domain) -> wire::DkimKey {
     }
 }
 
-/// Shows the settings of SRS.
-#[utoipa::path(
-    get, path = "/srs", operation_id = "show_srs", tag = "signing",
-    responses((status = 200, description = "Success.", body = wire::Srs)),
-)]
-pub(crate) async fn show_srs(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowSrs`].
+async fn show_srs(State(api): State<Api>) -> Result<Json<wire::Srs>, ApiError> {
     Ok(srs(&api))
 }
 
-/// Turns SRS on or off, or sets its domain.
-#[utoipa::path(
-    patch, path = "/srs", operation_id = "change_srs", tag = "signing",
-    request_body = wire::SrsUpdate,
-    responses((status = 200, description = "Success.", body = wire::Srs)),
-)]
-pub(crate) async fn change_srs(
+/// Handles [`op::ChangeSrs`].
+async fn change_srs(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::SrsUpdate>,
@@ -210,13 +163,8 @@ pub(crate) async fn change_srs(
     apply_srs(&api, caller, SrsChange::Update { enabled: input.enabled, domain }).await
 }
 
-/// Puts the given secrets, or a generated one, in front of the present ones.
-#[utoipa::path(
-    post, path = "/srs/secrets", operation_id = "add_srs_secrets", tag = "signing",
-    request_body = wire::NewSrsSecrets,
-    responses((status = 200, description = "Success.", body = wire::Srs)),
-)]
-pub(crate) async fn add_secrets(
+/// Handles [`op::AddSrsSecrets`].
+async fn add_secrets(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewSrsSecrets>,
@@ -232,15 +180,8 @@ pub(crate) async fn add_secrets(
     apply_srs(&api, caller, SrsChange::AddSecrets(secrets)).await
 }
 
-/// Deletes all secrets but the one that makes new addresses.
-#[utoipa::path(
-    delete, path = "/srs/secrets/old", operation_id = "remove_old_srs_secrets", tag = "signing",
-    responses((status = 200, description = "Success.", body = wire::Srs)),
-)]
-pub(crate) async fn remove_old_secrets(
-    State(api): State<Api>,
-    caller: Caller,
-) -> Result<Json<wire::Srs>, ApiError> {
+/// Handles [`op::RemoveOldSrsSecrets`].
+async fn remove_old_secrets(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Srs>, ApiError> {
     apply_srs(&api, caller, SrsChange::RemoveOldSecrets).await
 }
 

@@ -2,23 +2,28 @@
 //! does the rest.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams, confirm};
+use crate::http::extract::{JsonBody, PathParam, QueryParams, confirm};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Change, CustomerRefusal, Erasure, ErasureStep, Identities, Identity, Owner, Refusal, Reply, StoreRows,
 };
 use estafette_raft::{GroupId, NodeId};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, begin)).routes(routes!(show)).routes(routes!(remains))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::BeginErasure => begin,
+        op::ListErasures => list,
+        op::ShowErasure => show,
+        op::ShowErasureRemains => remains,
+    ]
 }
 
 const ERASURES: ShortList<(String, u64)> = ShortList {
@@ -90,18 +95,12 @@ fn ambiguous(api: &Api, name: &str, found: &[Identity]) -> ApiError {
     Coded::new(StatusCode::CONFLICT, "ambiguous-name", message).into()
 }
 
-/// Begins to erase an account or a customer on all nodes. This cannot be undone, not even from a backup.
-#[utoipa::path(
-    post, path = "/erasures", operation_id = "begin_erasure", tag = "accounts",
-    request_body = wire::NewErasure,
-    responses((status = 200, description = "Success.", body = wire::Erasure)),
-)]
+/// Handles [`op::BeginErasure`].
 async fn begin(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewErasure>,
 ) -> Result<Json<wire::Erasure>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let is_account = input.account.is_some();
     let name = input.account.xor(input.customer);
     let name = name.ok_or_else(|| ApiError::field("account", "name either an account or a customer"))?;
@@ -122,18 +121,11 @@ async fn begin(
     Ok(Json(describe(&api, &find(&api, &Erasure::id_of(subject.owner))?)))
 }
 
-/// Lists the erasures, newest first. The sort key is `requested`.
-#[utoipa::path(
-    get, path = "/erasures", operation_id = "list_erasures", tag = "accounts",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Erasure>)),
-)]
+/// Handles [`op::ListErasures`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Erasure>>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let all: Vec<_> =
         api.directory().erasures().map(|one| (Erasure::id_of(one.subject), one.requested_ms)).collect();
     let wire::Page { items, more, next, total } = ERASURES.page(all, &params)?;
@@ -141,18 +133,11 @@ async fn list(
     Ok(Json(wire::Page { items, more, next, total }))
 }
 
-/// Returns the progress of an erasure.
-#[utoipa::path(
-    get, path = "/erasures/{id}", operation_id = "show_erasure", tag = "accounts",
-    params(("id" = String, Path, description = "The ID of the erasure.")),
-    responses((status = 200, description = "Success.", body = wire::Erasure)),
-)]
+/// Handles [`op::ShowErasure`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::Erasure>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let shown = describe(&api, &find(&api, &id)?);
     let nodes: Vec<_> =
         shown.pending_nodes.iter().copied().map(NodeId).filter(|node| api.peers.reaches(*node)).collect();
@@ -160,18 +145,11 @@ async fn show(
     Ok(Json(wire::Erasure { problems: problems.concat(), ..shown }))
 }
 
-/// Returns the backups of the configured repository that may still hold erased data, and until when.
-#[utoipa::path(
-    get, path = "/erasures/{id}/backups", operation_id = "show_erasure_remains", tag = "accounts",
-    params(("id" = String, Path, description = "The ID of the erasure.")),
-    responses((status = 200, description = "Success.", body = wire::ErasureRemains)),
-)]
+/// Handles [`op::ShowErasureRemains`].
 async fn remains(
     State(api): State<ClusterApi>,
-    caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::ErasureRemains>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let erasure = find(&api, &id)?;
     Ok(Json(api.group.backups.erasure_remains(&erasure).await.map_err(crate::cluster::backups::failure)?))
 }

@@ -4,7 +4,7 @@ mod coded;
 mod details;
 
 pub(crate) use coded::Coded;
-pub(crate) use details::{ReceivedBody, locate_field};
+pub(crate) use details::locate_field;
 
 use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};

@@ -1,28 +1,73 @@
 //! Extractors that reject malformed requests with the API's error body, and parsers for common
 //! values.
 
-use super::authentication::VerifiedLogin;
+use super::authorization::AuthorizedSubject;
 use super::caller::Caller;
-use super::error::ReceivedBody;
+use super::error::Coded;
 use crate::ApiError;
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::rejection::{BytesRejection, JsonRejection, PathRejection};
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
-use axum::http::StatusCode;
 use axum::http::request::Parts;
+use axum::http::{StatusCode, Uri};
 use estafette_api_types as wire;
-use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
-use estafette_directory::{Destination, Directory, PAGE_MAX, Refusal};
-use estafette_types::{Address, DomainId, LocalPart};
+use estafette_directory::{
+    Account, Alias, Customer, Destination, Directory, HostedDomain, PAGE_MAX, Refusal,
+};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart};
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
-use std::time::Duration;
+use std::collections::HashMap;
+use std::str::FromStr;
+use std::sync::Arc;
 
-/// The timeout for receiving a JSON body.
-const BODY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout for receiving a file.
-const FILE_TIMEOUT: Duration = Duration::from_secs(570);
+impl<S: Send + Sync> FromRequestParts<S> for Caller {
+    type Rejection = ApiError;
+    /// Fails in an operation that is declared to need no login.
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Caller, ApiError> {
+        parts.extensions.get().copied().ok_or(ApiError::Unexpected)
+    }
+}
+
+/// The subject of the operation, on which the router has checked the caller's rights.
+///
+/// `T` is its record or its ID. For a domain it may also be the [`Domain`] that the path names, which
+/// can be a domain alias.
+pub(crate) struct Authorized<T>(pub(crate) T);
+
+macro_rules! authorized {
+    ($($type:ty: $subject:pat => $value:expr;)+) => {$(
+        impl<S: Send + Sync> FromRequestParts<S> for Authorized<$type> {
+            type Rejection = ApiError;
+            async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+                match parts.extensions.get() {
+                    Some($subject) => Ok(Authorized($value)),
+                    _ => Err(ApiError::Unexpected),
+                }
+            }
+        }
+    )+};
+}
+
+authorized! {
+    Arc<Account>: AuthorizedSubject::Account(account) => Arc::clone(account);
+    AccountId: AuthorizedSubject::Account(account) => account.id;
+    Arc<Alias>: AuthorizedSubject::Alias(alias) => Arc::clone(alias);
+    Arc<HostedDomain>: AuthorizedSubject::Domain(domain, _) => Arc::clone(domain);
+    DomainId: AuthorizedSubject::Domain(domain, _) => domain.id;
+    Domain: AuthorizedSubject::Domain(_, name) => name.clone();
+    Customer: AuthorizedSubject::Customer(customer) => customer.clone();
+    CustomerId: AuthorizedSubject::Customer(customer) => customer.id;
+}
+
+/// The JSON text or the file of a request, which the router has read.
+#[derive(Clone)]
+pub(crate) struct ReceivedBody(pub(crate) Bytes);
+
+fn received(request: &Request) -> Result<Bytes, ApiError> {
+    let ReceivedBody(bytes) = request.extensions().get().ok_or(ApiError::Unexpected)?;
+    Ok(bytes.clone())
+}
 
 /// A JSON request body.
 pub(crate) struct JsonBody<T>(pub(crate) T);
@@ -34,44 +79,23 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
     }
 }
 
-/// Receives the text of a JSON body, and then checks the login again.
+/// Checks the media type of a JSON body, and returns its text.
 fn json_text(request: Request) -> BoxFuture<'static, Result<Bytes, ApiError>> {
     Box::pin(async move {
-        let login = request.extensions().get::<VerifiedLogin>().cloned();
-        let reading = tokio::time::timeout(BODY_TIMEOUT, read_json(request));
-        let text = reading.await.map_err(|_| ApiError::IncompleteBody)?;
-        login.iter().try_for_each(VerifiedLogin::confirm)?;
-        Ok(text?)
+        let text = received(&request)?;
+        // axum checks the media type only while it extracts a value.
+        let Json(()) = Json::<()>::from_request(request.map(|_| "null".into()), &()).await?;
+        Ok(text)
     })
 }
 
-/// Reads a JSON body, and keeps its text so that an error can name its field.
-async fn read_json(request: Request) -> Result<Bytes, JsonRejection> {
-    let (parts, body) = request.into_parts();
-    let text = Bytes::from_request(Request::from_parts(parts.clone(), body), &()).await?;
-    if let Some(received) = parts.extensions.get::<ReceivedBody>() {
-        received.set(text.clone());
-    }
-    // axum checks the media type only while it extracts a value.
-    let Json(()) = Json::<()>::from_request(Request::from_parts(parts, "null".into()), &()).await?;
-    Ok(text)
-}
+/// The body of an operation whose request is declared as a file.
+pub(crate) struct RawBody(pub(crate) Bytes);
 
-/// An uninterpreted request body, such as an uploaded file. `MAX` is the size limit of the route.
-pub(crate) struct RawBody<const MAX: usize = FILE_MAX_BYTES>(pub(crate) Bytes);
-
-impl<S: Send + Sync, const MAX: usize> FromRequest<S> for RawBody<MAX> {
+impl<S: Send + Sync> FromRequest<S> for RawBody {
     type Rejection = ApiError;
-    async fn from_request(request: Request, state: &S) -> Result<RawBody<MAX>, ApiError> {
-        let too_large = |rejection: BytesRejection| match rejection.status() {
-            StatusCode::PAYLOAD_TOO_LARGE => ApiError::TooLarge { limit: MAX as u64 },
-            _ => ApiError::IncompleteBody,
-        };
-        let login = request.extensions().get::<VerifiedLogin>().cloned();
-        let reading = tokio::time::timeout(FILE_TIMEOUT, Bytes::from_request(request, state));
-        let body = reading.await.map_err(|_| ApiError::IncompleteBody)?.map_err(too_large)?;
-        login.iter().try_for_each(VerifiedLogin::confirm)?;
-        Ok(RawBody(body))
+    async fn from_request(request: Request, _: &S) -> Result<RawBody, ApiError> {
+        received(&request).map(RawBody)
     }
 }
 
@@ -85,14 +109,23 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequestParts<S> for QueryParams<T>
     }
 }
 
-/// The parameters of the path.
-pub(crate) struct PathParams<T>(pub(crate) T);
+/// Returns one parameter of a query, whatever the type of the query is.
+pub(crate) fn query_parameter(uri: &Uri, name: &str) -> Option<String> {
+    Query::<HashMap<String, String>>::try_from_uri(uri).ok()?.remove(name)
+}
 
-impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for PathParams<T> {
+/// The last parameter of the path. The subject of an operation is [`Authorized`] instead.
+pub(crate) struct PathParam<T>(pub(crate) T);
+
+impl<S: Send + Sync, T: FromStr> FromRequestParts<S> for PathParam<T> {
     type Rejection = ApiError;
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<PathParams<T>, ApiError> {
-        let path: Result<Path<T>, PathRejection> = Path::from_request_parts(parts, state).await;
-        Ok(PathParams(path?.0))
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<PathParam<T>, ApiError> {
+        let Path(mut parameters) = Path::<Vec<(String, String)>>::from_request_parts(parts, &()).await?;
+        let (name, text) = parameters.pop().ok_or(ApiError::Unexpected)?;
+        text.parse().map(PathParam).map_err(|_| {
+            let message = format!("the path has '{text}', which is not a valid {name}");
+            Coded::new(StatusCode::BAD_REQUEST, "invalid-path", message).into()
+        })
     }
 }
 

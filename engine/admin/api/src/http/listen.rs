@@ -51,7 +51,7 @@ pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// If the socket cannot be created.
 pub fn serve_local(server: &Arc<Server>, data: &Path, jobs: &mut Jobs) -> io::Result<()> {
     let listener = socket::listen(data)?;
-    let router = router(server, ListenerKind::LocalSocket, None);
+    let router = router::build(server, ListenerKind::LocalSocket, None);
     jobs.add(
         Job::continuous("control-socket"),
         &(Arc::new(listener), router),
@@ -72,7 +72,7 @@ pub fn serve_network(
     forwarded_from: &Arc<Networks>,
     jobs: &mut Jobs,
 ) {
-    let router = router(server, ListenerKind::Network, Some(protocols));
+    let router = router::build(server, ListenerKind::Network, Some(protocols));
     jobs.add(
         Job::continuous("http-listener"),
         &(Arc::new(listener), router, Arc::clone(forwarded_from)),

@@ -1,45 +1,27 @@
 //! The OpenAPI document, at `/openapi.json`.
 //!
-//! It is assembled from the same routers that serve the requests. This module adds what all
-//! operations share, and corrects the derived schemas where they say less than serde does.
+//! It is generated from the declarations of the operations. This module adds what all operations
+//! share, and corrects the derived schemas where they say less than serde does.
 
-use crate::http::endpoint::routes;
-use crate::{Api, directory_paths, mailbox_paths, node_paths, root_paths};
+use crate::router::{Route, routes};
 use axum::http::header;
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
+use estafette_api_types::operations::{self as op, Content, Declaration, Schemas, Served, Subject, Who};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
-use utoipa::OpenApi;
-use utoipa_axum::router::OpenApiRouter;
+use utoipa::PartialSchema;
 
 const SCHEMA_PREFIX: &str = "#/components/schemas/";
+const JSON: &str = "application/json";
 
-/// The names and descriptions of the path parameters that annotations need not declare.
-const COMMON_PARAMETERS: [(&str, &str); 3] = [
-    ("customer", "The name of the customer."),
-    ("account", "The username or an address of the account."),
-    ("domain", "The name of the domain, or a domain alias."),
-];
-
-/// The schemas that no annotation refers to.
-#[derive(OpenApi)]
-#[openapi(components(schemas(wire::ErrorBody, wire::BatchHeader)))]
-struct Base;
-
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ShowOpenapiDocument => show]
 }
 
-/// Returns the OpenAPI document of this API.
-#[utoipa::path(
-    get, path = "/openapi.json", operation_id = "show_openapi_document", tag = "monitoring",
-    responses((status = 200, description = "The document.", body = Object)),
-    security(()),
-)]
-pub(crate) async fn show() -> impl IntoResponse {
-    ([(header::CONTENT_TYPE, "application/json")], openapi_document())
+async fn show() -> Response {
+    ([(header::CONTENT_TYPE, JSON)], openapi_document()).into_response()
 }
 
 /// Returns the OpenAPI 3.1 document of the API, as indented JSON.
@@ -49,28 +31,22 @@ pub fn openapi_document() -> &'static str {
 }
 
 fn document() -> Value {
-    let root = root_paths();
-    let outside: BTreeSet<String> = root.get_openapi().paths.paths.keys().cloned().collect();
-    let groups = [directory_paths(), mailbox_paths(), node_paths(), root];
-    let all = groups.into_iter().fold(OpenApiRouter::with_openapi(Base::openapi()), OpenApiRouter::merge);
-    let mut derived = json!(all.into_openapi());
-    let mut take = |pointer| match derived.pointer_mut(pointer).map(Value::take) {
-        Some(Value::Object(map)) => map,
-        _ => Map::new(),
-    };
-    let (mut paths, mut schemas) = (take("/paths"), take("/components/schemas"));
-    name_page_entries(&mut schemas);
+    let mut schemas = Map::new();
+    // No declaration refers to these.
+    add_schema(&mut schemas, op::describe::<wire::ErrorBody>);
+    add_schema(&mut schemas, op::describe::<wire::BatchHeader>);
+    let mut paths = Map::new();
     let mut in_requests = BTreeSet::new();
-    for (path, item) in &mut paths {
-        let Value::Object(item) = item else { continue };
-        for operation in item.values_mut().filter_map(Value::as_object_mut) {
-            add_path_parameters(path, operation);
-            complete_operation(operation);
-            if let Some(body) = operation.get("requestBody") {
-                collect_references(body, &schemas, &mut in_requests);
-            }
+    for declaration in op::all() {
+        let operation = operation(declaration, &mut schemas);
+        if let Some(body) = operation.get("requestBody") {
+            collect_references(body, &schemas, &mut in_requests);
         }
-        if outside.contains(path) {
+        let Value::Object(item) = paths.entry(declaration.path).or_insert_with(|| json!({})) else {
+            continue;
+        };
+        item.insert(declaration.method.as_str().to_lowercase(), operation.into());
+        if declaration.prefix().is_empty() {
             item.insert("servers".to_owned(), json!([{"url": "/"}]));
         }
     }
@@ -106,49 +82,124 @@ fn reference(name: &str) -> Value {
     json!({"$ref": format!("{SCHEMA_PREFIX}{name}")})
 }
 
-/// Makes `Page_T` refer to the schema of `T`, of which it is derived with a copy.
-fn name_page_entries(schemas: &mut Map<String, Value>) {
-    let mut entries = Vec::new();
-    for (name, page) in schemas.iter_mut() {
-        if let Some(entry) = name.strip_prefix("Page_")
-            && let Some(copy) = page.pointer_mut("/properties/items/items")
-            && copy.get("$ref").is_none()
-        {
-            entries.push((entry.to_owned(), std::mem::replace(copy, reference(entry))));
-        }
-    }
-    for (name, schema) in entries {
-        schemas.entry(name).or_insert(schema);
-    }
+/// Describes an operation, and adds the schemas that it refers to.
+fn operation(declaration: &Declaration, schemas: &mut Map<String, Value>) -> Map<String, Value> {
+    let text = join_lines(declaration.text);
+    let (summary, description) = text.split_once("\n\n").unwrap_or((&text, ""));
+    let parameters = parameters(declaration);
+    let request = content(declaration.request, schemas);
+    let security = match declaration.who {
+        Who::Anybody | Who::Monitoring => Some(json!([{}])),
+        Who::Browser => Some(json!([{"session": []}])),
+        _ => None,
+    };
+    let duration = match declaration.duration {
+        op::Duration::Short => "short",
+        op::Duration::Long => "long",
+    };
+    let members = [
+        ("operationId", Some(json!(declaration.id()))),
+        ("tags", Some(json!([declaration.tag]))),
+        ("summary", Some(json!(summary))),
+        ("description", (!description.is_empty()).then(|| json!(description))),
+        ("parameters", (!parameters.is_empty()).then(|| json!(parameters))),
+        ("requestBody", request.map(|content| json!({"content": content, "required": true}))),
+        ("responses", Some(responses(declaration, schemas))),
+        ("security", security),
+        ("x-access", Some(json!(declaration.rules()))),
+        ("x-duration", Some(json!(duration))),
+    ];
+    members.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }
 
-/// Adds the [`COMMON_PARAMETERS`] that the path has and the operation does not declare.
-fn add_path_parameters(path: &str, operation: &mut Map<String, Value>) {
-    let names = path.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'));
-    for (position, name) in names.enumerate() {
-        let Some((_, text)) = COMMON_PARAMETERS.into_iter().find(|(common, _)| *common == name) else {
-            continue;
+fn join_lines(lines: &[&str]) -> String {
+    lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join("\n")
+}
+
+/// Describes the parameters of the path, and then those of the query.
+fn parameters(declaration: &Declaration) -> Vec<Value> {
+    let of_subject = match declaration.subject {
+        Subject::None => "",
+        Subject::Account => "The username or an address of the account.",
+        Subject::Alias => "The address of the alias.",
+        Subject::Domain => "The name of the domain, or a domain alias.",
+        Subject::Customer => "The name of the customer.",
+    };
+    let mut all = Vec::new();
+    for parameter in declaration.parameters {
+        let text = if parameter.text.is_empty() { of_subject.to_owned() } else { join_lines(parameter.text) };
+        let schema = (parameter.schema)();
+        all.push(json!({"name": parameter.name, "in": "path", "description": text, "required": true, "schema": schema}));
+    }
+    for parameter in (declaration.query)() {
+        let mut parameter = json!(parameter);
+        // A query parameter is text that is present or absent.
+        if let Some(schema) = parameter.get_mut("schema") {
+            remove_null(schema);
+        }
+        all.push(parameter);
+    }
+    all
+}
+
+fn responses(declaration: &Declaration, schemas: &mut Map<String, Value>) -> Value {
+    let content = content(declaration.response, schemas);
+    let mut responses = Map::new();
+    for status in declaration.statuses {
+        let description = match status {
+            200 => "Success.",
+            201 => "Created.",
+            202 => "Accepted.",
+            _ => "Failure.",
         };
-        let Value::Array(all) = operation.entry("parameters").or_insert_with(|| json!([])) else { continue };
-        let has = |one: &Value, key: &str, value: &str| one.get(key).and_then(Value::as_str) == Some(value);
-        if !all.iter().any(|one| has(one, "name", name) && has(one, "in", "path")) {
-            let parameter = json!({
-                "name": name, "in": "path", "description": text, "required": true, "schema": {"type": "string"},
-            });
-            all.insert(position.min(all.len()), parameter);
-        }
+        responses.insert(status.to_string(), json!({"description": description, "content": content}));
     }
+    let text = json!({"schema": {"type": "string"}});
+    let error = match declaration.served {
+        Served::AsPage => {
+            json!({"description": "An error.", "content": {"text/html": text, "text/plain": text}})
+        }
+        _ => json!({"$ref": "#/components/responses/Error"}),
+    };
+    responses.insert("default".to_owned(), error);
+    responses.into()
 }
 
-/// Adds the error response, and describes query parameters as text that is present or absent.
-fn complete_operation(operation: &mut Map<String, Value>) {
-    if let Some(Value::Object(responses)) = operation.get_mut("responses") {
-        responses.entry("default").or_insert_with(|| json!({"$ref": "#/components/responses/Error"}));
+/// Describes a body by its media type and its schema.
+fn content(content: Content, schemas: &mut Map<String, Value>) -> Option<Value> {
+    let (media_type, schema) = match content {
+        Content::Nothing => return None,
+        Content::Json(describe) => (JSON, reference(&add_schema(schemas, describe))),
+        Content::Page(describe) => (JSON, reference(&add_page(schemas, describe))),
+        Content::Form(describe) => {
+            ("application/x-www-form-urlencoded", reference(&add_schema(schemas, describe)))
+        }
+        Content::File(JSON) => (JSON, json!({"type": "object"})),
+        Content::File(media_type) | Content::Stream(media_type) => (media_type, json!({"type": "string"})),
+    };
+    Some(json!({media_type: {"schema": schema}}))
+}
+
+/// Adds the schema of a type and those that it refers to, and returns its name.
+fn add_schema(schemas: &mut Map<String, Value>, describe: op::Describe) -> String {
+    let mut found = Schemas::new();
+    let name = describe(&mut found);
+    for (name, schema) in found {
+        schemas.entry(name).or_insert_with(|| json!(schema));
     }
-    let parameters = operation.get_mut("parameters").and_then(Value::as_array_mut);
-    for schema in parameters.into_iter().flatten().filter_map(|parameter| parameter.get_mut("schema")) {
-        remove_null(schema);
+    name
+}
+
+/// Adds the schema `Page_T` for entries of the type `T`, and returns its name.
+fn add_page(schemas: &mut Map<String, Value>, describe: op::Describe) -> String {
+    let entry = add_schema(schemas, describe);
+    let mut page = json!(wire::Page::<wire::Empty>::schema());
+    if let Some(items) = page.pointer_mut("/properties/items/items") {
+        *items = reference(&entry);
     }
+    let name = format!("Page_{entry}");
+    schemas.insert(name.clone(), page);
+    name
 }
 
 fn remove_null(schema: &mut Value) {

@@ -4,21 +4,17 @@
 //! is proxied at most once.
 
 use super::caller::Caller;
-use super::extract::{PathParams, RawBody};
 use crate::Server;
 use crate::{Api, ApiError, ListenerKind};
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{FromRequest, Request, State};
-use axum::middleware::Next;
+use axum::extract::Request;
 use axum::response::Response;
-use estafette_directory::Right;
 use estafette_http_proxy::{Error, HttpProxy};
 use estafette_mailbox::AccountRef;
 use estafette_node::job::Jobs;
 use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tower_service::Service;
@@ -33,7 +29,7 @@ pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
     crate::login::sessions::serve(&server.services);
     crate::cluster::activity::serve(&server.services, jobs);
     crate::checks::start(server, jobs);
-    let router = Arc::new(crate::router(server, ListenerKind::OtherNode, None));
+    let router = Arc::new(crate::router::build(server, ListenerKind::OtherNode, None));
     PROXY.serve(&server.mail, &router, answer);
     // The registry holds its handlers weakly.
     jobs.keep(router);
@@ -47,30 +43,6 @@ fn answer(router: Arc<Router>, caller: Option<Caller>, mut request: Request) -> 
         let Ok(response) = Router::clone(&router).call(request).await;
         response
     })
-}
-
-/// Middleware that proxies a request for `/accounts/{account}/…` unless the shard is local.
-pub(crate) async fn to_shard_host(
-    State(api): State<Api>,
-    caller: Caller,
-    PathParams(names): PathParams<HashMap<String, String>>,
-    mut request: Request,
-    next: Next,
-) -> Result<Response, ApiError> {
-    let name = names.get("account").map(String::as_str).unwrap_or_default();
-    // The handler checks for the right that it needs.
-    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
-    match remote_location(&api, account) {
-        Some(at) => {
-            let (head, body) = request.into_parts();
-            let RawBody(body) = <RawBody>::from_request(Request::from_parts(head.clone(), body), &()).await?;
-            forward(&api, Some(caller), at, Request::from_parts(head, body.into())).await
-        }
-        None => {
-            request.extensions_mut().insert(caller);
-            Ok(next.run(request).await)
-        }
-    }
 }
 
 /// Returns the location of the account's mailboxes if the request must be proxied.

@@ -5,7 +5,6 @@
 //! mail. Without TLS, no path accepts credentials.
 
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
-use crate::http::subresource::is_service;
 use crate::http::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, Server, WebProtocols, router};
 use axum::Router;
@@ -81,7 +80,7 @@ impl PublicServer {
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
-            secure: router(server, ListenerKind::Internet, Some(protocols)),
+            secure: router::build(server, ListenerKind::Internet, Some(protocols)),
             plain: estafette_domain_setup::autoconfig::plain_router(&server.public)
                 .merge(server.challenge_router()),
             acceptor: certificates.https_acceptor(),
@@ -209,7 +208,7 @@ async fn respond(
     router: Router,
     hsts: Option<HeaderValue>,
 ) -> Result<Response, Infallible> {
-    let limit = if is_service(request.uri().path()) { API_TIMEOUT } else { PAGE_TIMEOUT };
+    let limit = if router::is_service(request.uri()) { API_TIMEOUT } else { PAGE_TIMEOUT };
     let mut response = match timeout(limit, handle(request, peer, router)).await {
         Ok(response) => response?,
         Err(_) => (StatusCode::REQUEST_TIMEOUT, [(header::CONNECTION, "close")]).into_response(),

@@ -10,6 +10,7 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
 use estafette_api_types as wire;
+use estafette_api_types::operations::{self as op, Operation};
 use estafette_node::Peers;
 use std::path::Path;
 use std::sync::Arc;
@@ -71,9 +72,9 @@ impl Startup {
     pub fn serve(data: &Path, listeners: Vec<TcpListener>) -> std::io::Result<Startup> {
         let (socket, (phase, current)) = (crate::http::socket::listen(data)?, watch::channel(Phase::Loading));
         let router = Router::new()
-            .route("/health/live", get(live))
-            .route("/health/ready", get(ready))
-            .route("/metrics", get(metrics))
+            .route(op::CheckLiveness::declaration().path, get(live))
+            .route(op::CheckReadiness::declaration().path, get(ready))
+            .route(op::ShowMetrics::declaration().path, get(metrics))
             .fallback(starting)
             .with_state(current);
         let mut tasks = JoinSet::new();

@@ -3,23 +3,23 @@
 //! The index selects the IDs of a page, within the domains that the caller may see. The entries are
 //! then read from the directory, and the activity of accounts from their shards.
 
-mod suggestions;
+pub(crate) mod suggestions;
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams, page_limit};
+use crate::http::extract::{Authorized, QueryParams, page_limit};
 use crate::http::paging::{decode_cursor, encode_cursor, sort_key};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{AccountInfo, AliasId, Directory, DomainDetails, Refusal, Right};
 use estafette_directory_index::{
     AccountSort, AccountState, AliasSort, Cursor, DomainSort, Found, Index, Query,
 };
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The number of entries of each kind that a search returns by default.
 const SEARCH_LIMIT: usize = 10;
@@ -45,14 +45,14 @@ const DOMAIN_SORTS: &[(&str, DomainSort)] = &[
     ("used", DomainSort::Used),
 ];
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list_accounts))
-        .routes(routes!(list_aliases))
-        .routes(routes!(list_domains))
-        .routes(routes!(usage))
-        .routes(routes!(search))
-        .merge(suggestions::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListAccounts => list_accounts,
+        op::ListAliases => list_aliases,
+        op::ListDomains => list_domains,
+        op::ShowDomainUsage => usage,
+        op::Search => search,
+    ]
 }
 
 /// Translates a request for the index. A cursor without a sort key is written as the plain ID.
@@ -104,16 +104,8 @@ fn alias_page(directory: &Directory, found: Found) -> wire::Page<wire::AliasInfo
     page(found, |id| Some(directory.alias_info(directory.alias(AliasId(id))?)))
 }
 
-/// Lists the accounts that the caller may see.
-///
-/// The storage use and the times of an entry are current. Where more than 200 accounts are in
-/// question, sorting and selecting by them uses figures that can be some minutes old.
-#[utoipa::path(
-    get, path = "/accounts", operation_id = "list_accounts", tag = "accounts",
-    params(wire::AccountQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountDetails>)),
-)]
-pub(super) async fn list_accounts(
+/// Handles [`op::ListAccounts`].
+async fn list_accounts(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::AccountQuery>,
@@ -132,16 +124,8 @@ pub(super) async fn list_accounts(
     Ok(Json(wire::Page { items: accounts::with_usage(&api, items).await, more, next, total }))
 }
 
-/// Lists the aliases that the caller may see, including the default addresses.
-///
-/// A search examines the address and the destinations. The sort keys are `created` (the default) and
-/// `address`.
-#[utoipa::path(
-    get, path = "/aliases", operation_id = "list_aliases", tag = "aliases",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AliasInfo>)),
-)]
-pub(super) async fn list_aliases(
+/// Handles [`op::ListAliases`].
+async fn list_aliases(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
@@ -170,13 +154,8 @@ fn overview(summary: DomainDetails, usage: wire::DomainUsage) -> wire::DomainOve
     wire::DomainOverview { domain, usage, accounts, mailboxes, storage_bytes, subdomains, plan_aliases }
 }
 
-/// Lists the domains that the caller administers or has a right in, with their use of the plan.
-#[utoipa::path(
-    get, path = "/domains", operation_id = "list_domains", tag = "domains",
-    params(wire::DomainQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DomainOverview>)),
-)]
-pub(super) async fn list_domains(
+/// Handles [`op::ListDomains`].
+async fn list_domains(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::DomainQuery>,
@@ -184,7 +163,6 @@ pub(super) async fn list_domains(
     let wire::DomainQuery { plan, search, sort, order, after, limit } = params;
     let (domains, plan) = {
         let directory = api.directory();
-        caller.require_staff(&directory)?;
         let plan = plan.map(|name| caller.plan(&directory, &name)).transpose()?;
         (caller.domains_with(&directory, None), plan.map(|plan| plan.id))
     };
@@ -203,35 +181,23 @@ pub(super) async fn list_domains(
     })))
 }
 
-/// Returns the storage that the mail of a domain occupies.
-#[utoipa::path(
-    get, path = "/domains/{domain}/usage", operation_id = "show_domain_usage", tag = "domains",
-    responses((status = 200, description = "Success.", body = wire::DomainUsage)),
-)]
-pub(super) async fn usage(
+/// Handles [`op::ShowDomainUsage`].
+async fn usage(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::DomainUsage>, ApiError> {
-    let domain = caller.domain_any(&api.directory(), &name)?.id;
     let family = api.directory().plan_family(domain).collect();
     api.lists.refresh_if_few(Some(&family)).await;
     let index = api.lists.read().await;
     Ok(Json(domain_usage(&api.directory(), &index, domain)))
 }
 
-/// Searches the customers, domains, accounts and aliases that the caller may list.
-#[utoipa::path(
-    get, path = "/search", operation_id = "search", tag = "domains",
-    params(wire::SearchQuery),
-    responses((status = 200, description = "Success.", body = wire::SearchResults)),
-)]
-pub(super) async fn search(
+/// Handles [`op::Search`].
+async fn search(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::SearchQuery>,
 ) -> Result<Json<wire::SearchResults>, ApiError> {
-    caller.require_staff(&api.directory())?;
     let limit = params.limit.or(Some(SEARCH_LIMIT));
     let list = wire::ListQuery { search: params.search, limit, ..wire::ListQuery::default() };
     let customers = crate::domains::customers::page(&api, caller, &list)?;

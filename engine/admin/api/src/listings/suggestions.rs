@@ -8,25 +8,25 @@
 //! - A domain that the caller cannot see gives the same response as one that does not exist.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, AddressSuggestion};
 use estafette_directory::{AliasId, Directory, Right};
 use estafette_directory_index::{AccountSort, AliasSort, Query, fold};
 use estafette_types::{AccountId, Domain, DomainId};
 use std::collections::BTreeSet;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The most suggestions in a response.
 const SUGGESTIONS_MAX: usize = 8;
 /// The most accounts, and the most aliases, that are ranked for one request.
 const CANDIDATES_MAX: usize = 500;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(suggest))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::SuggestAddresses => suggest]
 }
 
 /// The domains from which suggestions come. `None` stands for all.
@@ -104,16 +104,7 @@ fn rank(suggestion: &AddressSuggestion, text: &str) -> Option<usize> {
     matches.into_iter().position(|is_match| is_match)
 }
 
-/// Completes an address from its beginning, or from a part of its local part or of its owner's name.
-///
-/// Those who manage accounts or aliases are offered the ones that they may list. A mailbox owner is
-/// offered the address book of the own domain, unless the domain has none. At most 8 addresses are
-/// returned, the best first.
-#[utoipa::path(
-    get, path = "/address-suggestions", operation_id = "suggest_addresses", tag = "accounts",
-    params(wire::AddressSuggestionQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AddressSuggestion>)),
-)]
+/// Handles [`op::SuggestAddresses`].
 async fn suggest(
     State(api): State<Api>,
     caller: Caller,

@@ -3,25 +3,28 @@
 //! Operators manage all blocks, and domain administrators those of their accounts.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Block, SITE_PREFIX_BITS, Subject};
 use estafette_directory::Directory;
 use estafette_directory::Right;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The maximum number of blocks in a response.
 const LISTED_MAX: usize = 10_000;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, lift))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListLoginBlocks => list,
+        op::LiftLoginBlocks => lift,
+    ]
 }
 
 /// Returns the client network and the account that a query selects.
@@ -31,7 +34,7 @@ fn conditions(
     query: &wire::LoginBlockQuery,
 ) -> Result<(Option<IpAddr>, Option<AccountId>), ApiError> {
     let directory = api.directory();
-    caller.require_right(&directory, Right::Accounts)?;
+
     let account =
         query.account.as_deref().map(|name| caller.managed_account(&directory, name)).transpose()?;
     let parse = |text: &str| {
@@ -72,13 +75,8 @@ fn to_wire(directory: &Directory, block: &Block) -> wire::LoginBlock {
     }
 }
 
-/// Lists up to 10,000 blocks that are in force. Domain administrators see those of their accounts.
-#[utoipa::path(
-    get, path = "/login-blocks", operation_id = "list_login_blocks", tag = "sessions",
-    params(wire::LoginBlockQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::LoginBlock>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListLoginBlocks`].
+async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::LoginBlockQuery>,
@@ -93,14 +91,8 @@ pub(crate) async fn list(
     Ok(Json(wire::Page::partial(items, blocks.len() > LISTED_MAX)))
 }
 
-/// Resets the matching counts of failed logins on all nodes, which lifts their blocks. Domain
-/// administrators must name an account.
-#[utoipa::path(
-    delete, path = "/login-blocks", operation_id = "lift_login_blocks", tag = "sessions",
-    params(wire::LoginBlockQuery),
-    responses((status = 200, description = "Success.", body = wire::LiftedBlocks)),
-)]
-pub(crate) async fn lift(
+/// Handles [`op::LiftLoginBlocks`].
+async fn lift(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::LoginBlockQuery>,

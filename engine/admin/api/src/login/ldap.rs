@@ -1,29 +1,32 @@
 //! Handlers for the LDAP server of a customer. No response contains the bind password.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams, page_limit};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams, page_limit};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::ldap::{InvalidSetting, StartError, complete_settings};
 use estafette_directory::{Change, LdapChange, LdapRefusal, Refusal, Sealed};
-use estafette_types::CustomerId;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, CustomerId};
 
 /// The longest bind password, in bytes.
 const PASSWORD_MAX_BYTES: usize = 1_000;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show, set, remove))
-        .routes(routes!(try_settings))
-        .routes(routes!(sync))
-        .routes(routes!(items))
-        .routes(routes!(release))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowLdap => show,
+        op::SetLdap => set,
+        op::RemoveLdap => remove,
+        op::TestLdap => try_settings,
+        op::SyncLdap => sync,
+        op::ListLdapRun => items,
+        op::ReleaseLdapAccount => release,
+    ]
 }
 
 async fn status(api: &Api, customer: CustomerId) -> Json<wire::LdapStatus> {
@@ -64,70 +67,44 @@ fn checked(api: &Api, input: wire::LdapUpdate) -> Result<(wire::LdapSettings, Op
     Ok((settings, password.map(|password| api.peers.directory().data_key().seal(password.as_bytes()))))
 }
 
-/// Shows the LDAP server of a customer, and its latest sync and dry run.
-#[utoipa::path(
-    get, path = "/customers/{customer}/ldap", operation_id = "show_ldap", tag = "customers",
-    responses((status = 200, description = "Success.", body = wire::LdapStatus)),
-)]
+/// Handles [`op::ShowLdap`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
 ) -> Result<Json<wire::LdapStatus>, ApiError> {
-    let customer = caller.customer(&api.directory(), &name)?.id;
     Ok(status(&api, customer).await)
 }
 
-/// Sets the LDAP server of a customer. The server is not contacted.
-#[utoipa::path(
-    put, path = "/customers/{customer}/ldap", operation_id = "set_ldap", tag = "customers",
-    request_body = wire::LdapUpdate,
-    responses((status = 200, description = "Success.", body = wire::LdapStatus)),
-)]
+/// Handles [`op::SetLdap`].
 async fn set(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::LdapUpdate>,
 ) -> Result<Json<wire::LdapStatus>, ApiError> {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     let (settings, password) = checked(&api, input)?;
     let change = Change::Ldap(customer, LdapChange::Configure(Box::new(settings), password));
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(status(&api, customer).await)
 }
 
-/// Removes the LDAP server of a customer.
-///
-/// Its accounts become local accounts without a password, and those that have left are disabled. Mail and
-/// aliases stay.
-#[utoipa::path(
-    delete, path = "/customers/{customer}/ldap", operation_id = "remove_ldap", tag = "customers",
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::RemoveLdap`].
 async fn remove(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::Ldap(customer, LdapChange::Remove)).await?;
     Ok(Json(wire::Empty {}))
 }
 
-/// Tests settings without saving them: connects, binds, and reads the first few users.
-#[utoipa::path(
-    post, path = "/customers/{customer}/ldap/test", operation_id = "test_ldap", tag = "customers",
-    request_body = wire::LdapUpdate,
-    responses((status = 200, description = "The result, which may be a failure.", body = wire::LdapTest)),
-)]
+/// Handles [`op::TestLdap`].
 async fn try_settings(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::LdapUpdate>,
 ) -> Result<Json<wire::LdapTest>, ApiError> {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     let (settings, mut password) = checked(&api, input)?;
     if password.is_none() {
         password = api.directory().ldap_password_for(customer, &settings)?;
@@ -136,21 +113,13 @@ async fn try_settings(
     Ok(Json(api.auth.test_ldap(customer, &settings, password.as_ref()).await?))
 }
 
-/// Starts a sync or a dry run, and waits up to 20 seconds for its end.
-///
-/// If `finished_ms` is `null`, the run goes on, and `GET /customers/{customer}/ldap` shows its result.
-#[utoipa::path(
-    post, path = "/customers/{customer}/ldap/sync", operation_id = "sync_ldap", tag = "customers",
-    request_body = wire::LdapSyncRequest,
-    responses((status = 200, description = "The run, which may have failed.", body = wire::LdapRun)),
-)]
+/// Handles [`op::SyncLdap`].
 async fn sync(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::LdapSyncRequest>,
 ) -> Result<Json<wire::LdapRun>, ApiError> {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     if api.directory().ldap_source(customer).is_none() {
         return Err(Refusal::Ldap(LdapRefusal::NoServer).into());
     }
@@ -165,19 +134,13 @@ async fn sync(
     }
 }
 
-/// Lists what a run has skipped, and then its changes. The list has no sort keys.
-#[utoipa::path(
-    get, path = "/customers/{customer}/ldap/runs/{run}", operation_id = "list_ldap_run", tag = "customers",
-    params(("run" = u64, Path, description = "The `started_ms` of the latest sync or dry run."), wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::LdapItem>)),
-)]
+/// Handles [`op::ListLdapRun`].
 async fn items(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams((name, run)): PathParams<(String, String)>,
+    Authorized(customer): Authorized<CustomerId>,
+    PathParam(run): PathParam<String>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::LdapItem>>, ApiError> {
-    let customer = caller.customer(&api.directory(), &name)?.id;
     let unknown =
         || Coded::new(StatusCode::NOT_FOUND, "unknown-ldap-run", "the report of this run is no longer kept");
     let first = query.after.as_deref().map_or(Ok(0), str::parse::<usize>);
@@ -190,19 +153,12 @@ async fn items(
     Ok(Json(wire::Page { total: u64::try_from(total).ok(), ..wire::Page::with_next(items, next) }))
 }
 
-/// Makes an LDAP account a local account without a password. One that has left is disabled.
-///
-/// While `adopt` is on, the next sync takes the account back if its entry is still listed.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/ldap", operation_id = "release_ldap_account", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
+/// Handles [`op::ReleaseLdapAccount`].
 async fn release(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(id): Authorized<AccountId>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let id = caller.account(&api.directory(), &name)?.id;
     let customer = api.directory().customer_of_account(id).ok_or(Refusal::Ldap(LdapRefusal::NotLinked))?;
     api.peers.change(caller.actor, caller.origin, Change::Ldap(customer, LdapChange::Release(id))).await?;
     accounts::details(&api, id).await.map(Json)

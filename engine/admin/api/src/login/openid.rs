@@ -4,16 +4,17 @@
 //! tokens. No response contains a client secret.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::openid::callback_path;
-use estafette_directory::{HostService, OpenIdChange, OpenIdRefusal, Refusal};
+use estafette_directory::{Account, HostService, OpenIdChange, OpenIdRefusal, Refusal};
 use estafette_types::{AccountId, CustomerId};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The most redirect URIs that are listed.
 const REDIRECT_URIS_MAX: usize = 100;
@@ -24,13 +25,20 @@ type Status = Result<Json<wire::OpenIdStatus>, ApiError>;
 type Tested = Result<Json<wire::OpenIdTestResult>, ApiError>;
 type Bound = Result<Json<wire::OpenIdAccount>, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show_server, change_server, remove_server))
-        .routes(routes!(test_server))
-        .routes(routes!(show_customer, change_customer, remove_customer))
-        .routes(routes!(test_customer))
-        .routes(routes!(show_binding, bind, unbind))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowServerOidc => show_server,
+        op::ChangeServerOidc => change_server,
+        op::RemoveServerOidc => remove_server,
+        op::TestServerOidc => test_server,
+        op::ShowCustomerOidc => show_customer,
+        op::ChangeCustomerOidc => change_customer,
+        op::RemoveCustomerOidc => remove_customer,
+        op::TestCustomerOidc => test_customer,
+        op::ShowOidcBinding => show_binding,
+        op::SetOidcBinding => bind,
+        op::RemoveOidcBinding => unbind,
+    ]
 }
 
 /// The URL of a path under a host name of the pages. Without an announced port, a proxy serves them.
@@ -139,116 +147,60 @@ async fn run_test(api: &Api, owner: Owner, input: wire::OpenIdTest) -> Tested {
     }))
 }
 
-/// Returns the server's identity provider, which vouches for operators, resellers and support.
-#[utoipa::path(
-    get, path = "/oidc", operation_id = "show_server_oidc", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
-async fn show_server(State(api): State<Api>, caller: Caller) -> Status {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowServerOidc`].
+async fn show_server(State(api): State<Api>) -> Status {
     Ok(status(&api, None))
 }
 
-/// Sets up or changes the server's identity provider. The provider is not contacted.
-#[utoipa::path(
-    patch, path = "/oidc", operation_id = "change_server_oidc", tag = "sign-in",
-    request_body = wire::OpenIdUpdate,
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
+/// Handles [`op::ChangeServerOidc`].
 async fn change_server(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::OpenIdUpdate>,
 ) -> Status {
-    caller.require_operator(&api.directory())?;
     change(&api, caller, None, input).await
 }
 
-/// Removes the server's identity provider, and ends its sessions.
-#[utoipa::path(
-    delete, path = "/oidc", operation_id = "remove_server_oidc", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
+/// Handles [`op::RemoveServerOidc`].
 async fn remove_server(State(api): State<Api>, caller: Caller) -> Status {
-    caller.require_operator(&api.directory())?;
     remove(&api, caller, None).await
 }
 
-/// Tests the server's identity provider from this node, and explains the first fault.
-#[utoipa::path(
-    post, path = "/oidc/test", operation_id = "test_server_oidc", tag = "sign-in",
-    request_body = wire::OpenIdTest,
-    responses((status = 200, description = "The test has run.", body = wire::OpenIdTestResult)),
-)]
-async fn test_server(
-    State(api): State<Api>,
-    caller: Caller,
-    JsonBody(input): JsonBody<wire::OpenIdTest>,
-) -> Tested {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::TestServerOidc`].
+async fn test_server(State(api): State<Api>, JsonBody(input): JsonBody<wire::OpenIdTest>) -> Tested {
     run_test(&api, None, input).await
 }
 
-/// Returns the identity provider of a customer.
-#[utoipa::path(
-    get, path = "/customers/{customer}/oidc", operation_id = "show_customer_oidc", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
-async fn show_customer(
-    State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
-) -> Status {
-    let customer = caller.customer(&api.directory(), &name)?.id;
+/// Handles [`op::ShowCustomerOidc`].
+async fn show_customer(State(api): State<Api>, Authorized(customer): Authorized<CustomerId>) -> Status {
     Ok(status(&api, Some(customer)))
 }
 
-/// Sets up or changes the identity provider of a customer. The provider is not contacted.
-///
-/// It vouches only for the customer's accounts that have no power elsewhere. An administrator can
-/// require it only after having signed in through it.
-#[utoipa::path(
-    patch, path = "/customers/{customer}/oidc", operation_id = "change_customer_oidc", tag = "sign-in",
-    request_body = wire::OpenIdUpdate,
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
+/// Handles [`op::ChangeCustomerOidc`].
 async fn change_customer(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::OpenIdUpdate>,
 ) -> Status {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     change(&api, caller, Some(customer), input).await
 }
 
-/// Removes the identity provider of a customer, and ends its sessions.
-#[utoipa::path(
-    delete, path = "/customers/{customer}/oidc", operation_id = "remove_customer_oidc", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdStatus)),
-)]
+/// Handles [`op::RemoveCustomerOidc`].
 async fn remove_customer(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
 ) -> Status {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     remove(&api, caller, Some(customer)).await
 }
 
-/// Tests the identity provider of a customer from this node, and explains the first fault.
-#[utoipa::path(
-    post, path = "/customers/{customer}/oidc/test", operation_id = "test_customer_oidc", tag = "sign-in",
-    request_body = wire::OpenIdTest,
-    responses((status = 200, description = "The test has run.", body = wire::OpenIdTestResult)),
-)]
+/// Handles [`op::TestCustomerOidc`].
 async fn test_customer(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::OpenIdTest>,
 ) -> Tested {
-    let customer = caller.administered_customer(&api.directory(), &name)?.id;
     run_test(&api, Some(customer), input).await
 }
 
@@ -273,29 +225,22 @@ fn binding(api: &Api, caller: Caller, id: AccountId) -> Bound {
     }))
 }
 
-/// Returns the identity provider of an account, and the identity that is bound to the account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/oidc", operation_id = "show_oidc_binding", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdAccount)),
-)]
-async fn show_binding(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Bound {
-    let account = caller.account(&api.directory(), &name)?.id;
+/// Handles [`op::ShowOidcBinding`].
+async fn show_binding(
+    State(api): State<Api>,
+    caller: Caller,
+    Authorized(account): Authorized<AccountId>,
+) -> Bound {
     binding(&api, caller, account)
 }
 
-/// Binds an account to a subject of its identity provider. The caller must administer that provider.
-#[utoipa::path(
-    put, path = "/accounts/{account}/oidc", operation_id = "set_oidc_binding", tag = "sign-in",
-    request_body = wire::NewOpenIdBinding,
-    responses((status = 200, description = "Success.", body = wire::OpenIdAccount)),
-)]
+/// Handles [`op::SetOidcBinding`].
 async fn bind(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewOpenIdBinding>,
 ) -> Bound {
-    let account = caller.account(&api.directory(), &name)?;
     let epoch = api.directory().openid_provider_of(&account).map_or(0, |one| one.epoch);
     let subject = input.subject.trim().to_owned();
     commit(&api, caller, OpenIdChange::Bind { account: account.id, epoch, subject, by_address: false })
@@ -303,15 +248,8 @@ async fn bind(
     binding(&api, caller, account.id)
 }
 
-/// Removes the binding of an account, and ends the sessions that rest on it.
-///
-/// The next identity that has the account's verified primary address is bound anew.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/oidc", operation_id = "remove_oidc_binding", tag = "sign-in",
-    responses((status = 200, description = "Success.", body = wire::OpenIdAccount)),
-)]
-async fn unbind(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Bound {
-    let account = caller.account(&api.directory(), &name)?.id;
+/// Handles [`op::RemoveOidcBinding`].
+async fn unbind(State(api): State<Api>, caller: Caller, Authorized(account): Authorized<AccountId>) -> Bound {
     commit(&api, caller, OpenIdChange::Unbind(account)).await?;
     binding(&api, caller, account)
 }

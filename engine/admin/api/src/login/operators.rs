@@ -2,20 +2,23 @@
 
 use super::passwords::Names;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::{JsonBody, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, Refusal, Reply};
 use estafette_types::Username;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListOperators => list,
+        op::CreateOperator => create,
+    ]
 }
 
 pub(super) const OPERATORS: ShortList<wire::AccountInfo> = ShortList {
@@ -32,34 +35,21 @@ pub(super) const OPERATORS: ShortList<wire::AccountInfo> = ShortList {
     order: wire::Order::Asc,
 };
 
-/// Lists the operators. The sort keys are `created` (the default), `username` and `name`.
-#[utoipa::path(
-    get, path = "/operators", operation_id = "list_operators", tag = "operators",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountInfo>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListOperators`].
+async fn list(
     State(api): State<Api>,
-    caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::AccountInfo>>, ApiError> {
     let directory = api.directory();
-    caller.require_operator(&directory)?;
     OPERATORS.page(directory.operator_list(), &params).map(Json)
 }
 
-/// Creates an operator without a mailbox.
-#[utoipa::path(
-    post, path = "/operators", operation_id = "create_operator", tag = "operators",
-    request_body = wire::NewOperator,
-    responses((status = 201, description = "Created.", body = wire::CreatedOperator)),
-)]
-pub(crate) async fn create(
+/// Handles [`op::CreateOperator`].
+async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewOperator>,
-) -> Result<(StatusCode, Json<wire::CreatedOperator>), ApiError> {
-    caller.require_operator(&api.directory())?;
+) -> Result<Json<wire::CreatedOperator>, ApiError> {
     let username = Username::parse(&input.username)
         .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
@@ -70,5 +60,5 @@ pub(crate) async fn create(
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };
     let directory = api.directory();
     let account = directory.account_info(directory.account(id).ok_or(Refusal::UnknownAccount)?);
-    Ok((StatusCode::CREATED, Json(wire::CreatedOperator { account, password: password.generated })))
+    Ok(Json(wire::CreatedOperator { account, password: password.generated }))
 }

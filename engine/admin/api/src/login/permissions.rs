@@ -1,31 +1,37 @@
 //! Handlers for administrators, delegates and permissions, and for `/me/access`.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Account, Change, Delegation, Directory, Permission, PermissionScope, PermissionsChange, Refusal, Right,
     Role,
 };
 use estafette_types::{AccountId, DomainId};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(own_access))
-        .routes(routes!(account_access))
-        .routes(routes!(account_permissions, change_account_permissions))
-        .routes(routes!(domain_permissions, change_domain_permissions))
-        .routes(routes!(list_delegates))
-        .routes(routes!(set_delegate, remove_delegate))
-        .routes(routes!(list_administrators))
-        .routes(routes!(assign_administrator, remove_administrator))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowOwnAccess => own_access,
+        op::ShowAccountAccess => account_access,
+        op::ShowAccountPermissions => account_permissions,
+        op::ChangeAccountPermissions => change_account_permissions,
+        op::ShowDomainPermissions => domain_permissions,
+        op::ChangeDomainPermissions => change_domain_permissions,
+        op::ListDelegates => list_delegates,
+        op::SetDelegate => set_delegate,
+        op::RemoveDelegate => remove_delegate,
+        op::ListAdministrators => list_administrators,
+        op::AssignAdministrator => assign_administrator,
+        op::RemoveAdministrator => remove_administrator,
+    ]
 }
 
 const DELEGATES: ShortList<wire::Delegate> = ShortList {
@@ -81,11 +87,7 @@ fn access(directory: &Directory, account: &Account) -> wire::Access {
     }
 }
 
-/// Returns what the caller may do.
-#[utoipa::path(
-    get, path = "/me/access", operation_id = "show_own_access", tag = "access",
-    responses((status = 200, description = "Success.", body = wire::Access)),
-)]
+/// Handles [`op::ShowOwnAccess`].
 async fn own_access(State(api): State<Api>, caller: Caller) -> Result<Json<wire::Access>, ApiError> {
     let directory = api.directory();
     let account = caller.own().and_then(|id| directory.account(id)).ok_or(Refusal::UnknownAccount)?;
@@ -93,18 +95,12 @@ async fn own_access(State(api): State<Api>, caller: Caller) -> Result<Json<wire:
     Ok(Json(wire::Access { sign_in_method, ..access(&directory, account) }))
 }
 
-/// Returns what an account may do.
-#[utoipa::path(
-    get, path = "/accounts/{account}/access", operation_id = "show_account_access", tag = "access",
-    responses((status = 200, description = "Success.", body = wire::Access)),
-)]
+/// Handles [`op::ShowAccountAccess`].
 async fn account_access(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::Access>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, &name)?;
     Ok(Json(access(&directory, &account)))
 }
 
@@ -185,82 +181,51 @@ async fn change_permissions(
     apply(api, caller, change).await.map(|_| settings(api, caller, scope))
 }
 
-/// Returns the permissions of an account's owner.
-#[utoipa::path(
-    get, path = "/accounts/{account}/permissions", operation_id = "show_account_permissions", tag = "access",
-    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
-)]
+/// Handles [`op::ShowAccountPermissions`].
 async fn account_permissions(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::PermissionSettings>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     Ok(settings(&api, caller, PermissionScope::Account(account)))
 }
 
-/// Changes the permissions of an account's owner. Delegates may not.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/permissions", operation_id = "change_account_permissions", tag = "access",
-    request_body = wire::PermissionsUpdate,
-    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
-)]
+/// Handles [`op::ChangeAccountPermissions`].
 async fn change_account_permissions(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::PermissionsUpdate>,
 ) -> Result<Json<wire::PermissionSettings>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     change_permissions(&api, caller, PermissionScope::Account(account), input).await
 }
 
-/// Returns the default permissions of the accounts of a domain.
-#[utoipa::path(
-    get, path = "/domains/{domain}/permissions", operation_id = "show_domain_permissions", tag = "access",
-    params(("domain" = String, Path, description = "The name of the domain.")),
-    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
-)]
+/// Handles [`op::ShowDomainPermissions`].
 async fn domain_permissions(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::PermissionSettings>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     Ok(settings(&api, caller, PermissionScope::Domain(domain)))
 }
 
-/// Changes the default permissions of the existing and future accounts of a domain and its subdomains.
-#[utoipa::path(
-    patch, path = "/domains/{domain}/permissions", operation_id = "change_domain_permissions", tag = "access",
-    params(("domain" = String, Path, description = "The name of the domain.")),
-    request_body = wire::PermissionsUpdate,
-    responses((status = 200, description = "Success.", body = wire::PermissionSettings)),
-)]
+/// Handles [`op::ChangeDomainPermissions`].
 async fn change_domain_permissions(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::PermissionsUpdate>,
 ) -> Result<Json<wire::PermissionSettings>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     change_permissions(&api, caller, PermissionScope::Domain(domain), input).await
 }
 
-/// Lists the delegates of a domain, including those of its parent. Sort keys: `address`, `name`.
-#[utoipa::path(
-    get, path = "/domains/{domain}/delegates", operation_id = "list_delegates", tag = "access",
-    params(("domain" = String, Path, description = "The name of the domain."), wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Delegate>)),
-)]
+/// Handles [`op::ListDelegates`].
 async fn list_delegates(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Delegate>>, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain(&directory, &name)?.id;
     let delegates = directory.delegates_of(domain).filter_map(|(id, by, delegation)| {
         let account = directory.account(id)?;
         Some(wire::Delegate {
@@ -275,10 +240,10 @@ async fn list_delegates(
     DELEGATES.page(delegates, &query).map(Json)
 }
 
-/// Finds a domain of the caller, and an account that is its delegate or lives in a domain of the caller.
-fn appointee(api: &Api, caller: Caller, domain: &str, name: &str) -> Result<(DomainId, AccountId), ApiError> {
+/// Finds an account that is a delegate of `domain`, or lives in a domain of the caller.
+fn appointee(api: &Api, caller: Caller, domain: DomainId, name: &str) -> Result<AccountId, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain(&directory, domain)?.id;
+
     let is_visible = |account: &Account| {
         account.domain.is_some_and(|home| caller.administers(&directory, home))
             || directory.delegates_of(domain).any(|(id, ..)| id == account.id)
@@ -288,26 +253,18 @@ fn appointee(api: &Api, caller: Caller, domain: &str, name: &str) -> Result<(Dom
         let message = format!("'{name}' is not an account of a domain that you administer");
         Coded::new(axum::http::StatusCode::NOT_FOUND, "unknown-account", message).field("account")
     };
-    Ok((domain, account.ok_or_else(unknown)?.id))
+    Ok(account.ok_or_else(unknown)?.id)
 }
 
-/// Appoints a delegate, or replaces its rights. The account must be in a domain of the caller.
-#[utoipa::path(
-    put, path = "/domains/{domain}/delegates/{account}", operation_id = "set_delegate", tag = "access",
-    params(
-        ("domain" = String, Path, description = "The name of the domain."),
-        ("account" = String, Path, description = "The username or an address of the delegate."),
-    ),
-    request_body = wire::NewDelegate,
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::SetDelegate`].
 async fn set_delegate(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(name): PathParam<String>,
     JsonBody(input): JsonBody<wire::NewDelegate>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let (domain, account) = appointee(&api, caller, &domain, &name)?;
+    let account = appointee(&api, caller, domain, &name)?;
     if input.rights.is_empty() {
         return Err(Coded::invalid("rights", "no-rights", "rights: a delegate needs at least one").into());
     }
@@ -318,21 +275,14 @@ async fn set_delegate(
         .await
 }
 
-/// Removes a delegate. The account stays.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/delegates/{account}", operation_id = "remove_delegate", tag = "access",
-    params(
-        ("domain" = String, Path, description = "The name of the domain."),
-        ("account" = String, Path, description = "The username or an address of the delegate."),
-    ),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::RemoveDelegate`].
 async fn remove_delegate(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let (domain, account) = appointee(&api, caller, &domain, &name)?;
+    let account = appointee(&api, caller, domain, &name)?;
     if !api.directory().delegates_of(domain).any(|(id, by, _)| (id, by) == (account, domain)) {
         return Err(not_appointed(&name));
     }
@@ -345,20 +295,13 @@ fn not_appointed(name: &str) -> ApiError {
     Coded::new(axum::http::StatusCode::NOT_FOUND, "not-appointed", message).into()
 }
 
-/// Lists the administrators of a domain. Sort keys: `address`, `name`.
-#[utoipa::path(
-    get, path = "/domains/{domain}/administrators", operation_id = "list_administrators", tag = "access",
-    params(("domain" = String, Path, description = "The name of the domain."), wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DomainAdministrator>)),
-)]
+/// Handles [`op::ListAdministrators`].
 async fn list_administrators(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::DomainAdministrator>>, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain(&directory, &name)?.id;
     let administrators = directory.administrators_of(domain).into_iter().filter_map(|id| {
         let account = directory.account(id)?;
         Some(wire::DomainAdministrator {
@@ -371,44 +314,25 @@ async fn list_administrators(
     ADMINISTRATORS.page(administrators, &query).map(Json)
 }
 
-fn assignee(api: &Api, caller: Caller, domain: &str, name: &str) -> Result<(DomainId, AccountId), ApiError> {
-    caller.require_operator(&api.directory())?;
-    appointee(api, caller, domain, name)
-}
-
-/// Makes an account of any domain an administrator of this domain too. Only operators may.
-#[utoipa::path(
-    put, path = "/domains/{domain}/administrators/{account}", operation_id = "assign_administrator", tag = "access",
-    params(
-        ("domain" = String, Path, description = "The name of the domain."),
-        ("account" = String, Path, description = "The username or an address of the administrator."),
-    ),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::AssignAdministrator`].
 async fn assign_administrator(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let (domain, account) = assignee(&api, caller, &domain, &name)?;
+    let account = appointee(&api, caller, domain, &name)?;
     apply(&api, caller, PermissionsChange::AssignAdministrator { domain, account, assigned: true }).await
 }
 
-/// Ends the assignment of an administrator. Only operators may.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/administrators/{account}", operation_id = "remove_administrator", tag = "access",
-    params(
-        ("domain" = String, Path, description = "The name of the domain."),
-        ("account" = String, Path, description = "The username or an address of the administrator."),
-    ),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::RemoveAdministrator`].
 async fn remove_administrator(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((domain, name)): PathParams<(String, String)>,
+    Authorized(domain): Authorized<DomainId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let (domain, account) = assignee(&api, caller, &domain, &name)?;
+    let account = appointee(&api, caller, domain, &name)?;
     if !api.directory().is_assigned(account, domain) {
         return Err(not_appointed(&name));
     }

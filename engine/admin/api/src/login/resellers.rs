@@ -3,25 +3,28 @@
 use super::operators::OPERATORS;
 use super::passwords::Names;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Allowance, Change, Directory, Refusal, Reply, Role, RoleChange, RoleRefusal};
-use estafette_types::{AccountId, Username};
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, CustomerId, Username};
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(show))
-        .routes(routes!(set_allowance))
-        .routes(routes!(assign))
-        .routes(routes!(list_support, create_support))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListResellers => list,
+        op::CreateReseller => create,
+        op::ShowReseller => show,
+        op::SetResellerAllowance => set_allowance,
+        op::SetCustomerReseller => assign,
+        op::ListSupportAccounts => list_support,
+        op::CreateSupportAccount => create_support,
+    ]
 }
 
 const RESELLERS: ShortList<wire::Reseller> = ShortList {
@@ -105,70 +108,45 @@ async fn create_account(
     Ok((StatusCode::CREATED, Json(wire::CreatedOperator { account, password: password.generated })))
 }
 
-/// Lists the resellers. The sort keys are `created` (the default), `username` and `name`.
-#[utoipa::path(
-    get, path = "/resellers", operation_id = "list_resellers", tag = "operators",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Reseller>)),
-)]
+/// Handles [`op::ListResellers`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::Reseller>>, ApiError> {
     let directory = api.directory();
-    caller.require_operator(&directory)?;
     let all = directory.resellers_and_support().filter_map(|account| describe(&directory, account.id).ok());
     RESELLERS.page(all, &params).map(Json)
 }
 
-/// Creates a reseller, which has no mailbox. `/accounts/{account}` disables and deletes it.
-#[utoipa::path(
-    post, path = "/resellers", operation_id = "create_reseller", tag = "operators",
-    request_body = wire::NewReseller,
-    responses((status = 201, description = "Created.", body = wire::CreatedOperator)),
-)]
+/// Handles [`op::CreateReseller`].
 async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewReseller>,
 ) -> Created {
-    caller.require_operator(&api.directory())?;
     let allowance = allowance(&api.directory(), input.allowance)?;
     let login =
         wire::NewOperator { username: input.username, real_name: input.real_name, password: input.password };
     create_account(&api, caller, login, Some(allowance)).await
 }
 
-/// Returns a reseller with its allowance, to an operator or to that reseller.
-#[utoipa::path(
-    get, path = "/resellers/{reseller}", operation_id = "show_reseller", tag = "operators",
-    params(("reseller" = String, Path, description = "The username of the reseller.")),
-    responses((status = 200, description = "Success.", body = wire::Reseller)),
-)]
+/// Handles [`op::ShowReseller`].
 async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Reseller>, ApiError> {
     let directory = api.directory();
     Ok(Json(describe(&directory, find(&directory, caller, &name)?)?))
 }
 
-/// Replaces the allowance of a reseller. It must cover what the reseller has assigned.
-#[utoipa::path(
-    put, path = "/resellers/{reseller}/allowance", operation_id = "set_reseller_allowance", tag = "operators",
-    params(("reseller" = String, Path, description = "The username of the reseller.")),
-    request_body = wire::ResellerAllowance,
-    responses((status = 200, description = "Success.", body = wire::Reseller)),
-)]
+/// Handles [`op::SetResellerAllowance`].
 async fn set_allowance(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
     JsonBody(input): JsonBody<wire::ResellerAllowance>,
 ) -> Result<Json<wire::Reseller>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let reseller = find(&api.directory(), caller, &name)?;
     let allowance = allowance(&api.directory(), input)?;
     let change = Change::Role(RoleChange::SetAllowance { reseller, allowance });
@@ -176,55 +154,34 @@ async fn set_allowance(
     Ok(Json(describe(&api.directory(), reseller)?))
 }
 
-/// Gives a customer to a reseller, or returns it to the provider. The former reseller loses all access,
-/// and the open invitations and reset links of the customer's accounts are revoked.
-#[utoipa::path(
-    put, path = "/customers/{customer}/reseller", operation_id = "set_customer_reseller", tag = "customers",
-    request_body = wire::CustomerReseller,
-    responses((status = 200, description = "Success.", body = wire::CustomerInfo)),
-)]
+/// Handles [`op::SetCustomerReseller`].
 async fn assign(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::CustomerReseller>,
 ) -> Result<Json<wire::CustomerInfo>, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let customer = caller.customer(&api.directory(), &name)?.id;
     let reseller = input.reseller.map(|name| find(&api.directory(), caller, &name)).transpose()?;
     let change = Change::Role(RoleChange::Assign { customer, reseller });
     api.peers.change(caller.actor, caller.origin, change).await?;
     crate::domains::customers::details(&api, caller, customer).map(Json)
 }
 
-/// Lists the support accounts. The sort keys are `created` (the default), `username` and `name`.
-#[utoipa::path(
-    get, path = "/support-accounts", operation_id = "list_support_accounts", tag = "operators",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountInfo>)),
-)]
+/// Handles [`op::ListSupportAccounts`].
 async fn list_support(
     State(api): State<Api>,
-    caller: Caller,
     QueryParams(params): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::AccountInfo>>, ApiError> {
     let directory = api.directory();
-    caller.require_operator(&directory)?;
     let all = directory.resellers_and_support().filter(|account| account.role == Role::Support);
     OPERATORS.page(all.map(|account| directory.account_info(account)), &params).map(Json)
 }
 
-/// Creates a support account, which has no mailbox. `/accounts/{account}` disables and deletes it.
-#[utoipa::path(
-    post, path = "/support-accounts", operation_id = "create_support_account", tag = "operators",
-    request_body = wire::NewOperator,
-    responses((status = 201, description = "Created.", body = wire::CreatedOperator)),
-)]
+/// Handles [`op::CreateSupportAccount`].
 async fn create_support(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewOperator>,
 ) -> Created {
-    caller.require_operator(&api.directory())?;
     create_account(&api, caller, input, None).await
 }

@@ -4,13 +4,14 @@
 //! permissions before any other condition. The response names the nodes that did not respond.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{PathParam, QueryParams};
 use crate::http::paging::{Key, decode_cursor, encode_cursor, sort_key};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, Services};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{SessionInfo, Stage, WEB_LISTENER, WebSession};
 use estafette_directory::{Directory, PAGE_MAX, Right};
 use estafette_node::{AsJson, Channel, PeerCall};
@@ -18,7 +19,6 @@ use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId, Network};
 use std::sync::Arc;
 use std::time::Duration;
-use utoipa_axum::router::OpenApiRouter;
 
 /// Stands for the node in the [`Id`] of a web session. No node has this number.
 const WEB: u64 = 0;
@@ -26,8 +26,12 @@ const WEB: u64 = 0;
 const SESSIONS: PeerCall<NodeRequest, NodeResponse> =
     PeerCall::new("sessions", Channel::Entries, Duration::from_secs(2));
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, end)).routes(routes!(end_one))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListSessions => list,
+        op::EndSessions => end,
+        op::EndSession => end_one,
+    ]
 }
 
 /// A node, and the number of a session on it.
@@ -275,14 +279,8 @@ async fn broadcast(api: &Api, request: NodeRequest) -> Result<(NodeResponse, Vec
     Ok((all, silent.iter().map(|node| node.0).collect()))
 }
 
-/// Lists the sessions of all nodes. Domain administrators see those of their domains, and owners
-/// their own.
-#[utoipa::path(
-    get, path = "/sessions", operation_id = "list_sessions", tag = "sessions",
-    params(wire::SessionQuery),
-    responses((status = 200, description = "Success.", body = wire::SessionPage)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListSessions`].
+async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::SessionQuery>,
@@ -338,13 +336,8 @@ pub(super) async fn end_mail_sessions(api: &Api, caller: Caller, account: Accoun
     silent.iter().map(|node| node.0).collect()
 }
 
-/// Ends the matching sessions on all nodes. Their clients can log in again.
-#[utoipa::path(
-    delete, path = "/sessions", operation_id = "end_sessions", tag = "sessions",
-    params(wire::EndSessionsQuery),
-    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
-)]
-pub(crate) async fn end(
+/// Handles [`op::EndSessions`].
+async fn end(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::EndSessionsQuery>,
@@ -360,16 +353,11 @@ pub(crate) async fn end(
     end_matching(&api, caller, conditions, params.others).await.map(Json)
 }
 
-/// Ends one session.
-#[utoipa::path(
-    delete, path = "/sessions/{id}", operation_id = "end_session", tag = "sessions",
-    params(("id" = String, Path, description = "The ID of the session.")),
-    responses((status = 200, description = "Success.", body = wire::EndedSessions)),
-)]
-pub(crate) async fn end_one(
+/// Handles [`op::EndSession`].
+async fn end_one(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::EndedSessions>, ApiError> {
     let conditions = Conditions { id: Some(parse_id("id", &id)?), ..Conditions::default() };
     let result = end_matching(&api, caller, conditions, false).await?;

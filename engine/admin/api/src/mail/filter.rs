@@ -4,13 +4,14 @@
 mod inheritance;
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams, RawBody};
+use crate::http::extract::{Authorized, JsonBody, QueryParams, RawBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi, convert};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Change, FILE_ENTRY, FilterChange, FilterOptionsChange, FilterScope, Permission, Right,
     SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
@@ -19,20 +20,23 @@ use estafette_spam_checks::stages;
 use estafette_spam_checks::state::{Event, Scope};
 use estafette_spam_checks::verdict::{DENYLIST, decide};
 use estafette_spam_filter::ScanInput;
-use estafette_types::Network;
+use estafette_types::{AccountId, DomainId, Network};
 use inheritance::policy;
 use std::net::{IpAddr, Ipv4Addr};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show, change))
-        .routes(routes!(reset_cluster_training))
-        .routes(routes!(explain))
-        .routes(routes!(status))
-        .routes(routes!(show_domain, change_domain))
-        .routes(routes!(show_account, change_account))
-        .routes(routes!(reset_account_training))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowFilter => show,
+        op::ChangeFilter => change,
+        op::ShowFilterStatus => status,
+        op::ShowDomainFilter => show_domain,
+        op::ChangeDomainFilter => change_domain,
+        op::ShowAccountFilter => show_account,
+        op::ChangeAccountFilter => change_account,
+        op::ResetAccountTraining => reset_account_training,
+        op::ResetClusterTraining => reset_cluster_training,
+        op::ExplainMessage => explain,
+    ]
 }
 
 /// Converts a number to the fixed-point form in which the directory stores it.
@@ -131,26 +135,13 @@ async fn set(
     Ok(Json(policy(api, scope)))
 }
 
-/// Returns the filter policy of the cluster.
-#[utoipa::path(
-    get, path = "/filter", operation_id = "show_filter", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn show(
-    State(api): State<MailApi>,
-    caller: Caller,
-) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    caller.require_right(&api.directory(), Right::Filter)?;
+/// Handles [`op::ShowFilter`].
+async fn show(State(api): State<MailApi>) -> Result<Json<wire::FilterPolicy>, ApiError> {
     Ok(Json(policy(&api, FilterScope::Cluster)))
 }
 
-/// Changes the filter policy of the cluster.
-#[utoipa::path(
-    patch, path = "/filter", operation_id = "change_filter", tag = "filter",
-    request_body = wire::FilterPolicyUpdate,
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn change(
+/// Handles [`op::ChangeFilter`].
+async fn change(
     State(api): State<MailApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
@@ -158,126 +149,73 @@ pub(crate) async fn change(
     set(&api, caller, FilterScope::Cluster, input).await
 }
 
-/// Returns the state of signed updates and of the DNS blocklists on each node.
-#[utoipa::path(
-    get, path = "/filter/status", operation_id = "show_filter_status", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::FilterStatus)),
-)]
-pub(crate) async fn status(
-    State(api): State<MailApi>,
-    caller: Caller,
-) -> Result<Json<wire::FilterStatus>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowFilterStatus`].
+async fn status(State(api): State<MailApi>) -> Result<Json<wire::FilterStatus>, ApiError> {
     Ok(Json(api.group.spam_filter.status().await))
 }
 
-/// Returns the filter policy of a domain.
-#[utoipa::path(
-    get, path = "/domains/{domain}/filter", operation_id = "show_domain_filter", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn show_domain(
+/// Handles [`op::ShowDomainFilter`].
+async fn show_domain(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
     Ok(Json(policy(&api, FilterScope::Domain(domain))))
 }
 
-/// Changes the filter policy of a domain.
-#[utoipa::path(
-    patch, path = "/domains/{domain}/filter", operation_id = "change_domain_filter", tag = "filter",
-    request_body = wire::FilterPolicyUpdate,
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn change_domain(
+/// Handles [`op::ChangeDomainFilter`].
+async fn change_domain(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let domain = caller.domain_for(&api.directory(), &name, Right::Filter)?.id;
     set(&api, caller, FilterScope::Domain(domain), input).await
 }
 
-/// Returns the filter policy of an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/filter", operation_id = "show_account_filter", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn show_account(
+/// Handles [`op::ShowAccountFilter`].
+async fn show_account(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     Ok(Json(policy(&api, FilterScope::Account(account))))
 }
 
-/// Changes the filter policy of an account.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/filter", operation_id = "change_account_filter", tag = "filter",
-    request_body = wire::FilterPolicyUpdate,
-    responses((status = 200, description = "Success.", body = wire::FilterPolicy)),
-)]
-pub(crate) async fn change_account(
+/// Handles [`op::ChangeAccountFilter`].
+async fn change_account(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::FilterPolicyUpdate>,
 ) -> Result<Json<wire::FilterPolicy>, ApiError> {
-    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     set(&api, caller, FilterScope::Account(account), input).await
 }
 
-/// Deletes the Bayes training data of an account.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/filter/training",
-    operation_id = "reset_account_training", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn reset_account_training(
+/// Handles [`op::ResetAccountTraining`].
+async fn reset_account_training(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let account = caller.account_for(&api.directory(), &name, Right::Filter)?.id;
     caller.permit(&api.directory(), account, Permission::ChangeFilter)?;
     api.group.spam_filter.publish(Event::Reset(Scope::Account(account.0)));
     Ok(Json(wire::Empty {}))
 }
 
-/// Deletes the training data of the shared Bayes classifier.
-#[utoipa::path(
-    delete, path = "/filter/training", operation_id = "reset_cluster_training", tag = "filter",
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn reset_cluster_training(
-    State(api): State<MailApi>,
-    caller: Caller,
-) -> Result<Json<wire::Empty>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ResetClusterTraining`].
+async fn reset_cluster_training(State(api): State<MailApi>) -> Result<Json<wire::Empty>, ApiError> {
     api.group.spam_filter.publish(Event::Reset(Scope::Cluster));
     Ok(Json(wire::Empty {}))
 }
 
-/// Scans the message in the body, and returns the verdict with the result of each stage.
-#[utoipa::path(
-    post, path = "/filter/explain", operation_id = "explain_message", tag = "filter",
-    params(wire::ExplainQuery),
-    request_body(content = String, content_type = "message/rfc822"),
-    responses((status = 200, description = "Success.", body = wire::Explanation)),
-)]
-pub(crate) async fn explain(
+/// Handles [`op::ExplainMessage`].
+async fn explain(
     State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::ExplainQuery>,
-    RawBody(body): RawBody<{ crate::JSON_MAX_BYTES }>,
+    RawBody(body): RawBody,
 ) -> Result<Json<wire::Explanation>, ApiError> {
     let domain = {
         let directory = api.directory();
-        caller.require_right(&directory, Right::Filter)?;
         let domain = params
             .domain
             .as_deref()

@@ -6,21 +6,22 @@
 use super::sending::queue_change;
 use crate::http::authentication::Credential;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
 use crate::login::sign_in::check_code;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, MailingProof};
-use estafette_directory::{Change, Refusal, SendingHold};
+use estafette_directory::{Account, Change, Refusal, SendingHold};
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(confirm))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ConfirmMailing => confirm]
 }
 
 fn administers(api: &Api, caller: Caller, account: AccountId) -> bool {
@@ -50,22 +51,13 @@ pub(super) fn proof(api: &MailApi, caller: Caller, account: AccountId, hold: &Se
     MailingProof::OtherAdministrator
 }
 
-/// Confirms a mailing that is held only for its number of new recipients, and sends the held mail.
-///
-/// The owner needs a code of a second factor, and another administrator needs none. Neither the factor
-/// nor the administrator may be new; see `limits.confirmation_min_age`. Detection continues at once.
-#[utoipa::path(
-    post, path = "/senders/{account}/confirm", operation_id = "confirm_mailing", tag = "sending",
-    request_body = wire::MailingConfirmation,
-    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
-)]
+/// Handles [`op::ConfirmMailing`].
 async fn confirm(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::MailingConfirmation>,
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     if caller.own() != Some(account.id) && !administers(&api, caller, account.id) {
         return Err(Refusal::NotAllowed.into());
     }

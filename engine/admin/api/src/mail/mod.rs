@@ -1,7 +1,7 @@
 //! Handlers for mail in transit: the filter, the quarantine, the queue and the message log.
 
 pub(crate) mod filter;
-mod mailing;
+pub(crate) mod mailing;
 pub(crate) mod message_log;
 pub(crate) mod quarantine;
 pub(crate) mod queue;

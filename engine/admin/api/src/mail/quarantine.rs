@@ -2,20 +2,21 @@
 //! message moves it to the inbox and trains the classifier with it as ham.
 
 pub(crate) mod describe;
-mod list;
+pub(crate) mod list;
 
 pub(crate) use list::routes as list_routes;
 
 use crate::accounts::mailboxes::locate;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Change, FilterChange, FilterScope, Permission, Right};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_mailstore::QuarantinePosition;
@@ -24,8 +25,7 @@ use estafette_model::phrase;
 use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_spam_filter::Report;
 use estafette_storage::now_ms;
-use estafette_types::{Uid, UidSet};
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, Uid, UidSet};
 
 /// Only this much of a message is read to find its headers.
 const HEADER_MAX_BYTES: u64 = 64 * 1024;
@@ -34,8 +34,13 @@ const LISTED_MAX: usize = 1000;
 /// The maximum difference between the time of a challenge and the save date of its message.
 const NEAR_MS: u64 = 3600 * 1000;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(preview, delete)).routes(routes!(release)).routes(routes!(block))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::PreviewQuarantinedMessage => preview,
+        op::DeleteQuarantinedMessage => delete,
+        op::ReleaseQuarantinedMessage => release,
+        op::BlockQuarantinedSender => block,
+    ]
 }
 
 fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<MailboxRef>, ApiError> {
@@ -81,8 +86,7 @@ struct Found {
     row: MessageRow,
 }
 
-async fn find(api: &Api, caller: Caller, name: &str, id: u32) -> Result<Found, ApiError> {
-    let account = caller.account_for(&api.directory(), name, Right::Quarantine)?.id;
+async fn find(api: &Api, account: AccountId, id: u32) -> Result<Found, ApiError> {
     let at = locate(api, account).await?;
     let uid = Uid::new(id).ok_or(ApiError::UnknownMessage)?;
     let quarantine = mailbox(api, at, &MailboxName::quarantine())?.ok_or(ApiError::UnknownMessage)?;
@@ -90,19 +94,13 @@ async fn find(api: &Api, caller: Caller, name: &str, id: u32) -> Result<Found, A
     Ok(Found { at, quarantine, uid, row })
 }
 
-/// Returns the text of a quarantined message, without markup, images or attachments.
-#[utoipa::path(
-    get, path = "/accounts/{account}/quarantine/{id}",
-    operation_id = "preview_quarantined_message", tag = "quarantine",
-    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
-    responses((status = 200, description = "Success.", body = wire::QuarantinePreview)),
-)]
+/// Handles [`op::PreviewQuarantinedMessage`].
 async fn preview(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams((name, id)): PathParams<(String, u32)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<u32>,
 ) -> Result<Json<wire::QuarantinePreview>, ApiError> {
-    let Found { at, row, .. } = find(&api, caller, &name, id).await?;
+    let Found { at, row, .. } = find(&api, account, id).await?;
     let work = move || -> Result<_, ApiError> {
         api.mail.prefetch(at, [row.blob])?;
         let read_bytes = row.size.min(READ_MAX_BYTES as u64);
@@ -114,19 +112,13 @@ async fn preview(
     tokio::task::spawn_blocking(work).await.map_err(|_| ApiError::Unexpected)?
 }
 
-/// Deletes a quarantined message for good.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/quarantine/{id}",
-    operation_id = "delete_quarantined_message", tag = "quarantine",
-    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::DeleteQuarantinedMessage`].
 async fn delete(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams((name, id)): PathParams<(String, u32)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<u32>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let Found { at, quarantine, uid, .. } = find(&api, caller, &name, id).await?;
+    let Found { at, quarantine, uid, .. } = find(&api, account, id).await?;
     let action = Action::Expunge { mailbox: quarantine.mailbox, uids: UidSet::one(uid), only_deleted: false };
     match api.mail.execute(at, action, Vec::new()).await? {
         (_, Response::Refused(refusal)) => Err(refusal.into()),
@@ -134,20 +126,15 @@ async fn delete(
     }
 }
 
-/// Moves a quarantined message to the inbox, and trains the classifier with it as ham.
-#[utoipa::path(
-    post, path = "/accounts/{account}/quarantine/{id}/release",
-    operation_id = "release_quarantined_message", tag = "quarantine",
-    params(("id" = u32, Path, description = "The ID of the quarantined message."), wire::ReleaseQuery),
-    responses((status = 200, description = "Success.", body = wire::ListedSender)),
-)]
+/// Handles [`op::ReleaseQuarantinedMessage`].
 async fn release(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams((name, id)): PathParams<(String, u32)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<u32>,
     QueryParams(params): QueryParams<wire::ReleaseQuery>,
 ) -> Result<Json<wire::ListedSender>, ApiError> {
-    let found = find(&api, caller, &name, id).await?;
+    let found = find(&api, account, id).await?;
     // The list comes first, so that a failed request can be repeated.
     let sender = if params.allow { Some(list_sender(&api, caller, &found, true).await?) } else { None };
     let (inbox, released) = release_one(&api, found.at, found.uid).await?;
@@ -159,19 +146,14 @@ async fn release(
     Ok(Json(wire::ListedSender { sender }))
 }
 
-/// Puts the sender of a quarantined message on the account's denylist. The message stays.
-#[utoipa::path(
-    post, path = "/accounts/{account}/quarantine/{id}/block",
-    operation_id = "block_quarantined_sender", tag = "quarantine",
-    params(("id" = u32, Path, description = "The ID of the quarantined message.")),
-    responses((status = 200, description = "Success.", body = wire::ListedSender)),
-)]
+/// Handles [`op::BlockQuarantinedSender`].
 async fn block(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((name, id)): PathParams<(String, u32)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<u32>,
 ) -> Result<Json<wire::ListedSender>, ApiError> {
-    let found = find(&api, caller, &name, id).await?;
+    let found = find(&api, account, id).await?;
     Ok(Json(wire::ListedSender { sender: Some(list_sender(&api, caller, &found, false).await?) }))
 }
 
@@ -200,7 +182,7 @@ pub(crate) async fn release_one(
     uid: Uid,
 ) -> Result<(MailboxRef, UidSet), ApiError> {
     // The message would take a UID that the old server gives to another one.
-    crate::http::jmap::require_moved(&api.directory(), at.account).map_err(|_| {
+    crate::router::jmap::require_moved(&api.directory(), at.account).map_err(|_| {
         let message = "the mailbox is still on its previous server; release the message after the move";
         Coded::new(StatusCode::CONFLICT, "release-before-move", message)
     })?;

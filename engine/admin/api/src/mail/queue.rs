@@ -8,12 +8,13 @@ mod sorted;
 pub(crate) mod summary;
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
 use estafette_queue::{Command, EntryId, EntryInfo, EntryKey, EntryKeyError, Filter};
 use estafette_smtp::BounceClass;
@@ -21,7 +22,6 @@ use estafette_types::{AccountId, Address, Domain, EnhancedStatus, ShardId};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
-use utoipa_axum::router::OpenApiRouter;
 
 /// The most entries that are fetched from a shard at once. Each can have 1,000 recipients.
 const FETCHED_ENTRIES_MAX: usize = 250;
@@ -32,12 +32,14 @@ const ACTION_TIME_MAX: Duration = Duration::from_secs(2);
 /// The longest reason for a hold or a bounce, in bytes.
 const REASON_MAX_BYTES: usize = 200;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list))
-        .routes(routes!(act))
-        .routes(routes!(show, cancel))
-        .routes(routes!(retry))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListQueue => list,
+        op::ShowQueueEntry => show,
+        op::ActOnQueue => act,
+        op::RetryQueueEntry => retry,
+        op::CancelQueueEntry => cancel,
+    ]
 }
 
 /// A position in the entries that match a selection.
@@ -80,7 +82,6 @@ fn submitter(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiErro
 
 impl<'a> Walk<'a> {
     fn new(api: &'a Api, caller: Caller, query: &wire::QueueQuery) -> Result<Walk<'a>, ApiError> {
-        caller.require_operator(&api.directory())?;
         let (key, message) = match query.id.as_deref() {
             Some(id) if id.contains('-') => (Some(parse::<EntryKey>("id", id)?), None),
             Some(id) => (None, Some(parse::<EntryId>("id", id)?.0)),
@@ -187,13 +188,8 @@ fn to_wire(api: &Api, mut entry: EntryInfo) -> EntryInfo {
     EntryInfo { username: entry.submitter.and_then(username), ..entry }
 }
 
-/// Lists the queued messages of all reachable shards.
-#[utoipa::path(
-    get, path = "/queue", operation_id = "list_queue", tag = "queue",
-    params(wire::QueueQuery),
-    responses((status = 200, description = "Success.", body = wire::QueuePage)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListQueue`].
+async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::QueueQuery>,
@@ -228,17 +224,11 @@ fn by_id(id: String) -> wire::QueueQuery {
     wire::QueueQuery { id: Some(id), ..wire::QueueQuery::default() }
 }
 
-/// Returns a queue entry with the transcripts of its last attempts. For a queue ID, this is one of
-/// the message's entries.
-#[utoipa::path(
-    get, path = "/queue/{id}", operation_id = "show_queue_entry", tag = "queue",
-    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID.")),
-    responses((status = 200, description = "Success.", body = wire::EntryInfo)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowQueueEntry`].
+async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::EntryInfo>, ApiError> {
     let entry = Walk::new(&api, caller, &by_id(id))?.first().await?;
     let transcripts = api.mail.queue_transcripts(parse("id", &entry.id)?).await?;
@@ -371,14 +361,8 @@ async fn perform(
     Ok(wire::QueueActionResult { next, missing_shards: walk.missing, ..result })
 }
 
-/// Holds, releases, retries, reroutes, bounces or deletes the selected entries. Repeat the request
-/// with `after` until `next` is `null`.
-#[utoipa::path(
-    post, path = "/queue/actions", operation_id = "act_on_queue", tag = "queue",
-    request_body = wire::QueueAction,
-    responses((status = 200, description = "Success.", body = wire::QueueActionResult)),
-)]
-pub(crate) async fn act(
+/// Handles [`op::ActOnQueue`].
+async fn act(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::QueueAction>,
@@ -400,30 +384,20 @@ async fn perform_on(
     }
 }
 
-/// Schedules a delivery attempt now, unless the message is held.
-#[utoipa::path(
-    post, path = "/queue/{id}/retry", operation_id = "retry_queue_entry", tag = "queue",
-    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn retry(
+/// Handles [`op::RetryQueueEntry`].
+async fn retry(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     perform_on(&api, caller, wire::QueueActionKind::Retry, id).await
 }
 
-/// Removes a message from the queue.
-#[utoipa::path(
-    delete, path = "/queue/{id}", operation_id = "cancel_queue_entry", tag = "queue",
-    params(("id" = String, Path, description = "The ID of a queue entry, or a queue ID."), wire::CancelQuery),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn cancel(
+/// Handles [`op::CancelQueueEntry`].
+async fn cancel(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
     QueryParams(query): QueryParams<wire::CancelQuery>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let action = if query.bounce { wire::QueueActionKind::Bounce } else { wire::QueueActionKind::Delete };

@@ -9,8 +9,8 @@ mod page;
 
 use super::quarantine;
 use crate::accounts::mailboxes;
-use crate::http::endpoint::routes;
 use crate::http::proxy::{forward, remote_location};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Form;
 use axum::body::Body;
@@ -20,6 +20,7 @@ use axum::response::{IntoResponse, Response};
 use captcha::Captcha;
 use captcha::filters::{Dots, Noise, Wave};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Actor, Change, FilterChange, FilterScope, Origin};
 use estafette_mailbox::AccountRef;
 use estafette_node::admission::Claimant;
@@ -29,13 +30,14 @@ use estafette_types::AccountId;
 use page::{Outcome, Texts};
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show, release))
-        .routes(routes!(captcha_image))
-        .routes(routes!(captcha_audio))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowReleasePage => show,
+        op::ReleaseBySender => release,
+        op::ShowCaptchaImage => captcha_image,
+        op::PlayCaptchaAudio => captcha_audio,
+    ]
 }
 
 /// Letters that are hard to confuse, both in print and when spoken. Sixteen divide a byte evenly.
@@ -89,17 +91,8 @@ fn look_for(api: &Api, found: Option<&(u64, Challenge)>, headers: &HeaderMap) ->
     crate::domains::branding::look(&directory, customer)
 }
 
-/// Returns the HTML page on which a sender releases a quarantined message.
-#[utoipa::path(
-    get, path = "/release/{challenge}", operation_id = "show_release_page", tag = "quarantine",
-    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
-    responses(
-        (status = 200, description = "The page.", body = String, content_type = "text/html"),
-        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
-    ),
-    security(()),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowReleasePage`].
+async fn show(
     State(api): State<MailApi>,
     Path(name): Path<String>,
     uri: Uri,
@@ -114,18 +107,8 @@ pub(crate) async fn show(
     }
 }
 
-/// Verifies the solution of the CAPTCHA and releases the message. The response is an HTML page.
-#[utoipa::path(
-    post, path = "/release/{challenge}", operation_id = "release_by_sender", tag = "quarantine",
-    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
-    request_body(content = wire::ReleaseForm, content_type = "application/x-www-form-urlencoded"),
-    responses(
-        (status = 200, description = "The page.", body = String, content_type = "text/html"),
-        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
-    ),
-    security(()),
-)]
-pub(crate) async fn release(
+/// Handles [`op::ReleaseBySender`].
+async fn release(
     State(api): State<MailApi>,
     Path(name): Path<String>,
     uri: Uri,
@@ -230,17 +213,8 @@ fn drawn(solution: &str) -> Captcha {
     captcha
 }
 
-/// Returns the CAPTCHA as a PNG image.
-#[utoipa::path(
-    get, path = "/release/{challenge}/captcha", operation_id = "show_captcha_image", tag = "quarantine",
-    params(("challenge" = String, Path, description = "The token from the link in the notice.")),
-    responses(
-        (status = 200, description = "The image.", body = String, content_type = "image/png"),
-        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
-    ),
-    security(()),
-)]
-pub(crate) async fn captcha_image(State(api): State<MailApi>, Path(name): Path<String>) -> Response {
+/// Handles [`op::ShowCaptchaImage`].
+async fn captcha_image(State(api): State<MailApi>, Path(name): Path<String>) -> Response {
     let draw = |solution: String| {
         drawn(&solution)
             .apply_filter(Noise::new(0.1))
@@ -253,21 +227,8 @@ pub(crate) async fn captcha_image(State(api): State<MailApi>, Path(name): Path<S
     render_media(&api, &name, "image/png", draw).await
 }
 
-/// Returns one letter of the CAPTCHA, from 1 to 5, as WAV audio.
-#[utoipa::path(
-    get, path = "/release/{challenge}/captcha/audio/{position}",
-    operation_id = "play_captcha_audio", tag = "quarantine",
-    params(
-        ("challenge" = String, Path, description = "The token from the link in the notice."),
-        ("position" = usize, Path, description = "The position of the letter, from 1."),
-    ),
-    responses(
-        (status = 200, description = "The audio.", body = String, content_type = "audio/wav"),
-        (status = "default", description = "An error.", content((String = "text/html"), (String = "text/plain"))),
-    ),
-    security(()),
-)]
-pub(crate) async fn captcha_audio(
+/// Handles [`op::PlayCaptchaAudio`].
+async fn captcha_audio(
     State(api): State<MailApi>,
     Path((name, position)): Path<(String, usize)>,
 ) -> Response {

@@ -2,32 +2,37 @@
 //! usage and the hold of each account.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::{FromRef, State};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
-    Change, DomainSendingChange, Language, LimitChanges, MtaStsMode, PAGE_MAX, Refusal, Right, SendingLimit,
-    SendingLimits, UNLIMITED,
+    Account, Change, Customer, DomainSendingChange, HostedDomain, Language, LimitChanges, MtaStsMode,
+    PAGE_MAX, Refusal, Right, SendingLimit, SendingLimits, UNLIMITED,
 };
 use estafette_jmap_server::{Scheduled, cancel_scheduled, list_scheduled, release_scheduled};
 use estafette_sending_limits::{Activity, QueueUpdate, Subject};
 use estafette_types::{AccountId, CustomerId, DomainId, ShardId, Size};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show_domain, change_domain))
-        .routes(routes!(show_customer, change_customer))
-        .routes(routes!(list))
-        .routes(routes!(show, change))
-        .routes(routes!(hold, release))
-        .routes(routes!(purge))
-        .merge(super::mailing::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowDomainSending => show_domain,
+        op::ChangeDomainSending => change_domain,
+        op::ShowCustomerSending => show_customer,
+        op::ChangeCustomerSending => change_customer,
+        op::ListSenders => list,
+        op::ShowSender => show,
+        op::ChangeSender => change,
+        op::HoldSender => hold,
+        op::ReleaseSender => release,
+        op::PurgeSender => purge,
+    ]
 }
 
 /// The limits that a subject has, each with the value that applies if none is set.
@@ -163,35 +168,22 @@ fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::Domain
     }
 }
 
-/// Returns the sending settings of a domain, and its use of the limits.
-#[utoipa::path(
-    get, path = "/domains/{domain}/sending", operation_id = "show_domain_sending", tag = "sending",
-    responses((status = 200, description = "Success.", body = wire::DomainSending)),
-)]
-pub(crate) async fn show_domain(
+/// Handles [`op::ShowDomainSending`].
+async fn show_domain(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
 ) -> Result<Json<wire::DomainSending>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     Ok(Json(domain_details(&api, domain.id, domain.name.to_string())))
 }
 
-/// Changes the sending settings of a domain. A domain administrator may set the language and the
-/// MTA-STS policy, and lower the limits.
-#[utoipa::path(
-    patch, path = "/domains/{domain}/sending", operation_id = "change_domain_sending", tag = "sending",
-    request_body = wire::DomainSendingUpdate,
-    responses((status = 200, description = "Success.", body = wire::DomainSending)),
-)]
-pub(crate) async fn change_domain(
+/// Handles [`op::ChangeDomainSending`].
+async fn change_domain(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::DomainSendingUpdate>,
 ) -> Result<Json<wire::DomainSending>, ApiError> {
     const MODES: [MtaStsMode; 3] = [MtaStsMode::None, MtaStsMode::Testing, MtaStsMode::Enforce];
-    let domain = caller.domain(&api.directory(), &name)?;
     let language =
         input.language.map(|text| choose("language", &text, &Language::ALL, |one| one.as_str()).copied());
     let mode =
@@ -224,34 +216,21 @@ fn customer_details(api: &MailApi, id: CustomerId, customer: String) -> wire::Cu
     }
 }
 
-/// Returns the limits on all domains of a customer together, and their use.
-#[utoipa::path(
-    get, path = "/customers/{customer}/sending", operation_id = "show_customer_sending", tag = "sending",
-    responses((status = 200, description = "Success.", body = wire::CustomerSending)),
-)]
-pub(crate) async fn show_customer(
+/// Handles [`op::ShowCustomerSending`].
+async fn show_customer(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<Customer>,
 ) -> Result<Json<wire::CustomerSending>, ApiError> {
-    let customer = caller.customer(&api.directory(), &name)?;
     Ok(Json(customer_details(&api, customer.id, customer.name)))
 }
 
-/// Changes the limits or the source address pool of a customer. Only operators may.
-#[utoipa::path(
-    patch, path = "/customers/{customer}/sending", operation_id = "change_customer_sending", tag = "sending",
-    request_body = wire::CustomerSendingUpdate,
-    responses((status = 200, description = "Success.", body = wire::CustomerSending)),
-)]
-pub(crate) async fn change_customer(
+/// Handles [`op::ChangeCustomerSending`].
+async fn change_customer(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(customer): Authorized<Customer>,
     JsonBody(input): JsonBody<wire::CustomerSendingUpdate>,
 ) -> Result<Json<wire::CustomerSending>, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let customer = caller.customer(&api.directory(), &name)?;
     let limits = limit_changes(&api, caller, Subject::Customer(customer.id), &input.limits)?;
     if let Some(pool) = input.pool {
         check_pool(&api, pool.as_deref())?;
@@ -286,19 +265,12 @@ fn sender(api: &MailApi, id: AccountId) -> Result<wire::Sender, Refusal> {
     })
 }
 
-/// Lists the held accounts, and then those with the most remote recipients in the last 24 hours.
-/// Domain administrators see the accounts of their domains.
-#[utoipa::path(
-    get, path = "/senders", operation_id = "list_senders", tag = "sending",
-    params(wire::SenderQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::Sender>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListSenders`].
+async fn list(
     State(api): State<MailApi>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::SenderQuery>,
 ) -> Result<Json<wire::Page<wire::Sender>>, ApiError> {
-    caller.require_administrator(&api.directory())?;
     let domain = query.domain.map(|name| caller.domain(&api.directory(), &name)).transpose()?;
     let held: BTreeSet<AccountId> = api.directory().sending_holds().map(|(account, _)| account).collect();
     let active = api.group.limiter.subjects().into_iter().filter_map(|subject| match subject {
@@ -322,18 +294,12 @@ pub(crate) async fn list(
     Ok(Json(wire::Page::partial(items, ranked.len() > limit)))
 }
 
-/// Returns the limits, the usage and the hold of an account. An owner sees neither the reason for a
-/// hold nor the evidence of hijack detection.
-#[utoipa::path(
-    get, path = "/senders/{account}", operation_id = "show_sender", tag = "sending",
-    responses((status = 200, description = "Success.", body = wire::Sender)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowSender`].
+async fn show(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Sender>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     let mut sender = sender(&api, account)?;
     let confirmable = sender.hold.as_ref().filter(|hold| hold.confirmable);
     sender.proof = confirmable.map(|hold| super::mailing::proof(&api, caller, account, hold));
@@ -358,20 +324,13 @@ fn sees_recipients(api: &Api, caller: Caller, account: AccountId) -> bool {
     caller.is_operator(&directory) || caller.own().is_some_and(|own| own == account || reads_log(own))
 }
 
-/// Changes the limits of an account. A domain administrator may only lower them.
-#[utoipa::path(
-    patch, path = "/senders/{account}", operation_id = "change_sender", tag = "sending",
-    request_body = wire::SenderUpdate,
-    responses((status = 200, description = "Success.", body = wire::Sender)),
-)]
-pub(crate) async fn change(
+/// Handles [`op::ChangeSender`].
+async fn change(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::SenderUpdate>,
 ) -> Result<Json<wire::Sender>, ApiError> {
-    caller.require_administrator(&api.directory())?;
-    let account = caller.account(&api.directory(), &name)?.id;
     let limits = limit_changes(&api, caller, Subject::Account(account), &input.limits)?;
     api.peers.change(caller.actor, caller.origin, Change::ChangeAccountLimits { account, limits }).await?;
     Ok(Json(sender(&api, account)?))
@@ -406,56 +365,37 @@ fn with_scheduled(queued: QueueUpdate, scheduled: Result<Scheduled, ShardId>) ->
     change
 }
 
-/// Holds the outgoing mail of an account, including the mail that is queued already.
-#[utoipa::path(
-    put, path = "/senders/{account}/hold", operation_id = "hold_sender", tag = "sending",
-    request_body = wire::NewHold,
-    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
-)]
-pub(crate) async fn hold(
+/// Handles [`op::HoldSender`].
+async fn hold(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::NewHold>,
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     api.peers
         .change(caller.actor, caller.origin, Change::HoldSending { account, reason: input.reason })
         .await?;
     Ok(queue_change(api.group.limiter.hold_queued(account).await))
 }
 
-/// Ends the hold on an account, and sends its held mail. This includes scheduled mail from a backup.
-#[utoipa::path(
-    delete, path = "/senders/{account}/hold", operation_id = "release_sender", tag = "sending",
-    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
-)]
-pub(crate) async fn release(
+/// Handles [`op::ReleaseSender`].
+async fn release(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     api.peers.change(caller.actor, caller.origin, Change::ReleaseSending { account }).await?;
     let released = release_scheduled(&api.mail, account).await;
     Ok(Json(with_scheduled(api.group.limiter.release_queued(account).await, released)))
 }
 
-/// Deletes the scheduled and queued mail of a held account without DSNs, bounces its waiting forwards,
-/// and resets its counts. The hold stays.
-#[utoipa::path(
-    post, path = "/senders/{account}/purge", operation_id = "purge_sender", tag = "sending",
-    params(wire::ConfirmQuery),
-    responses((status = 200, description = "Success.", body = wire::SenderQueueChange)),
-)]
-pub(crate) async fn purge(
+/// Handles [`op::PurgeSender`].
+async fn purge(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(query): QueryParams<wire::ConfirmQuery>,
 ) -> Result<Json<wire::SenderQueueChange>, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let account = caller.account(&api.directory(), &name)?;
     if api.directory().sending_hold(account.id).is_none() {
         return Err(ApiError::invalid(
             "account",

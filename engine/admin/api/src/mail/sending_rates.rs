@@ -1,23 +1,23 @@
 //! The handler for `/sending/rates`: bounces and complaints by sender and by receiving provider.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, RateGrouping, SendingOutcomes};
 use estafette_directory::PAGE_MAX;
 use estafette_sending_limits::{RATE_DAYS_MAX, Rated, Subject};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The number of days that are summed by default, including the present one.
 pub(crate) const WEEK: u32 = 7;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ListSendingRates => list]
 }
 
 /// Returns the row in which an entry counts, unless it is of another kind or has been deleted.
@@ -53,19 +53,11 @@ fn row(
     }
 }
 
-/// Lists the rates of bounces and complaints. The rows with the most complaints come first, and then
-/// those with the most bounces. Only operators may.
-#[utoipa::path(
-    get, path = "/sending/rates", operation_id = "list_sending_rates", tag = "sending",
-    params(wire::SendingRateQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::SendingRate>)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListSendingRates`].
+async fn list(
     State(api): State<MailApi>,
-    caller: Caller,
     QueryParams(query): QueryParams<wire::SendingRateQuery>,
 ) -> Result<Json<wire::Page<wire::SendingRate>>, ApiError> {
-    caller.require_operator(&api.directory())?;
     let days = query.days.unwrap_or(WEEK);
     if !(1..=RATE_DAYS_MAX).contains(&days) {
         return Err(ApiError::field("days", format!("use a number from 1 to {RATE_DAYS_MAX}")));

@@ -1,17 +1,20 @@
 //! Handlers for `/queue/destinations`, the state of traffic shaping.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::PathParams;
+use crate::http::extract::PathParam;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_outbound::SiteReport;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(resume))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListQueueDestinations => list,
+        op::ResumeQueueDestination => resume,
+    ]
 }
 
 fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
@@ -42,16 +45,8 @@ fn to_wire(site: SiteReport, now_ms: u64) -> wire::QueueDestination {
     }
 }
 
-/// Lists the destinations that are in use, slowed down or unreachable.
-#[utoipa::path(
-    get, path = "/queue/destinations", operation_id = "list_queue_destinations", tag = "queue",
-    responses((status = 200, description = "Success.", body = wire::QueueDestinations)),
-)]
-pub(crate) async fn list(
-    State(api): State<MailApi>,
-    caller: Caller,
-) -> Result<Json<wire::QueueDestinations>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ListQueueDestinations`].
+async fn list(State(api): State<MailApi>) -> Result<Json<wire::QueueDestinations>, ApiError> {
     let (sites, missing) = api.group.shaper.destinations().await;
     let now_ms = estafette_storage::now_ms();
     Ok(Json(wire::QueueDestinations {
@@ -60,19 +55,11 @@ pub(crate) async fn list(
     }))
 }
 
-/// Ends the slow-downs of a destination, in all pools and on all nodes.
-#[utoipa::path(
-    post, path = "/queue/destinations/{name}/resume",
-    operation_id = "resume_queue_destination", tag = "queue",
-    params(("name" = String, Path, description = "The name of the destination.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
-pub(crate) async fn resume(
+/// Handles [`op::ResumeQueueDestination`].
+async fn resume(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    caller.require_operator(&api.directory())?;
     match api.group.shaper.resume(&name).await {
         true => Ok(Json(wire::Empty {})),
         false => Err(ApiError::invalid(

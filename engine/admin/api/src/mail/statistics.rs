@@ -1,14 +1,15 @@
 //! The handler for `/statistics`.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::http::paging::ShortList;
 use crate::mail::message_log::{flush, numbers, viewer};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Account, Directory, Right};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::Gathered;
@@ -16,7 +17,6 @@ use estafette_message_log::{Counters, CountersQuery, DAY_MS, Grouping, Party, To
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address};
 use std::collections::{BTreeMap, BTreeSet};
-use utoipa_axum::router::OpenApiRouter;
 
 /// The number of days that are summed by default, including the last.
 const DAYS_DEFAULT: u32 = 30;
@@ -40,19 +40,12 @@ const ROWS: ShortList<wire::StatisticsRow> = ShortList {
     order: wire::Order::Asc,
 };
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ShowStatistics => show]
 }
 
-/// Sums the daily counters of the addresses that the caller may see, by day, address or domain.
-///
-/// The accounts that are closed to a delegate are left out, also of the totals.
-#[utoipa::path(
-    get, path = "/statistics", operation_id = "show_statistics", tag = "message-log",
-    params(wire::StatisticsQuery),
-    responses((status = 200, description = "Success.", body = wire::Statistics)),
-)]
-pub(crate) async fn show(
+/// Handles [`op::ShowStatistics`].
+async fn show(
     State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::StatisticsQuery>,

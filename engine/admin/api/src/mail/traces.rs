@@ -1,36 +1,30 @@
 //! The handler for `/traces`.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::extract::QueryParams;
 use crate::mail::message_log::{convert, flush, numbers, viewer};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::Right;
 use estafette_mailstore::{Gathered, TracePage};
 use estafette_message_log::{Filter, Position, QueueId, Scope, Search, Viewer};
 use estafette_spam_checks::stages::is_stage;
 use estafette_storage::now_ms;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The default and the maximum number of traces in a response.
 const LIMIT_DEFAULT: usize = 100;
 const LIMIT_MAX: usize = 1000;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ListTraces => list]
 }
 
-/// Searches the message log of the whole cluster. Domain administrators and owners see only their
-/// own part of each message.
-#[utoipa::path(
-    get, path = "/traces", operation_id = "list_traces", tag = "message-log",
-    params(wire::TraceQuery),
-    responses((status = 200, description = "Success.", body = wire::TracePage)),
-)]
-pub(crate) async fn list(
+/// Handles [`op::ListTraces`].
+async fn list(
     State(api): State<MailApi>,
     caller: Caller,
     QueryParams(params): QueryParams<wire::TraceQuery>,

@@ -444,7 +444,7 @@ operations! {
         subject: None,
         who: Operator,
         token: Never,
-        open_to: [SignInLink],
+        open_to: [],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

@@ -167,7 +167,8 @@ pub type Schemas = Vec<(String, RefOr<Schema>)>;
 /// Adds the schema of a type and those that it refers to, and returns the name of the type.
 pub type Describe = fn(&mut Schemas) -> String;
 
-pub(super) fn describe<T: ToSchema>(schemas: &mut Schemas) -> String {
+/// The [`Describe`] of the type `T`.
+pub fn describe<T: ToSchema>(schemas: &mut Schemas) -> String {
     let name = T::name().into_owned();
     schemas.push((name.clone(), T::schema()));
     T::schemas(schemas);

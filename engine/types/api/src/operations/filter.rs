@@ -142,7 +142,7 @@ operations! {
         subject: None,
         who: Operator,
         token: Area(Filter),
-        open_to: [Support, SignInLink],
+        open_to: [Support],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

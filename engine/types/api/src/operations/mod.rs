@@ -53,7 +53,7 @@ mod webhooks;
 
 pub use declaration::{
     Audit, Content, Declaration, Describe, Duration, Method, NoBody, NoQuery, Operation, Parameter, Raw,
-    RecentSignIn, Restricted, Schemas, Served, Subject, Token, Who,
+    RecentSignIn, Restricted, Schemas, Served, Subject, Token, Who, describe,
 };
 
 /// Exports the operations of the modules, and collects their declarations.

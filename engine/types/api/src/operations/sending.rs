@@ -201,7 +201,7 @@ operations! {
         subject: None,
         who: Operator,
         token: Area(Queue),
-        open_to: [Support, SignInLink],
+        open_to: [Support],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

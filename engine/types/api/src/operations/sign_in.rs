@@ -319,7 +319,7 @@ operations! {
         subject: None,
         who: Operator,
         token: AllAreas,
-        open_to: [SignInLink],
+        open_to: [],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

@@ -118,7 +118,7 @@ operations! {
         subject: None,
         who: Operator,
         token: Area(Domains),
-        open_to: [SignInLink],
+        open_to: [],
         recent_sign_in: Never,
         audit: Nothing,
         duration: Short,

@@ -5,27 +5,32 @@
 use super::imap::PASSWORD_MAX_BYTES;
 use crate::accounts::messages;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_dav_server::import::{self, Mode, OldAccount, Source};
+use estafette_directory::Account;
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(import_dav_file)).routes(routes!(import_dav_server))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ImportDavFile => import_dav_file,
+        op::ImportDavServer => import_dav_server,
+    ]
 }
 
 /// An administrator may fill an account before its move, and its owner only afterwards.
-fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> {
-    let account = messages::target(api, caller, name)?.account;
+fn target(api: &Api, caller: Caller, account: &Account) -> Result<AccountId, ApiError> {
+    let account = messages::target(api, account)?.account;
     if caller.own() == Some(account) {
-        crate::http::jmap::require_moved(&api.directory(), account)?;
+        crate::router::jmap::require_moved(&api.directory(), account)?;
     }
     Ok(account)
 }
@@ -51,23 +56,15 @@ async fn run(
     })
 }
 
-/// Imports an iCalendar or vCard file of up to 64 MiB into one collection, without sending any invitation.
-/// With `archive`, the body is a tar archive of such files. A repeated import adds nothing twice, and
-/// replaces only the objects that nobody has changed here.
-#[utoipa::path(
-    post, path = "/accounts/{account}/dav-import/file", operation_id = "import_dav_file", tag = "mailboxes",
-    params(wire::DavFileQuery),
-    request_body(content = String, content_type = "application/octet-stream"),
-    responses((status = 200, description = "Success, even if objects were left out.", body = wire::DavImport)),
-)]
+/// Handles [`op::ImportDavFile`].
 async fn import_dav_file(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(query): QueryParams<wire::DavFileQuery>,
     request: Request,
 ) -> Result<Json<wire::DavImport>, ApiError> {
-    let account = target(&api, caller, &name)?;
+    let account = target(&api, caller, &account)?;
     let wire::DavFileQuery { kind, into, archive, dry_run } = query;
     if into.as_ref().is_some_and(|name| name.trim().is_empty() || name.len() > wire::DAV_NAME_MAX_BYTES) {
         return Err(ApiError::field("into", format!("must have 1 to {} bytes", wire::DAV_NAME_MAX_BYTES)));
@@ -77,21 +74,14 @@ async fn import_dav_file(
     run(&api, account, Source::Files { kind, into, body, is_archive: archive }, dry_run).await
 }
 
-/// Copies all calendars and address books of an account on another CalDAV or CardDAV server, without sending
-/// any invitation. A repeated import carries over the changes and deletions of that server, except for the
-/// objects that were changed here.
-#[utoipa::path(
-    post, path = "/accounts/{account}/dav-import/server", operation_id = "import_dav_server", tag = "mailboxes",
-    request_body = wire::NewDavImport,
-    responses((status = 200, description = "Success, even if objects were left out.", body = wire::DavImport)),
-)]
+/// Handles [`op::ImportDavServer`].
 async fn import_dav_server(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewDavImport>,
 ) -> Result<Json<wire::DavImport>, ApiError> {
-    let account = target(&api, caller, &name)?;
+    let account = target(&api, caller, &account)?;
     let by_operator = caller.is_operator(&api.directory());
     let wire::NewDavImport { url, login, master, password, keep_deleted, dry_run } = input;
     let url = url.trim().to_owned();

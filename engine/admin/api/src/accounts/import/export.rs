@@ -2,41 +2,36 @@
 
 use crate::http::authentication::{Credential, VerifiedLogin};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, QueryParams};
 use crate::http::proxy;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use estafette_api_types as wire;
-use estafette_directory::Refusal;
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, Refusal};
 use estafette_import_export::{ExportOptions, Pieces};
 use std::io;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(export)).routes(routes!(dump))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ExportAccount => export,
+        op::DumpAccount => dump,
+    ]
 }
 
-/// Streams the account's data as a tar archive, from one snapshot and without secrets. The file
-/// `DAMAGED.txt` names the messages that cannot be read. A token or an app password gets only mail,
-/// contacts and calendars, and only the owner gets deleted ones.
-#[utoipa::path(
-    get, path = "/accounts/{account}/messages/export", operation_id = "export_account", tag = "mailboxes",
-    params(wire::ExportQuery),
-    responses((status = 200, description = "Success.", body = String, content_type = "application/x-tar")),
-)]
+/// Handles [`op::ExportAccount`].
 async fn export(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(query): QueryParams<wire::ExportQuery>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     let login = request.extensions().get::<VerifiedLogin>().cloned();
     let until_revoked = |body: Body| match login {
         Some(login) => login.until_revoked(body),
@@ -63,20 +58,13 @@ async fn export(
     Ok((headers, until_revoked(body(pieces))).into_response())
 }
 
-/// Lists the rows of an account, its domain and its customer, one JSON object in each line. The form
-/// may change with any version. Only the control socket accepts this request.
-#[utoipa::path(
-    get, path = "/store/dump", operation_id = "dump_account", tag = "cluster",
-    params(wire::DumpQuery),
-    responses((status = 200, description = "Success.", body = String, content_type = "text/plain")),
-)]
+/// Handles [`op::DumpAccount`].
 async fn dump(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::DumpQuery>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    caller.require_console()?;
     let account = caller.account(&api.directory(), &query.account)?;
     if let Some(at) = proxy::remote_location(&api, account.id) {
         return proxy::download(&api, caller, at, request.map(|_| Body::empty())).await;

@@ -7,14 +7,16 @@
 use crate::accounts::messages;
 use crate::http::authentication::VerifiedLogin;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use bytes::{Buf, Bytes};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
+use estafette_directory::Account;
 use estafette_mailbox::{AccountRef, Action, DeliveryId, MailboxName};
 use estafette_mailfile::import::{self, Batch, Event, Limits, Loss, Part, SourceError, Stopped};
 use estafette_mailfile::names::{Naming, SpecialMailboxes};
@@ -23,37 +25,29 @@ use estafette_node::admission::{ShuttingDown, block_on, while_idle};
 use http_body_util::BodyExt;
 use std::collections::HashSet;
 use std::io::{self, Read};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Handle;
-use utoipa_axum::router::OpenApiRouter;
 
 /// How long the sender of a file may be silent.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most messages and remarks of one file. The reader remembers a few dozen bytes for each.
 const ITEMS_MAX: usize = 500_000;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(import_file))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ImportFile => import_file]
 }
 
-/// Imports an mbox file or one message (EML), without compression. The labels of Google Takeout become
-/// mailboxes below `mailbox`, or beside INBOX. After an error, the first messages may have been stored;
-/// a repeated request adds only the rest.
-#[utoipa::path(
-    post, path = "/accounts/{account}/messages/file", operation_id = "import_file", tag = "mailboxes",
-    params(wire::BatchQuery),
-    request_body(content = String, content_type = "application/octet-stream"),
-    responses((status = 200, description = "Success.", body = wire::ImportedFile)),
-)]
+/// Handles [`op::ImportFile`].
 async fn import_file(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(query): QueryParams<wire::BatchQuery>,
     request: Request,
 ) -> Result<Json<wire::ImportedFile>, ApiError> {
-    let at = messages::target(&api, caller, &name)?;
-    crate::http::jmap::require_moved(&api.directory(), at.account)?;
+    let at = messages::target(&api, &account)?;
+    crate::router::jmap::require_moved(&api.directory(), at.account)?;
     messages::check_headers(request.headers(), "application/octet-stream", u64::MAX)?;
     let base = Some(MailboxName::parse(&query.mailbox)?).filter(|name| !name.is_inbox());
     let naming = Naming { base, keep_names: false };

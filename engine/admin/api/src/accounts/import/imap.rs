@@ -3,14 +3,15 @@
 //! A login is tested only if the directory would accept its job. No response contains a password.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Account, Change, Command, Directory, ImapImport, ImapImportChange, ImapSecurity, ImapSource, Right,
     SealedPassword,
@@ -18,7 +19,7 @@ use estafette_directory::{
 use estafette_types::Domain;
 use futures_util::StreamExt;
 use std::net::IpAddr;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The most accounts whose logins one request tests.
 const TESTED_MAX: usize = 50;
@@ -27,8 +28,14 @@ const CONCURRENT_MAX: usize = 4;
 /// The longest password, in bytes.
 pub(crate) const PASSWORD_MAX_BYTES: usize = 1024;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, start)).routes(routes!(show, update, cancel))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListImapImports => list,
+        op::StartImapImports => start,
+        op::ShowImapImport => show,
+        op::PauseImapImport => update,
+        op::CancelImapImport => cancel,
+    ]
 }
 
 fn to_wire(
@@ -58,28 +65,22 @@ fn to_wire(
     }
 }
 
-fn find(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::ImapImport>, ApiError> {
+fn find(api: &Api, account: &Account) -> Result<Json<wire::ImapImport>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, name)?;
+
     let absent =
         || Coded::new(StatusCode::NOT_FOUND, "unknown-imap-import", "the account has no IMAP import");
     let job = directory.imap_import(account.id).ok_or_else(absent)?;
-    Ok(Json(to_wire(&directory, &account, job, true)))
+    Ok(Json(to_wire(&directory, account, job, true)))
 }
 
-/// Lists the IMAP imports of the accounts that the caller manages, with the folders that have an error.
-#[utoipa::path(
-    get, path = "/imap-imports", operation_id = "list_imap_imports", tag = "accounts",
-    params(wire::ImapImportQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::ImapImport>)),
-)]
+/// Handles [`op::ListImapImports`].
 async fn list(
     State(api): State<Api>,
     caller: Caller,
     QueryParams(query): QueryParams<wire::ImapImportQuery>,
 ) -> Result<Json<wire::Page<wire::ImapImport>>, ApiError> {
     let directory = api.directory();
-    caller.require_right(&directory, Right::Accounts)?;
     let domain =
         query.domain.map(|name| caller.domain_for(&directory, &name, Right::Accounts)).transpose()?;
     let jobs = directory.imap_imports().filter_map(|job| {
@@ -155,21 +156,12 @@ async fn start_one(
     Ok(None)
 }
 
-/// Starts a pass for one account or for each row of a CSV file, or tests their logins.
-///
-/// A pass copies the folders, messages, flags and subscriptions of the old server. A later pass carries
-/// over what has changed there. It replaces the account's previous job.
-#[utoipa::path(
-    post, path = "/imap-imports", operation_id = "start_imap_imports", tag = "accounts",
-    request_body = wire::NewImapImports,
-    responses((status = 200, description = "Success, even if rows failed.", body = wire::Page<wire::ImapImportStart>)),
-)]
+/// Handles [`op::StartImapImports`].
 async fn start(
     State(api): State<MailApi>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewImapImports>,
 ) -> Result<Json<wire::Page<wire::ImapImportStart>>, ApiError> {
-    caller.require_right(&api.directory(), Right::Accounts)?;
     let source = source(&input, caller.is_operator(&api.directory()))?;
     let mut rows = match (&input.account, &input.csv) {
         (Some(_), None) => {
@@ -193,54 +185,44 @@ async fn start(
     Ok(Json(wire::Page::partial(results.buffered(CONCURRENT_MAX).collect().await, more)))
 }
 
-/// Shows the progress or the result of an account's IMAP import, for each folder.
-#[utoipa::path(
-    get, path = "/accounts/{account}/imap-import", operation_id = "show_imap_import", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::ImapImport)),
-)]
+/// Handles [`op::ShowImapImport`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::ImapImport>, ApiError> {
-    find(&api, caller, &name)
+    find(&api, &account)
 }
 
-async fn change(api: &Api, caller: Caller, name: &str, change: ImapImportChange) -> Result<(), ApiError> {
-    let account = caller.account(&api.directory(), name)?.id;
-    let change = Change::ImapImport { account, change: Box::new(change) };
+async fn change(
+    api: &Api,
+    caller: Caller,
+    account: &Account,
+    change: ImapImportChange,
+) -> Result<(), ApiError> {
+    let change = Change::ImapImport { account: account.id, change: Box::new(change) };
     caller.require_permission(&api.directory(), &change)?;
-    drop(find(api, caller, name)?);
+    drop(find(api, account)?);
     api.peers.change(caller.actor, caller.origin, change).await?;
     Ok(())
 }
 
-/// Pauses or resumes an account's IMAP import. One that has ended stays as it is.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/imap-import", operation_id = "pause_imap_import", tag = "accounts",
-    request_body = wire::ImapImportUpdate,
-    responses((status = 200, description = "Success.", body = wire::ImapImport)),
-)]
+/// Handles [`op::PauseImapImport`].
 async fn update(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::ImapImportUpdate>,
 ) -> Result<Json<wire::ImapImport>, ApiError> {
-    change(&api, caller, &name, ImapImportChange::SetPaused(input.paused)).await?;
-    find(&api, caller, &name)
+    change(&api, caller, &account, ImapImportChange::SetPaused(input.paused)).await?;
+    find(&api, &account)
 }
 
-/// Stops an account's IMAP import, and removes the job with its password. The mail stays.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/imap-import", operation_id = "cancel_imap_import", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::CancelImapImport`].
 async fn cancel(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    change(&api, caller, &name, ImapImportChange::Cancel).await?;
+    change(&api, caller, &account, ImapImportChange::Cancel).await?;
     Ok(Json(wire::Empty {}))
 }

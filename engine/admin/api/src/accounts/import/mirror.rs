@@ -4,36 +4,34 @@
 
 use crate::accounts::messages;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::batch;
-use estafette_directory::{MigrationRefusal, Refusal};
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, MigrationRefusal, Refusal};
 use estafette_import_export::{IMAP_SOURCE_PREFIX, SourceMessage};
 use estafette_mailbox::{
     ADOPTED_UID_NEXT_MAX, MailboxName, Mirror, MirrorFolder, MirrorKey, MirrorStep, Mirrored, SpecialUse,
 };
 use estafette_types::{AccountId, Uid, UidValidity};
 use std::num::NonZeroU32;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(add))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::MirrorStep => step,
+        op::MirrorBatch => add,
+    ]
 }
 
-/// The routes that read the account's mailboxes.
-pub(crate) fn mailbox_routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(step))
-}
-
-fn target(api: &Api, caller: Caller, name: &str) -> Result<AccountId, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let account = messages::target(api, caller, name)?.account;
+fn target(api: &Api, account: &Account) -> Result<AccountId, ApiError> {
+    let account = messages::target(api, account)?.account;
     // The move has taken over what earlier passes knew, so this one would double all mail.
     if api.directory().account_migration(account).is_some_and(|row| row.phase.is_active() || row.copied) {
         return Err(Refusal::Migration(MigrationRefusal::Migrating).into());
@@ -69,22 +67,13 @@ fn to_wire(done: Mirrored) -> Json<wire::MirrorResult> {
     Json(wire::MirrorResult { pass, new: is_new, keeps_uids, folders, pending, changed, more })
 }
 
-/// Applies one step of a pass that copies a folder of another server.
-///
-/// A pass is `open`, any number of `compare` and of batches, `close`, a batch without UIDs for each
-/// message whose UID was taken, and optionally `sweep`. A new `open` ends an unfinished pass.
-#[utoipa::path(
-    post, path = "/accounts/{account}/messages/mirror", operation_id = "mirror_step", tag = "mailboxes",
-    request_body = wire::MirrorRequest,
-    responses((status = 200, description = "Success.", body = wire::MirrorResult)),
-)]
+/// Handles [`op::MirrorStep`].
 async fn step(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::MirrorRequest>,
 ) -> Result<Json<wire::MirrorResult>, ApiError> {
-    let account = target(&api, caller, &name)?;
+    let account = target(&api, &account)?;
     let entry = |one: &wire::MirrorEntry| {
         Ok::<_, ApiError>((key(&one.id)?, messages::flags(one.flags.iter().map(String::as_str))?))
     };
@@ -122,22 +111,14 @@ async fn step(
     Ok(to_wire(done))
 }
 
-/// Adds messages in a pass. The body is that of `…/messages/batch`, in ascending order of
-/// the UIDs. A message whose UID is taken is not added, but returned as pending.
-#[utoipa::path(
-    post, path = "/accounts/{account}/messages/mirror/batch", operation_id = "mirror_batch", tag = "mailboxes",
-    params(wire::MirrorBatchQuery),
-    request_body(content = String, content_type = "application/x-estafette-messages"),
-    responses((status = 200, description = "Success.", body = wire::MirrorResult)),
-)]
+/// Handles [`op::MirrorBatch`].
 async fn add(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     QueryParams(query): QueryParams<wire::MirrorBatchQuery>,
     request: Request,
 ) -> Result<Json<wire::MirrorResult>, ApiError> {
-    let (account, pass) = (target(&api, caller, &name)?, (key(&query.folder)?, query.pass));
+    let (account, pass) = (target(&api, &account)?, (key(&query.folder)?, query.pass));
     let (body, _permit) =
         messages::body(&api, account, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
     let mut messages = Vec::new();

@@ -1,23 +1,11 @@
 //! Handlers for imports from other servers, exports to files, and moves between domains.
 
 pub(crate) mod dav;
-mod export;
-mod file;
+pub(crate) mod export;
+pub(crate) mod file;
 pub(crate) mod imap;
 pub(crate) mod mirror;
-mod passwords;
-mod relocation;
+pub(crate) mod passwords;
+pub(crate) mod relocation;
 
 use crate::Api;
-use utoipa_axum::router::OpenApiRouter;
-
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .merge(dav::routes())
-        .merge(export::routes())
-        .merge(file::routes())
-        .merge(imap::routes())
-        .merge(mirror::routes())
-        .merge(passwords::routes())
-        .merge(relocation::routes())
-}

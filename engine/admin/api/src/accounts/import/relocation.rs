@@ -1,33 +1,30 @@
 //! Handlers that rename a domain, and move an account to another domain. Both are for operators.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts, domains};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Change, DomainState};
-use utoipa_axum::router::OpenApiRouter;
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, Change, DomainState, HostedDomain};
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(rename)).routes(routes!(move_account))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::RenameDomain => rename,
+        op::MoveAccount => move_account,
+    ]
 }
 
-/// Renames a domain. The old name becomes a domain alias, so mail and logins with it go on working.
-#[utoipa::path(
-    post, path = "/domains/{domain}/rename", operation_id = "rename_domain", tag = "domains",
-    request_body = wire::DomainRename,
-    responses((status = 200, description = "Success.", body = wire::DomainDetails)),
-)]
+/// Handles [`op::RenameDomain`].
 async fn rename(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(domain): PathParams<String>,
+    Authorized(hosted): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::DomainRename>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let hosted = caller.domain(&api.directory(), &domain)?;
     let domain = hosted.id;
     let name = domains::domain_name(&input.name)?;
     // The directory lets no token rename a domain that is not live, whatever the name.
@@ -38,22 +35,14 @@ async fn rename(
     domains::details(&api.directory(), domain).map(Json)
 }
 
-/// Moves an account to another domain, with its username, password and mail. Its old addresses become
-/// aliases, and its folders are no longer shared.
-#[utoipa::path(
-    post, path = "/accounts/{account}/move", operation_id = "move_account", tag = "accounts",
-    request_body = wire::AccountMove,
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
+/// Handles [`op::MoveAccount`].
 async fn move_account(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::AccountMove>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    caller.require_operator(&api.directory())?;
-    let (account, address) =
-        (caller.account(&api.directory(), &name)?, extract::address("address", &input.address)?);
+    let address = extract::address("address", &input.address)?;
     let domain = caller.domain(&api.directory(), address.domain.as_str())?.id;
     if account.domain == Some(domain) {
         return Err(ApiError::field(

@@ -2,20 +2,21 @@
 
 use super::commit;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     AliasId, Change, Command, Directory, Disposable, DisposableFields, OwnerChange, Refusal, Reply,
 };
 use estafette_storage::now_ms;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::AccountId;
 
 /// The latest expiry time, the end of the year 9999, in milliseconds since the Unix epoch.
 const EXPIRY_MAX_MS: u64 = 253_402_300_799_999;
@@ -36,8 +37,13 @@ const LIST: ShortList<wire::DisposableAlias> = ShortList {
     order: wire::Order::Desc,
 };
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(change, delete))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListDisposableAliases => list,
+        op::CreateDisposableAlias => create,
+        op::ChangeDisposableAlias => change,
+        op::DeleteDisposableAlias => delete,
+    ]
 }
 
 fn to_wire(directory: &Directory, id: AliasId) -> Option<wire::DisposableAlias> {
@@ -56,10 +62,10 @@ fn shown(api: &Api, id: AliasId) -> Result<Json<wire::DisposableAlias>, ApiError
     Ok(Json(to_wire(&api.directory(), id).ok_or(Refusal::UnknownAlias)?))
 }
 
-/// Finds a disposable alias of the named account by its address or local part.
-fn find(api: &Api, caller: Caller, account: &str, name: &str) -> Result<Disposable, ApiError> {
+/// Finds a disposable alias of an account by its address or local part.
+fn find(api: &Api, account: AccountId, name: &str) -> Result<Disposable, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, account)?.id;
+
     let local = extract::local_part("alias", name)?.folded();
     let found = directory.disposables_of(account).find(|(alias, _)| alias.local.as_str() == local);
     Ok(found.ok_or(Refusal::UnknownAlias)?.1.clone())
@@ -79,38 +85,24 @@ fn generated_name() -> Result<String, ApiError> {
     Ok(letters.map(|letter| char::from(*letter)).collect())
 }
 
-/// Lists the disposable aliases of an account. The sort keys are `created`, `address`, `note` and
-/// `expires`.
-#[utoipa::path(
-    get, path = "/accounts/{account}/disposable-aliases", operation_id = "list_disposable_aliases", tag = "aliases",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::DisposableAlias>)),
-)]
+/// Handles [`op::ListDisposableAliases`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::DisposableAlias>>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, &name)?.id;
     let items = directory.disposables_of(account).filter_map(|(alias, _)| to_wire(&directory, alias.id));
     LIST.page(items, &query).map(Json)
 }
 
-/// Creates a disposable alias, within the account's permissions and the domain's plan.
-#[utoipa::path(
-    post, path = "/accounts/{account}/disposable-aliases", operation_id = "create_disposable_alias", tag = "aliases",
-    request_body = wire::NewDisposableAlias,
-    responses((status = 201, description = "Created.", body = wire::DisposableAlias)),
-)]
+/// Handles [`op::CreateDisposableAlias`].
 async fn create(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::NewDisposableAlias>,
-) -> Result<(StatusCode, Json<wire::DisposableAlias>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
+) -> Result<Json<wire::DisposableAlias>, ApiError> {
     check_expiry(input.expires_ms)?;
     let is_random = input.name.is_none();
     let chosen = input.name.map_or_else(generated_name, |name| Ok(name.trim().to_lowercase()))?;
@@ -125,26 +117,20 @@ async fn create(
         directory.check_chosen_name(caller.actor, account, &local)?;
     }
     match commit(&api, caller, account, OwnerChange::CreateDisposable { local, fields }).await? {
-        Reply::Alias(id) => Ok((StatusCode::CREATED, shown(&api, id)?)),
+        Reply::Alias(id) => Ok(shown(&api, id)?),
         _ => Err(ApiError::Unexpected),
     }
 }
 
-/// Changes the note or the expiry time of a disposable alias, or switches it on or off.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "change_disposable_alias",
-    tag = "aliases",
-    params(("alias" = String, Path, description = "The address of the alias, or its local part.")),
-    request_body = wire::DisposableAliasUpdate,
-    responses((status = 200, description = "Success.", body = wire::DisposableAlias)),
-)]
+/// Handles [`op::ChangeDisposableAlias`].
 async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, name)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(name): PathParam<String>,
     JsonBody(input): JsonBody<wire::DisposableAliasUpdate>,
 ) -> Result<Json<wire::DisposableAlias>, ApiError> {
-    let Disposable { alias, owner, fields: before, .. } = find(&api, caller, &account, &name)?;
+    let Disposable { alias, owner, fields: before, .. } = find(&api, account, &name)?;
     let fields = DisposableFields {
         note: input.note.unwrap_or(before.note),
         expires_ms: input.expires_ms.unwrap_or(before.expires_ms),
@@ -157,19 +143,14 @@ async fn change(
     shown(&api, alias)
 }
 
-/// Deletes a disposable alias, which frees its address for others.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/disposable-aliases/{alias}", operation_id = "delete_disposable_alias",
-    tag = "aliases",
-    params(("alias" = String, Path, description = "The address of the alias, or its local part.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::DeleteDisposableAlias`].
 async fn delete(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((account, name)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(name): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let Disposable { alias, owner, .. } = find(&api, caller, &account, &name)?;
+    let Disposable { alias, owner, .. } = find(&api, account, &name)?;
     commit(&api, caller, owner, OwnerChange::DeleteDisposable { alias }).await?;
     Ok(Json(wire::Empty {}))
 }

@@ -8,6 +8,7 @@ use estafette_mailbox::{AccountRef, Action, MailboxName, MessageRow, Response, S
 use estafette_mailstore::MailStore;
 use estafette_spam_checks::{Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, Store};
+use estafette_types::AccountId;
 use std::sync::Arc;
 
 /// The first read of a message, which nearly always covers its header.
@@ -15,9 +16,8 @@ const HEADER_BYTES: u64 = 16 * 1024;
 /// The most characters of a header in a summary.
 const FIELD_MAX_CHARS: usize = 300;
 
-/// Locates the mailboxes of an account that the caller manages, after a read barrier.
-pub(super) async fn locate(api: &Api, caller: Caller, name: &str) -> Result<AccountRef, ApiError> {
-    let account = caller.account(&api.directory(), name)?.id;
+/// Locates the mailboxes of an account, after a read barrier.
+pub(super) async fn locate(api: &Api, account: AccountId) -> Result<AccountRef, ApiError> {
     let at = api.mail.account_ref(account).ok_or(Refusal::NoMailbox)?;
     Ok(api.mail.read_barrier(at).await?)
 }

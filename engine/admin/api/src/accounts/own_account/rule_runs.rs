@@ -8,14 +8,15 @@
 use super::messages::{self, execute};
 use super::rules::parse_rule;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
 use crate::http::paging::{decode_cursor, encode_cursor};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_delivery::user_rules::stored::Matcher;
 use estafette_mailbox::{
     AccountRef, Action, COMMAND_MESSAGES_MAX, FlagChange, Flags, MailboxName, MailboxRef, Refusal, Response,
@@ -26,10 +27,9 @@ use estafette_node::admission::yield_turn;
 use estafette_sieve::rules::{Actions, Rule};
 use estafette_spam_checks::Message;
 use estafette_storage::Store;
-use estafette_types::{MailboxId, Uid, UidSet};
+use estafette_types::{AccountId, MailboxId, Uid, UidSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use utoipa_axum::router::OpenApiRouter;
 
 /// The most messages that one request examines.
 const MESSAGES_MAX: u32 = 1000;
@@ -39,8 +39,11 @@ const SCAN_TIME_MAX: Duration = Duration::from_secs(1);
 /// The most messages that one preview lists.
 const PREVIEW_MAX: usize = 50;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(preview)).routes(routes!(apply))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::PreviewRule => preview,
+        op::ApplyRule => apply,
+    ]
 }
 
 /// One request's part of a run.
@@ -173,37 +176,23 @@ async fn carry_out(api: &Api, actions: &Actions, from: MailboxRef, uids: UidSet)
     Ok(())
 }
 
-/// Lists the stored messages that match a rule, newest first, and changes nothing. Repeat the
-/// request with `after` to examine older messages.
-#[utoipa::path(
-    post, path = "/accounts/{account}/rules/preview", operation_id = "preview_rule", tag = "user-rules",
-    request_body = wire::RuleRun,
-    responses((status = 200, description = "Success.", body = wire::RuleRunResult)),
-)]
+/// Handles [`op::PreviewRule`].
 async fn preview(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::RuleRun>,
 ) -> Result<Json<wire::RuleRunResult>, ApiError> {
-    let at = messages::locate(&api, caller, &name).await?;
+    let at = messages::locate(&api, account).await?;
     Ok(Json(find(&api, at, input, true).await?.1.result))
 }
 
-/// Flags and moves the stored messages that match a rule. Nothing is forwarded, and `discard` moves
-/// a message to Trash. Repeat the request with `after` until `next` is `null`.
-#[utoipa::path(
-    post, path = "/accounts/{account}/rules/apply", operation_id = "apply_rule", tag = "user-rules",
-    request_body = wire::RuleRun,
-    responses((status = 200, description = "Success.", body = wire::RuleRunResult)),
-)]
+/// Handles [`op::ApplyRule`].
 async fn apply(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::RuleRun>,
 ) -> Result<Json<wire::RuleRunResult>, ApiError> {
-    let at = messages::locate(&api, caller, &name).await?;
+    let at = messages::locate(&api, account).await?;
     let (rule, Found { mailbox, uids, result }) = find(&api, at, input, false).await?;
     if !uids.is_empty() {
         carry_out(&api, &rule.actions, mailbox, uids).await?;

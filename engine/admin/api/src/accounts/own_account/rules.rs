@@ -5,14 +5,15 @@
 
 use super::{checked_script, commit};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Denial, Destination, OwnerChange, OwnerRefusal, RULES_SCRIPT, Refusal, SieveHistory,
 };
@@ -20,10 +21,13 @@ use estafette_mailbox::{Flags, MailboxName};
 use estafette_sieve::rules::{self, Actions, Comparison, Condition, Field, Invalid, Part, Rule};
 use estafette_sieve::{Fault, Script};
 use estafette_types::{AccountId, Address};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show, replace)).routes(routes!(replace_script))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowRules => show,
+        op::ReplaceRules => replace,
+        op::ReplaceRulesScript => replace_script,
+    ]
 }
 
 /// Compiles a script. The error has the values `line`, `column`, `reason` in English, and `kind`
@@ -218,34 +222,21 @@ fn current(api: &Api, account: AccountId) -> wire::Rules {
     }
 }
 
-/// Returns the rules of an account as a list and as source, and the previous script.
-#[utoipa::path(
-    get, path = "/accounts/{account}/rules", operation_id = "show_rules", tag = "user-rules",
-    responses((status = 200, description = "Success.", body = wire::Rules)),
-)]
+/// Handles [`op::ShowRules`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Rules>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     Ok(Json(current(&api, account)))
 }
 
-/// Replaces the list of rules. Fails with `rules-changed` if the revision is out of date, and with
-/// `hand-written-script` if a list cannot represent the current script.
-#[utoipa::path(
-    put, path = "/accounts/{account}/rules", operation_id = "replace_rules", tag = "user-rules",
-    request_body = wire::RulesUpdate,
-    responses((status = 200, description = "Success.", body = wire::Rules)),
-)]
+/// Handles [`op::ReplaceRules`].
 async fn replace(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::RulesUpdate>,
 ) -> Result<Json<wire::Rules>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     let before = current(&api, account);
     // The directory checks the revision again, so the script examined here is the one replaced.
     if before.revision != input.revision {
@@ -266,20 +257,13 @@ async fn replace(
     Ok(Json(current(&api, account)))
 }
 
-/// Replaces or removes the script `rules`, and keeps the old one as `previous`. Fails with
-/// `rules-changed` if the revision is out of date.
-#[utoipa::path(
-    put, path = "/accounts/{account}/rules/script", operation_id = "replace_rules_script", tag = "user-rules",
-    request_body = wire::RulesScriptUpdate,
-    responses((status = 200, description = "Success.", body = wire::Rules)),
-)]
+/// Handles [`op::ReplaceRulesScript`].
 async fn replace_script(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::RulesScriptUpdate>,
 ) -> Result<Json<wire::Rules>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     let script = checked_script(&api, account, input.script.as_bytes())?;
     let script = Some(script).filter(|script| !script.trim().is_empty());
     let change = OwnerChange::ReplaceSieve { revision: input.revision, script, keep_previous: false };

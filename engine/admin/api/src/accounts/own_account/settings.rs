@@ -2,17 +2,18 @@
 
 use super::commit;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{Destination, Directory, Feature, OwnerChange, Refusal, SendingLimit};
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, Destination, Directory, Feature, OwnerChange, Refusal, SendingLimit};
 use estafette_types::{AccountId, FolderNaming, NamingError};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The areas of the IANA time zone database.
 const ZONE_AREAS: [&str; 11] = [
@@ -31,12 +32,15 @@ const ZONE_AREAS: [&str; 11] = [
 /// The longest name of a time zone, in bytes.
 const ZONE_MAX_BYTES: usize = 64;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show_preferences, change_preferences))
-        .routes(routes!(show_folder_naming, set_folder_naming))
-        .routes(routes!(show_delivery))
-        .routes(routes!(show_client_settings))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowPreferences => show_preferences,
+        op::ChangePreferences => change_preferences,
+        op::ShowFolderNaming => show_folder_naming,
+        op::SetFolderNaming => set_folder_naming,
+        op::ShowDelivery => show_delivery,
+        op::ShowClientSettings => show_client_settings,
+    ]
 }
 
 /// Checks only the form of the name. Browsers apply the zone, and their databases may be newer than
@@ -55,42 +59,22 @@ fn check_time_zone(name: &str) -> Result<(), Coded> {
     ))
 }
 
-/// Finds the account whose preferences are meant. The webmail needs them without the settings pages.
-fn preferences_of(directory: &Directory, caller: Caller, name: &str) -> Result<AccountId, Refusal> {
-    let own = directory.login(name).map(|login| login.account).filter(|one| caller.own() == Some(one.id));
-    match own.filter(|own| directory.has_feature(own, Feature::Webmail)) {
-        Some(own) => Ok(own.id),
-        None => Ok(caller.account(directory, name)?.id),
-    }
-}
-
-/// Returns the language, the time zone and the theme of an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/preferences", operation_id = "show_preferences", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::Preferences)),
-)]
+/// Handles [`op::ShowPreferences`].
 async fn show_preferences(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::Preferences>, ApiError> {
     let directory = api.directory();
-    Ok(Json(directory.preferences(preferences_of(&directory, caller, &name)?).clone()))
+    Ok(Json(directory.preferences(account).clone()))
 }
 
-/// Changes the language, the time zone or the theme of an account.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/preferences", operation_id = "change_preferences", tag = "accounts",
-    request_body = wire::PreferencesUpdate,
-    responses((status = 200, description = "Success.", body = wire::Preferences)),
-)]
+/// Handles [`op::ChangePreferences`].
 async fn change_preferences(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::PreferencesUpdate>,
 ) -> Result<Json<wire::Preferences>, ApiError> {
-    let account = preferences_of(&api.directory(), caller, &name)?;
     let before = api.directory().preferences(account).clone();
     input.time_zone.iter().flatten().try_for_each(|zone| check_time_zone(zone))?;
     let after = before.clone().updated(input);
@@ -104,33 +88,22 @@ fn describe_naming(naming: &FolderNaming) -> Json<wire::FolderNaming> {
     Json(wire::FolderNaming { separator: naming.separator().to_string(), prefix: naming.prefix().to_owned() })
 }
 
-/// Returns the folder separator and prefix that the account's IMAP clients and Sieve scripts use.
-#[utoipa::path(
-    get, path = "/accounts/{account}/folder-naming", operation_id = "show_folder_naming", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::FolderNaming)),
-)]
+/// Handles [`op::ShowFolderNaming`].
 async fn show_folder_naming(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::FolderNaming>, ApiError> {
     let directory = api.directory();
-    Ok(describe_naming(directory.folder_naming(caller.account(&directory, &name)?.id)))
+    Ok(describe_naming(directory.folder_naming(account)))
 }
 
-/// Sets the folder separator and prefix. Open IMAP sessions keep the previous ones.
-#[utoipa::path(
-    put, path = "/accounts/{account}/folder-naming", operation_id = "set_folder_naming", tag = "accounts",
-    request_body = wire::NewFolderNaming,
-    responses((status = 200, description = "The naming in effect.", body = wire::FolderNaming)),
-)]
+/// Handles [`op::SetFolderNaming`].
 async fn set_folder_naming(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::NewFolderNaming>,
 ) -> Result<Json<wire::FolderNaming>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     let separator = input.separator.parse::<char>().map_err(|_| NamingError::Separator);
     let naming =
         separator.and_then(|separator| FolderNaming::new(separator, &input.prefix)).map_err(|error| {
@@ -151,19 +124,12 @@ async fn set_folder_naming(
     Ok(describe_naming(&naming))
 }
 
-/// Returns the forward and the group of an account, even if they are switched off, the groups that
-/// the account is in, and the addresses whose mail arrives in it.
-#[utoipa::path(
-    get, path = "/accounts/{account}/delivery", operation_id = "show_delivery", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountDelivery)),
-)]
+/// Handles [`op::ShowDelivery`].
 async fn show_delivery(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::AccountDelivery>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, &name)?;
     let list = |enabled, to: &[Destination], keep_copy| wire::DeliveryList {
         enabled,
         to: directory.destination_names(to),
@@ -192,19 +158,13 @@ async fn show_delivery(
     }))
 }
 
-/// Returns the host names, ports and limits with which a mail client uses an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/client-settings", operation_id = "show_client_settings", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::ClientSettings)),
-)]
+/// Handles [`op::ShowClientSettings`].
 async fn show_client_settings(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::ClientSettings>, ApiError> {
     use wire::ClientProtocol::{Imap, Pop3, Smtp};
     let directory = api.directory();
-    let account = caller.account(&directory, &name)?;
     let (domain, address) =
         account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
     let (address, ports) = (address.to_string(), api.public.ports());

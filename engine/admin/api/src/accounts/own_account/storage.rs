@@ -2,20 +2,21 @@
 
 use super::messages::{self, execute};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
+use estafette_directory::Account;
 use estafette_mailbox::{AccountRef, Action, MailboxName, Response, SpecialUse, read};
 use estafette_mailstore::{BATCH_MESSAGES, MailStore};
 use estafette_spam_checks::Message;
-use estafette_types::Uid;
+use estafette_types::{AccountId, Uid};
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The number of messages in the list of the largest.
 const LARGEST_MAX: usize = 50;
@@ -24,8 +25,11 @@ const ROWS_MAX: usize = 1_000_000;
 /// The most commands with which one request deletes messages.
 const EXPUNGES_MAX: usize = 8;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(largest)).routes(routes!(empty))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListLargestMessages => largest,
+        op::EmptyMailboxes => empty,
+    ]
 }
 
 fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMessages, ApiError> {
@@ -55,23 +59,17 @@ fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMe
     Ok(wire::LargestMessages { items: items.collect(), complete })
 }
 
-/// Lists the largest messages of an account. `…/mailboxes` gives the use per mailbox.
-#[utoipa::path(
-    get, path = "/accounts/{account}/storage/largest", operation_id = "list_largest_messages", tag = "mailboxes",
-    responses((status = 200, description = "Success.", body = wire::LargestMessages)),
-)]
+/// Handles [`op::ListLargestMessages`].
 async fn largest(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::LargestMessages>, ApiError> {
-    let at = messages::locate(&api, caller, &name).await?;
+    let at = messages::locate(&api, account).await?;
     messages::scan(&api, at, move |mail| find_largest(mail, at)).await.map(Json)
 }
 
 /// Requires that the account stores no new mail, and that the request repeats its username.
-fn confirm_all(api: &Api, caller: Caller, name: &str, confirm: String) -> Result<(), ApiError> {
-    let account = caller.account(&api.directory(), name)?;
+fn confirm_all(account: &Account, confirm: String) -> Result<(), ApiError> {
     if account.services.mailbox {
         let message = "all mail can be deleted only after the service 'mailbox' is disabled";
         return Err(Coded::new(StatusCode::CONFLICT, "mailbox-enabled", message).into());
@@ -79,24 +77,17 @@ fn confirm_all(api: &Api, caller: Caller, name: &str, confirm: String) -> Result
     extract::confirm(&wire::ConfirmQuery { confirm }, account.username.as_str())
 }
 
-/// Deletes the messages in Trash or Junk, or all messages of an account whose mailbox is switched off.
-/// The mailboxes stay, and `…/mail-history` keeps the messages. Repeat the request while `more` is true.
-#[utoipa::path(
-    post, path = "/accounts/{account}/storage/empty", operation_id = "empty_mailboxes", tag = "mailboxes",
-    request_body = wire::EmptyMailboxes,
-    responses((status = 200, description = "Success.", body = wire::EmptiedMailboxes)),
-)]
+/// Handles [`op::EmptyMailboxes`].
 async fn empty(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::EmptyMailboxes>,
 ) -> Result<Json<wire::EmptiedMailboxes>, ApiError> {
-    let at = messages::locate(&api, caller, &name).await?;
+    let at = messages::locate(&api, account.id).await?;
     let only = match input.target {
         wire::EmptyTarget::Trash => Some(messages::special_name(&api, at, SpecialUse::Trash)?),
         wire::EmptyTarget::Junk => Some(messages::special_name(&api, at, SpecialUse::Junk)?),
-        wire::EmptyTarget::All => confirm_all(&api, caller, &name, input.confirm).map(|()| None)?,
+        wire::EmptyTarget::All => confirm_all(&account, input.confirm).map(|()| None)?,
     };
     let is_emptied =
         |name: &MailboxName| only.as_ref().map_or(*name != MailboxName::files(), |only| only == name);

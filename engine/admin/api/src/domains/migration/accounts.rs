@@ -3,19 +3,20 @@
 //! Invariant: each account is queued by a command of its own, so an interrupted batch can be repeated.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{
     Account, AccountMigration, Directory, DomainState, HostedDomain, MigrationChange, MigrationPhase,
     MigrationRefusal, MoveChange, PAGE_MAX, Refusal, Right,
 };
 use estafette_types::{AccountId, DomainId};
 use futures_util::StreamExt;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 use wire::account_import::ROWS_MAX;
 
 /// The most accounts of a batch that are queued at once.
@@ -24,8 +25,14 @@ const CONCURRENT_MAX: usize = 4;
 /// The name of an account, its old login name and its old password. The last two may be empty.
 type Row = [String; 3];
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(start)).routes(routes!(show, mark, cancel))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListAccountMigrations => list,
+        op::StartMigrationBatch => start,
+        op::ShowAccountMigration => show,
+        op::MarkAccountMigration => mark,
+        op::CancelAccountMigration => cancel,
+    ]
 }
 
 fn address_of(directory: &Directory, account: &Account) -> String {
@@ -63,19 +70,13 @@ fn first_id(after: Option<&str>) -> Result<AccountId, ApiError> {
     id.map(AccountId).map_err(|_| ApiError::field("after", "must be the `next` of the previous page"))
 }
 
-/// Lists the accounts of a domain with their phases, in the order of their creation.
-#[utoipa::path(
-    get, path = "/domains/{domain}/migration/accounts", operation_id = "list_account_migrations", tag = "domains",
-    params(wire::AccountMigrationQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AccountMigration>)),
-)]
+/// Handles [`op::ListAccountMigrations`].
 async fn list(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(query): QueryParams<wire::AccountMigrationQuery>,
 ) -> Result<Json<wire::Page<wire::AccountMigration>>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     let (first, search) = (first_id(query.after.as_deref())?, query.search.to_lowercase());
     let is_wanted = |phase: MigrationPhase, row: Option<&AccountMigration>| {
         let has_problem =
@@ -160,22 +161,13 @@ async fn queue(api: &Api, caller: Caller, domain: DomainId, batch: u64, row: &Ro
     Ok(())
 }
 
-/// Queues accounts for their move from the old server.
-///
-/// Each account is copied, compared and switched on its own. One that is on its way, or was copied
-/// already, only takes a given password.
-#[utoipa::path(
-    post, path = "/domains/{domain}/migration/batches", operation_id = "start_migration_batch", tag = "domains",
-    request_body = wire::NewMigrationBatch,
-    responses((status = 200, description = "Success, even if rows failed.", body = wire::Page<wire::MigrationStart>)),
-)]
+/// Handles [`op::StartMigrationBatch`].
 async fn start(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::NewMigrationBatch>,
 ) -> Result<Json<wire::Page<wire::MigrationStart>>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     if domain.state != DomainState::Migrating {
         return Err(Refusal::Migration(MigrationRefusal::NotMigrating).into());
     }
@@ -190,64 +182,48 @@ async fn start(
     Ok(Json(wire::Page::with_next(results.buffered(CONCURRENT_MAX).collect().await, next)))
 }
 
-/// Finds an account of a domain that the caller administers.
-fn find(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::AccountMigration>, ApiError> {
+fn describe(api: &Api, account: AccountId) -> Result<Json<wire::AccountMigration>, ApiError> {
     let directory = api.directory();
-    let account = caller.account(&directory, name)?;
-    if !caller.administers(&directory, account.domain.ok_or(Refusal::NoMailbox)?) {
-        return Err(Refusal::NotAllowed.into());
+    let account = directory.account(account).ok_or(Refusal::UnknownAccount)?;
+    if account.domain.is_none() {
+        return Err(Refusal::NoMailbox.into());
     }
-    Ok(Json(to_wire(&directory, &account, true)))
+    Ok(Json(to_wire(&directory, account, true)))
 }
 
-/// Shows the move of an account from the old server, with its folders and what differs.
-#[utoipa::path(
-    get, path = "/accounts/{account}/migration", operation_id = "show_account_migration", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
-)]
+/// Handles [`op::ShowAccountMigration`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::AccountMigration>, ApiError> {
-    find(&api, caller, &name)
+    describe(&api, account)
 }
 
 async fn change(
     api: &Api,
     caller: Caller,
-    name: &str,
+    account: AccountId,
     change: MoveChange,
 ) -> Result<Json<wire::AccountMigration>, ApiError> {
-    let account = caller.account(&api.directory(), name)?.id;
     api.peers.change(caller.actor, caller.origin, MigrationChange::Account(account, change).into()).await?;
-    find(api, caller, name)
+    describe(api, account)
 }
 
-/// Marks an account as moved without a copy or a comparison, or takes that back.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/migration", operation_id = "mark_account_migration", tag = "accounts",
-    request_body = wire::AccountMigrationUpdate,
-    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
-)]
+/// Handles [`op::MarkAccountMigration`].
 async fn mark(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::AccountMigrationUpdate>,
 ) -> Result<Json<wire::AccountMigration>, ApiError> {
-    change(&api, caller, &name, MoveChange::Mark { moved: input.moved }).await
+    change(&api, caller, account, MoveChange::Mark { moved: input.moved }).await
 }
 
-/// Cancels the move of an account, which stays on the old server. The mail that was copied stays too.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/migration", operation_id = "cancel_account_migration", tag = "accounts",
-    responses((status = 200, description = "Success.", body = wire::AccountMigration)),
-)]
+/// Handles [`op::CancelAccountMigration`].
 async fn cancel(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::AccountMigration>, ApiError> {
-    change(&api, caller, &name, MoveChange::Cancel).await
+    change(&api, caller, account, MoveChange::Cancel).await
 }

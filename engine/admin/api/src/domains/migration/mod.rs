@@ -2,27 +2,28 @@
 //!
 //! The directory decides who may change what. No response contains a password.
 
-mod accounts;
-mod probe;
+pub(crate) mod accounts;
+pub(crate) mod probe;
 
 use crate::accounts::import::imap::{PASSWORD_MAX_BYTES, host_name};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_dav_server::import::{LOGIN_PLACEHOLDER, check_url};
 use estafette_directory::{
     Directory, HostedDomain, ImapSecurity, MasterUser, MigrationChange, MigrationPhase, OldServer,
-    OldService, Sealed,
+    OldService, Refusal, Sealed,
 };
-use estafette_types::ForwardPath;
+use estafette_types::{DomainId, ForwardPath};
 use std::collections::BTreeMap;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The standard ports of each service, with and without implicit TLS (RFC 8314 §7).
 const IMAP_PORTS: (u16, u16) = (993, 143);
@@ -30,13 +31,13 @@ const POP3_PORTS: (u16, u16) = (995, 110);
 const SUBMISSION_PORTS: (u16, u16) = (465, 587);
 const SMTP_PORT: u16 = 25;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .routes(routes!(set_server, remove_server))
-        .routes(routes!(finish))
-        .merge(accounts::routes())
-        .merge(probe::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowDomainMigration => show,
+        op::SetOldServer => set_server,
+        op::RemoveOldServer => remove_server,
+        op::FinishDomainMigration => finish,
+    ]
 }
 
 fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
@@ -49,11 +50,11 @@ fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
     Ok(api.peers.directory().data_key().seal(password.as_bytes()))
 }
 
-fn status(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::DomainMigration>, ApiError> {
+fn status(api: &Api, caller: Caller, domain: DomainId) -> Result<Json<wire::DomainMigration>, ApiError> {
     let directory = api.directory();
-    let domain = caller.domain(&directory, name)?;
+    let domain = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
     let (mut counts, mut uncollected) = (BTreeMap::from(MigrationPhase::ALL.map(|phase| (phase, 0))), 0);
-    for (_, phase, row) in directory.migration_phases(&domain) {
+    for (_, phase, row) in directory.migration_phases(domain) {
         *counts.entry(phase).or_insert(0u64) += 1;
         uncollected += u64::from(row.is_some_and(|row| row.copied && row.progress.error.is_some()));
     }
@@ -84,17 +85,13 @@ fn status(api: &Api, caller: Caller, name: &str) -> Result<Json<wire::DomainMigr
     }))
 }
 
-/// Shows the state of a domain, its old server, and how many accounts have moved.
-#[utoipa::path(
-    get, path = "/domains/{domain}/migration", operation_id = "show_domain_migration", tag = "domains",
-    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
-)]
+/// Handles [`op::ShowDomainMigration`].
 async fn show(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    status(&api, caller, &name)
+    status(&api, caller, domain)
 }
 
 /// The server after `input`, without its master user.
@@ -178,19 +175,13 @@ fn dav_url(
     Ok(Some(url))
 }
 
-/// Names or changes the old server of a domain.
-#[utoipa::path(
-    patch, path = "/domains/{domain}/migration/server", operation_id = "set_old_server", tag = "domains",
-    request_body = wire::OldServerUpdate,
-    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
-)]
+/// Handles [`op::SetOldServer`].
 async fn set_server(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     JsonBody(input): JsonBody<wire::OldServerUpdate>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?.id;
     let former = api.directory().old_server(domain).cloned();
     if former.as_ref().is_some_and(|former| former.by_operator) {
         caller.require_operator(&api.directory())?;
@@ -214,22 +205,18 @@ async fn set_server(
     };
     let change = MigrationChange::SetOldServer { domain, server, keeps_master, forgets_passwords };
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
-    status(&api, caller, &name)
+    status(&api, caller, domain)
 }
 
-/// Removes the old server of a domain that is not migrating, with all passwords for it.
-#[utoipa::path(
-    delete, path = "/domains/{domain}/migration/server", operation_id = "remove_old_server", tag = "domains",
-    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
-)]
+/// Handles [`op::RemoveOldServer`].
 async fn remove_server(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    let change = MigrationChange::RemoveOldServer(caller.domain(&api.directory(), &name)?.id);
+    let change = MigrationChange::RemoveOldServer(domain);
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
-    status(&api, caller, &name)
+    status(&api, caller, domain)
 }
 
 /// Refuses to lock out the users whose password only the old server can check. Unmoved accounts come
@@ -268,27 +255,18 @@ async fn require_administrator(api: &Api, domain: &HostedDomain) -> Result<(), A
     Err(error.value("address", address.to_string()).into())
 }
 
-/// Collects the late mail of all moved accounts once more, and then makes the domain live.
-///
-/// The response does not wait for that. If a collection fails, `finishing` ends and the domain stays
-/// migrating.
-#[utoipa::path(
-    post, path = "/domains/{domain}/migration/finish", operation_id = "finish_domain_migration", tag = "domains",
-    params(wire::MigrationFinishQuery),
-    responses((status = 200, description = "Success.", body = wire::DomainMigration)),
-)]
+/// Handles [`op::FinishDomainMigration`].
 async fn finish(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(query): QueryParams<wire::MigrationFinishQuery>,
 ) -> Result<Json<wire::DomainMigration>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     if !query.without_passwords {
         require_passwords(&api.directory(), &domain)?;
     }
     require_administrator(&api, &domain).await?;
     let change = MigrationChange::Finish(domain.id);
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
-    status(&api, caller, &name)
+    status(&api, caller, domain.id)
 }

@@ -5,27 +5,28 @@
 //! - The text of a service that is no mail server is never shown.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_dav_server::import::Mode;
-use estafette_directory::{ImapSecurity, MigrationRefusal, OldServer, OldService, Refusal};
+use estafette_directory::{HostedDomain, ImapSecurity, MigrationRefusal, OldServer, OldService, Refusal};
 use estafette_egress::Net;
 use estafette_types::{AccountId, DomainId};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
-use utoipa_axum::router::OpenApiRouter;
 
 /// How long the test of one service may take. Postscreen delays its greeting by six seconds.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum size of one response.
 const RESPONSE_MAX_BYTES: u64 = 16 * 1024;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(test_server))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::TestOldServer => test_server]
 }
 
 /// Reads up to the last line of a response, which must begin with `wanted`.
@@ -115,19 +116,13 @@ fn account_in(api: &Api, caller: Caller, domain: DomainId, name: &str) -> Result
     if account.domain == Some(domain) { Ok(account.id) } else { Err(Refusal::OtherDomain) }
 }
 
-/// Connects to each service of a domain's old server, and optionally tries the login of an account.
-#[utoipa::path(
-    post, path = "/domains/{domain}/migration/test", operation_id = "test_old_server", tag = "domains",
-    request_body = wire::OldServerTest,
-    responses((status = 200, description = "Success, even if checks failed.", body = wire::Page<wire::OldServerCheck>)),
-)]
+/// Handles [`op::TestOldServer`].
 async fn test_server(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::OldServerTest>,
 ) -> Result<Json<wire::Page<wire::OldServerCheck>>, ApiError> {
-    let domain = caller.domain(&api.directory(), &name)?;
     let server = api.directory().old_server(domain.id).cloned();
     let server = server.ok_or(Refusal::Migration(MigrationRefusal::NoOldServer))?;
     if server.by_operator {

@@ -1,7 +1,6 @@
 //! Authentication of API requests: by the control socket, a session cookie, an API token, or HTTP
-//! Basic. What the caller may then do is decided in `caller`, within the limits of [`scope`].
+//! Basic. What the caller may then do is decided in `authorization`, within the limits of [`scope`].
 
-pub(crate) mod billing;
 pub(crate) mod cookie;
 pub(crate) mod scope;
 mod support;
@@ -12,7 +11,7 @@ use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
 use axum::body::Body;
-use axum::extract::{ConnectInfo, FromRequestParts, Request};
+use axum::extract::{ConnectInfo, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
@@ -29,8 +28,7 @@ use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, DomainId};
 use futures_util::StreamExt;
-use futures_util::future::BoxFuture;
-use scope::Route;
+use scope::Target;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
@@ -133,69 +131,79 @@ impl VerifiedLogin {
     }
 }
 
-impl FromRequestParts<Api> for Caller {
-    type Rejection = ApiError;
-    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Caller, ApiError> {
-        authenticate(parts, api).await
+/// Identifies the caller, and checks that its credential reaches `target`.
+pub(crate) async fn authenticate(
+    parts: &mut Parts,
+    api: &Api,
+    target: Target<'_>,
+) -> Result<Caller, ApiError> {
+    // Another node has authenticated the request already.
+    if let Some(caller) = parts.extensions.get::<Caller>() {
+        return Ok(*caller);
+    }
+    if api.listener == ListenerKind::LocalSocket {
+        let credential = Credential::Console;
+        return Ok(Caller {
+            actor: Actor::Console,
+            origin: Origin::LocalSocket,
+            credential,
+            inspects: false,
+        });
+    }
+    if !is_open_to_other_sites(parts, target) {
+        cookie::reject_cross_site(parts)?;
+    }
+    let from = client(parts);
+    let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
+    let (account, credential, proof) = if let Some(text) = authorization(parts, "bearer") {
+        let is_foreign = !text.starts_with(TOKEN_PREFIX) && api.directory().accepts_access_tokens();
+        match is_foreign {
+            true => by_access_token(api, target, host(&parts.headers), text, from).await?,
+            false => by_token(api, target, text, from).await?,
+        }
+    } else if cookie::is_application(&parts.headers) || !has_authorization {
+        // A browser adds Basic credentials that it has cached, which would outlive a sign-out.
+        by_session(api, target, parts, from).await?
+    } else {
+        by_password(api, target, parts, from).await?
+    };
+    if let Some(limits) = parts.extensions.get::<AnonymousLimits>() {
+        limits.lift();
+    }
+    parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
+    let origin = match credential {
+        Credential::Token { domain: Some(_) } => Origin::DomainToken(from),
+        Credential::Token { domain: None } => Origin::Token(from),
+        _ => Origin::Client(from),
+    };
+    let caller = Caller { actor: Actor::Account(account), origin, credential, inspects: false };
+    match target {
+        Target::Operation(call) => Ok(support::admit(api, call, &parts.uri, caller).await),
+        Target::Jmap | Target::Dav => Ok(caller),
     }
 }
 
-/// Identifies the caller. The future is boxed, because almost every handler contains it.
-fn authenticate<'a>(parts: &'a mut Parts, api: &'a Api) -> BoxFuture<'a, Result<Caller, ApiError>> {
-    Box::pin(async move {
-        // The proxy middleware or another node has authenticated the request already.
-        if let Some(caller) = parts.extensions.get::<Caller>() {
-            return Ok(*caller);
+/// Whether a page of another site may send the request. [`find_session`] checks a cookie again.
+fn is_open_to_other_sites(parts: &Parts, target: Target<'_>) -> bool {
+    match target {
+        // JMAP is open, unless the browser may have supplied the credentials.
+        Target::Jmap => {
+            authorization(parts, "bearer").is_some() || crate::router::jmap::needs_preflight(&parts.headers)
         }
-        if api.listener == ListenerKind::LocalSocket {
-            let credential = Credential::Console;
-            return Ok(Caller {
-                actor: Actor::Console,
-                origin: Origin::LocalSocket,
-                credential,
-                inspects: false,
-            });
-        }
-        let (from, route) = (client(parts), Route::of(parts).await);
-        // JMAP is open to other sites, unless the browser may have supplied the credentials. A cookie
-        // is checked again below.
-        let is_explicit =
-            authorization(parts, "bearer").is_some() || crate::http::jmap::needs_preflight(&parts.headers);
         // Any method but POST needs a preflight, which DAV never allows.
-        let is_dav = route.is_dav() && parts.method != axum::http::Method::POST;
-        if !(is_dav || (route.is_jmap() && is_explicit)) {
-            cookie::reject_cross_site(parts)?;
-        }
-        let has_authorization = parts.headers.contains_key(header::AUTHORIZATION);
-        let (account, credential, proof) = if let Some(text) = authorization(parts, "bearer") {
-            let is_foreign = !text.starts_with(TOKEN_PREFIX) && api.directory().accepts_access_tokens();
-            match is_foreign {
-                true => by_access_token(api, &route, host(&parts.headers), text, from).await?,
-                false => by_token(api, &route, text, from).await?,
-            }
-        } else if cookie::is_application(&parts.headers) || !has_authorization {
-            // A browser adds Basic credentials that it has cached, which would outlive a sign-out.
-            by_session(api, &route, parts, from).await?
-        } else {
-            by_password(api, &route, parts, from).await?
-        };
-        if let Some(limits) = parts.extensions.get::<AnonymousLimits>() {
-            limits.lift();
-        }
-        parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
-        let origin = match credential {
-            Credential::Token { domain: Some(_) } => Origin::DomainToken(from),
-            Credential::Token { domain: None } => Origin::Token(from),
-            _ => Origin::Client(from),
-        };
-        let caller = Caller { actor: Actor::Account(account), origin, credential, inspects: false };
-        Ok(support::admit(api, &route, parts, caller).await)
-    })
+        Target::Dav => parts.method != axum::http::Method::POST,
+        Target::Operation(_) => false,
+    }
 }
 
 type Authenticated = (AccountId, Credential, Proof);
 
-async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<Authenticated, ApiError> {
+async fn by_token(
+    api: &Api,
+    target: Target<'_>,
+    text: &str,
+    from: IpAddr,
+) -> Result<Authenticated, ApiError> {
     api.peers.require_current_directory(true).await?;
     let attempt = TokenAttempt::begin(from);
     let presented = token::Presented::parse(text).ok_or_else(token::invalid)?;
@@ -207,22 +215,22 @@ async fn by_token(api: &Api, route: &Route, text: &str, from: IpAddr) -> Result<
     let scope = presented.scope(&directory).ok_or_else(token::invalid)?;
     attempt.accept();
     api.auth.record_sign_in(presented.account, SignInProtocol::Token, from, SignInResult::Success);
-    route.allow_token(&directory, presented.account, scope)?;
+    target.allow_token(&directory, presented.account, scope)?;
     Ok((presented.account, Credential::Token { domain: scope.domain }, Proof::Token(presented)))
 }
 
 /// Checks the access token of an identity provider, which may do what an app password may.
 async fn by_access_token(
     api: &Api,
-    route: &Route,
+    target: Target<'_>,
     host: &str,
     text: &str,
     from: IpAddr,
 ) -> Result<Authenticated, ApiError> {
-    let listener = match route.is_jmap() {
-        true => "jmap",
-        false if route.is_dav() => "dav",
-        false => "http",
+    let listener = match target {
+        Target::Jmap => "jmap",
+        Target::Dav => "dav",
+        Target::Operation(_) => "http",
     };
     let (outcome, proof) = api.auth.login_bearer(listener, host, text, from).await;
     if matches!(outcome, Outcome::InvalidCredentials) {
@@ -230,29 +238,27 @@ async fn by_access_token(
         return Err(Coded::new(StatusCode::UNAUTHORIZED, "invalid-access-token", message).into());
     }
     let account = accepted(outcome)?;
-    if !route.is_jmap() && !route.is_dav() {
-        route.allow_app_password(&api.directory(), account.id)?;
-    }
+    target.allow_app_password(&api.directory(), account.id)?;
     Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)))
 }
 
 async fn by_session(
     api: &Api,
-    route: &Route,
+    target: Target<'_>,
     parts: &Parts,
     from: IpAddr,
 ) -> Result<Authenticated, ApiError> {
     let (hash, session) = find_session(api, parts).await?;
     let directory = api.directory();
     let state = state(&directory, &session);
-    if !route.is_open_in(&directory, state, session.account) {
+    if !target.is_open_in(&directory, state, session.account) {
         return Err(incomplete(state, StatusCode::UNAUTHORIZED));
     }
     api.sign_ins.touch(hash, &session, from);
     let (recent, method) = (is_recent(api, &session), session.method);
     if method == Method::Link {
-        route.allow_link(&parts.method)?;
-    } else if !recent && route.is_sensitive(&directory, session.account) {
+        target.allow_link()?;
+    } else if !recent && target.needs_recent_sign_in(&directory, session.account) {
         return Err(not_recent());
     }
     let credential = Credential::Session { id: session.id, direct: is_direct(&session), recent, method };
@@ -261,27 +267,25 @@ async fn by_session(
 
 async fn by_password(
     api: &Api,
-    route: &Route,
+    target: Target<'_>,
     parts: &Parts,
     from: IpAddr,
 ) -> Result<Authenticated, ApiError> {
     let (name, password) = credentials(parts)?;
-    let (outcome, proof) = match route.is_jmap() {
-        true => api.auth.login_jmap(&name, &password, from).await,
-        false if route.is_dav() => api.auth.login_dav(&name, &password, from).await,
-        false => api.auth.login_basic(&name, &password, from).await,
+    let (outcome, proof) = match target {
+        Target::Jmap => api.auth.login_jmap(&name, &password, from).await,
+        Target::Dav => api.auth.login_dav(&name, &password, from).await,
+        Target::Operation(_) => api.auth.login_basic(&name, &password, from).await,
     };
     let (account, directory) = (accepted(outcome)?, api.directory());
-    let is_management = !route.is_jmap() && !route.is_dav();
+
     if let estafette_auth::Proof::AppPassword(_) = proof {
-        if is_management {
-            route.allow_app_password(&directory, account.id)?;
-        }
+        target.allow_app_password(&directory, account.id)?;
         return Ok((account.id, Credential::AppPassword, Proof::Password(account, proof)));
     }
     // Like the other mail protocols, JMAP and DAV accept a password that its owner has yet to change.
     let state = duty(&directory, account.id);
-    if is_management && !route.is_open_in(&directory, state, account.id) {
+    if matches!(target, Target::Operation(_)) && !target.is_open_in(&directory, state, account.id) {
         return Err(incomplete(state, StatusCode::FORBIDDEN));
     }
     Ok((account.id, Credential::Password, Proof::Password(account, proof)))
@@ -454,6 +458,14 @@ impl Caller {
                 "sign in with this account's own password to do this",
             ))),
         }
+    }
+
+    /// Requires the control socket, or the owner of `account` with a [direct](Caller::require_direct) login.
+    pub(crate) fn require_owner_in_person(self, account: AccountId) -> Result<(), ApiError> {
+        if self.own().is_some_and(|own| own != account) {
+            return Err(estafette_directory::Refusal::NotAllowed.into());
+        }
+        self.require_direct()
     }
 
     /// Refuses a token that would give a role, because it can know the password of a new account.

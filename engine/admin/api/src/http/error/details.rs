@@ -4,27 +4,15 @@
 //! list of possible fields, and the first that the body of the request contains is the one at fault.
 
 use super::{ApiError, Coded};
-use axum::body::{Body, Bytes};
-use axum::extract::Request;
+use axum::body::Body;
 use axum::http::{StatusCode, header};
-use axum::middleware::Next;
+
 use axum::response::Response;
 use estafette_api_types::{ErrorBody, ErrorValue};
 use estafette_controller::Error as ClusterError;
 use estafette_directory::Refusal;
 use estafette_node::Error as PeersError;
 use serde_json::Value;
-use std::sync::{Arc, OnceLock};
-
-/// The JSON body of a request, once its extractor has read it.
-#[derive(Clone, Default)]
-pub(crate) struct ReceivedBody(Arc<OnceLock<Bytes>>);
-
-impl ReceivedBody {
-    pub(crate) fn set(&self, body: Bytes) {
-        self.0.get_or_init(|| body);
-    }
-}
 
 impl ApiError {
     /// Describes the error inside a successful response, for one item of many.
@@ -186,17 +174,12 @@ fn field_in(error: &ErrorBody, request: &[u8]) -> Option<String> {
     possible.into_iter().find(|name| value(name).is_some_and(|value| !value.is_null()))
 }
 
-/// Middleware that adds the field to an error response that has none.
-pub(crate) async fn locate_field(mut request: Request, next: Next) -> Response {
-    let received = ReceivedBody::default();
-    request.extensions_mut().insert(received.clone());
-    let mut response = next.run(request).await;
-    if let Some(mut error) = response.extensions_mut().remove::<ErrorBody>() {
-        error.field = received.0.get().and_then(|request| field_in(&error, request));
-        if let Some(Ok(body)) = error.field.is_some().then(|| serde_json::to_vec(&error)) {
-            response.headers_mut().remove(header::CONTENT_LENGTH);
-            *response.body_mut() = Body::from(body);
-        }
+/// Adds the field to an error response that has none. `request` is the JSON text of the request.
+pub(crate) fn locate_field(response: &mut Response, request: &[u8]) {
+    let Some(mut error) = response.extensions_mut().remove::<ErrorBody>() else { return };
+    error.field = field_in(&error, request);
+    if let Some(Ok(body)) = error.field.is_some().then(|| serde_json::to_vec(&error)) {
+        response.headers_mut().remove(header::CONTENT_LENGTH);
+        *response.body_mut() = Body::from(body);
     }
-    response
 }

@@ -1,19 +1,21 @@
 //! Handlers for the app passwords of an account.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::secrets::{self, Generated};
 use estafette_directory::{
-    AppPassword, AppProtocol, CredentialEdit, CredentialRefusal, Refusal, ScramSecret,
+    Account, AppPassword, AppProtocol, CredentialEdit, CredentialRefusal, Refusal, ScramSecret,
 };
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::AccountId;
+use std::sync::Arc;
 
 const LIST: ShortList<wire::AppPassword> = ShortList {
     id: |item| u64::from(item.id).into(),
@@ -26,8 +28,12 @@ const LIST: ShortList<wire::AppPassword> = ShortList {
     order: wire::Order::Asc,
 };
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListAppPasswords => list,
+        op::CreateAppPassword => create,
+        op::RevokeAppPassword => revoke,
+    ]
 }
 
 fn describe(password: &AppPassword) -> wire::AppPassword {
@@ -40,38 +46,23 @@ fn describe(password: &AppPassword) -> wire::AppPassword {
     }
 }
 
-/// Lists the app passwords of an account.
-///
-/// The sort keys are `name`, `created` and `last_used`.
-#[utoipa::path(
-    get, path = "/accounts/{account}/app-passwords", operation_id = "list_app_passwords", tag = "credentials",
-    params(wire::ListQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::AppPassword>)),
-)]
+/// Handles [`op::ListAppPasswords`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::ListQuery>,
 ) -> Result<Json<wire::Page<wire::AppPassword>>, ApiError> {
     let directory = api.directory();
-    let account = caller.managed_account(&directory, &name)?;
     LIST.page(directory.app_passwords(account).iter().map(describe), &query).map(Json)
 }
 
-/// Creates an app password for the caller's own account.
-#[utoipa::path(
-    post, path = "/accounts/{account}/app-passwords", operation_id = "create_app_password", tag = "credentials",
-    request_body = wire::NewAppPassword,
-    responses((status = 201, description = "Created.", body = wire::CreatedAppPassword)),
-)]
+/// Handles [`op::CreateAppPassword`].
 async fn create(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewAppPassword>,
-) -> Result<(StatusCode, Json<wire::CreatedAppPassword>), ApiError> {
-    let account = api.own_account(caller, &name)?;
+) -> Result<Json<wire::CreatedAppPassword>, ApiError> {
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let default = [AppProtocol::Imap, AppProtocol::Pop3, AppProtocol::Submission];
     let protocols = input.protocols.as_deref().unwrap_or(&default).iter().copied().collect();
@@ -82,21 +73,16 @@ async fn create(
         api.directory().app_passwords(account.id).iter().find(|known| known.digest == digest).map(describe);
     let app_password = created.ok_or(Refusal::from(CredentialRefusal::UnknownAppPassword))?;
     api.auth.store_scram_verifier(account.id, ScramSecret::AppPassword(app_password.id), &password).await;
-    Ok((StatusCode::CREATED, Json(wire::CreatedAppPassword { app_password, password })))
+    Ok(Json(wire::CreatedAppPassword { app_password, password }))
 }
 
-/// Revokes an app password, and ends the sessions that began with it.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/app-passwords/{id}", operation_id = "revoke_app_password", tag = "credentials",
-    params(("id" = u32, Path, description = "The ID of the app password.")),
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::RevokeAppPassword`].
 async fn revoke(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((name, id)): PathParams<(String, u32)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<u32>,
 ) -> Result<Json<wire::Empty>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     api.edit_credentials(caller, account, CredentialEdit::RevokeAppPassword(id)).await?;
     Ok(Json(wire::Empty {}))
 }

@@ -5,15 +5,16 @@
 
 use super::{client, login_name, status, wrong_code};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
 use crate::login::passwords::Names;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, Services};
 use axum::extract::{ConnectInfo, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Guarded, secrets};
 use estafette_directory::{
     Account, Actor, Change, CredentialChange, CredentialEdit, CredentialRefusal, Directory, LinkPurpose,
@@ -23,20 +24,20 @@ use estafette_storage::now_ms;
 use estafette_types::{Address, Username};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The client's address, which is absent on the control socket.
 type Remote = Option<Extension<ConnectInfo<SocketAddr>>>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(request_reset))
-        .routes(routes!(inspect))
-        .routes(routes!(set_password))
-        .routes(routes!(set_recovery_address))
-        .routes(routes!(confirm_recovery_address))
-        .routes(routes!(create_setup_link))
-        .routes(routes!(set_up))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::RequestPasswordReset => request_reset,
+        op::InspectSingleUseLink => inspect,
+        op::SetPasswordByLink => set_password,
+        op::SetRecoveryAddress => set_recovery_address,
+        op::ConfirmRecoveryAddress => confirm_recovery_address,
+        op::CreateSetupLink => create_setup_link,
+        op::CreateOperatorByLink => set_up,
+    ]
 }
 
 fn origin(remote: Remote) -> Origin {
@@ -60,20 +61,12 @@ fn find(directory: &Directory, token: &str) -> Result<(Option<Arc<Account>>, Sin
     Ok((account, link))
 }
 
-/// Sends a link for a new password to the recovery address of an account.
-///
-/// The response and its timing are the same whether or not the account exists and has a recovery
-/// address. The link is valid for an hour.
-#[utoipa::path(
-    post, path = "/password-reset", operation_id = "request_password_reset", tag = "credentials", security(()),
-    request_body = wire::PasswordResetRequest,
-    responses((status = 202, description = "Accepted.", body = wire::Empty)),
-)]
+/// Handles [`op::RequestPasswordReset`].
 async fn request_reset(
     State(api): State<Api>,
     remote: Remote,
     JsonBody(input): JsonBody<wire::PasswordResetRequest>,
-) -> Result<(StatusCode, Json<wire::Empty>), ApiError> {
+) -> Result<Json<wire::Empty>, ApiError> {
     let origin = origin(remote);
     if let Origin::Client(address) = origin {
         api.throttles.reset(address)?;
@@ -84,7 +77,7 @@ async fn request_reset(
             tracing::warn!(%error, "cannot send a link for a forgotten password");
         }
     });
-    Ok((StatusCode::ACCEPTED, Json(wire::Empty {})))
+    Ok(Json(wire::Empty {}))
 }
 
 /// Returns the account of a login name and its recovery address, if it may get a reset link now.
@@ -110,13 +103,7 @@ async fn send_reset_link(api: &Api, name: &str, origin: Origin) -> Result<(), Ap
     api.notify(&account, to, "reset", vec![("link", link)]).await
 }
 
-/// Describes a single-use link without using it.
-#[utoipa::path(
-    post, path = "/single-use-links/inspect", operation_id = "inspect_single_use_link", tag = "credentials",
-    security(()),
-    request_body = wire::SingleUseToken,
-    responses((status = 200, description = "Success.", body = wire::SingleUseLink)),
-)]
+/// Handles [`op::InspectSingleUseLink`].
 async fn inspect(
     State(api): State<Api>,
     JsonBody(input): JsonBody<wire::SingleUseToken>,
@@ -132,15 +119,7 @@ async fn inspect(
     }))
 }
 
-/// Sets a password with a reset link or an invitation.
-///
-/// All sessions, links and app passwords of the account end. Its second factor stays.
-#[utoipa::path(
-    post, path = "/single-use-links/password", operation_id = "set_password_by_link", tag = "credentials",
-    security(()),
-    request_body = wire::PasswordByLink,
-    responses((status = 200, description = "Success.", body = wire::Credentials)),
-)]
+/// Handles [`op::SetPasswordByLink`].
 async fn set_password(
     State(api): State<Api>,
     remote: Remote,
@@ -175,24 +154,17 @@ async fn check_code(api: &Api, account: &Arc<Account>, code: &str, origin: Origi
     }
 }
 
-/// Sends a link to confirm a new recovery address, or removes the recovery address.
-///
-/// The old address stays in use until the new one is confirmed. An administrator can only remove it.
-#[utoipa::path(
-    put, path = "/accounts/{account}/recovery-address", operation_id = "set_recovery_address", tag = "credentials",
-    request_body = wire::RecoveryAddressUpdate,
-    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
-)]
+/// Handles [`op::SetRecoveryAddress`].
 async fn set_recovery_address(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::RecoveryAddressUpdate>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
-    let account = match input.address {
-        Some(_) => api.own_account(caller, &name)?,
-        None => caller.account(&api.directory(), &name)?,
-    };
+    // An administrator may remove the address, but a new one is a credential of the owner.
+    if input.address.is_some() {
+        caller.require_owner_in_person(account.id)?;
+    }
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
     let Some(address) = input.address else {
         api.edit_credentials(caller, account.id, CredentialEdit::RemoveRecoveryAddress).await?;
@@ -236,13 +208,7 @@ pub(super) fn check_recipient(
     Ok(())
 }
 
-/// Confirms a recovery address with the link that was sent to it.
-#[utoipa::path(
-    post, path = "/single-use-links/recovery-address", operation_id = "confirm_recovery_address",
-    tag = "credentials", security(()),
-    request_body = wire::SingleUseToken,
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::ConfirmRecoveryAddress`].
 async fn confirm_recovery_address(
     State(api): State<Api>,
     remote: Remote,
@@ -276,38 +242,22 @@ pub async fn first_setup_link(services: &Services) -> Option<String> {
         .ok()
 }
 
-/// Creates a link with which an operator can be created in a browser.
-///
-/// Only the control socket accepts this request. The link replaces an earlier one, and is valid for
-/// a day or until any operator is created.
-#[utoipa::path(
-    post, path = "/setup-link", operation_id = "create_setup_link", tag = "credentials",
-    responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
-)]
+/// Handles [`op::CreateSetupLink`].
 async fn create_setup_link(
     State(api): State<Api>,
     caller: Caller,
-) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
-    if caller.actor != Actor::Console {
-        return Err(Refusal::NotAllowed.into());
-    }
+) -> Result<Json<wire::CreatedSingleUseLink>, ApiError> {
     let expires_ms = now_ms().saturating_add(LinkPurpose::Setup.lifetime_ms());
     let url = setup_link(&api, caller.actor, caller.origin).await?;
-    Ok((StatusCode::CREATED, Json(wire::CreatedSingleUseLink { url: Some(url), expires_ms })))
+    Ok(Json(wire::CreatedSingleUseLink { url: Some(url), expires_ms }))
 }
 
-/// Creates an operator with the set-up link.
-#[utoipa::path(
-    post, path = "/single-use-links/setup", operation_id = "create_operator_by_link", tag = "credentials",
-    security(()),
-    request_body = wire::OperatorByLink,
-    responses((status = 201, description = "Created.", body = wire::Credentials)),
-)]
+/// Handles [`op::CreateOperatorByLink`].
 async fn set_up(
     State(api): State<Api>,
     remote: Remote,
     JsonBody(input): JsonBody<wire::OperatorByLink>,
-) -> Result<(StatusCode, Json<wire::Credentials>), ApiError> {
+) -> Result<Json<wire::Credentials>, ApiError> {
     let (None, link) = find(&api.directory(), &input.token)? else { return Err(invalid_link().into()) };
     let username = Username::parse(input.username.trim())
         .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
@@ -323,5 +273,5 @@ async fn set_up(
     };
     // The link comes from the console, and carries its authority.
     api.peers.change(Actor::Console, origin(remote), Change::Credential(change)).await?;
-    Ok((StatusCode::CREATED, Json(login)))
+    Ok(Json(login))
 }

@@ -4,14 +4,14 @@
 //! The directory decides who may make a change. These handlers add one rule: whoever changes their
 //! own credentials proves their password, so that a stolen session cannot take over the account.
 
-mod app_passwords;
-mod links;
-mod passkeys;
-mod password;
-mod second_factor;
-mod take_back;
+pub(crate) mod app_passwords;
+pub(crate) mod links;
+pub(crate) mod passkeys;
+pub(crate) mod password;
+pub(crate) mod second_factor;
+pub(crate) mod take_back;
 mod throttle;
-mod welcome;
+pub(crate) mod welcome;
 
 pub use links::first_setup_link;
 pub(crate) use throttle::Throttles;
@@ -19,13 +19,14 @@ pub(crate) use welcome::Onboarding;
 
 use crate::http::authentication::{Credential, not_recent};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::PathParams;
+use crate::http::extract::Authorized;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Guarded, Method};
 use estafette_directory::{
     Account, CredentialEdit, CredentialRefusal, Directory, LinkPurpose, Origin, Refusal,
@@ -33,31 +34,16 @@ use estafette_directory::{
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .merge(app_passwords::routes())
-        .merge(links::routes())
-        .merge(passkeys::routes())
-        .merge(password::routes())
-        .merge(second_factor::routes())
-        .merge(take_back::routes())
-        .merge(welcome::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::ShowCredentials => show]
 }
 
-/// Returns the state of an account's credentials.
-#[utoipa::path(
-    get, path = "/accounts/{account}/credentials", operation_id = "show_credentials", tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
-)]
+/// Handles [`op::ShowCredentials`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
-    let account = caller.managed_account(&api.directory(), &name)?;
     status(&api, account)
 }
 
@@ -104,17 +90,6 @@ fn wrong_code() -> Coded {
 }
 
 impl Api {
-    /// Finds the account to which the caller wants to add a credential: their own, or any for the
-    /// console.
-    fn own_account(&self, caller: Caller, name: &str) -> Result<Arc<Account>, ApiError> {
-        let account = caller.account(&self.directory(), name)?;
-        if caller.own().is_some_and(|own| own != account.id) {
-            return Err(Refusal::NotAllowed.into());
-        }
-        caller.require_direct()?;
-        Ok(account)
-    }
-
     /// Requires the current password if the caller changes their own account. A recent sign-in stands
     /// in for it if the session began without a password, because the account may have none.
     pub(crate) async fn confirm_password(

@@ -2,20 +2,27 @@
 
 use super::status;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
 use crate::login::passwords::{Names, NewPassword};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, accounts};
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Account, Change, CredentialChange, CredentialEdit, ScramChange};
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::AccountId;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(set, change, remove)).routes(routes!(delete_scram_verifiers))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::SetPassword => set,
+        op::RequirePasswordChange => change,
+        op::RemovePassword => remove,
+        op::DeleteScramVerifiers => delete_scram_verifiers,
+    ]
 }
 
 impl Api {
@@ -32,23 +39,14 @@ impl Api {
     }
 }
 
-/// Sets a password, or generates one.
-///
-/// All other sessions of the account end, and so do its single-use links. Its app passwords, passkeys
-/// and API tokens are revoked too, unless the account itself sets `keep_credentials`.
-#[utoipa::path(
-    put, path = "/accounts/{account}/password", operation_id = "set_password", tag = "credentials",
-    request_body = wire::NewPassword,
-    responses((status = 200, description = "Success.", body = wire::Credentials)),
-)]
+/// Handles [`op::SetPassword`].
 async fn set(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     headers: HeaderMap,
     JsonBody(input): JsonBody<wire::NewPassword>,
 ) -> Result<(HeaderMap, Json<wire::Credentials>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     let (id, is_own) = (account.id, caller.own() == Some(account.id));
     let require_change = CredentialEdit::RequirePasswordChange(true);
     caller.require_permission(&api.directory(), &Change::SetPassword { account: id, password_hash: None })?;
@@ -88,34 +86,23 @@ async fn set(
     ))
 }
 
-/// Sets whether the next sign-in must replace the password.
-#[utoipa::path(
-    patch, path = "/accounts/{account}/password", operation_id = "require_password_change", tag = "credentials",
-    request_body = wire::PasswordUpdate,
-    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
-)]
+/// Handles [`op::RequirePasswordChange`].
 async fn change(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::PasswordUpdate>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     api.edit_credentials(caller, account, CredentialEdit::RequirePasswordChange(input.must_change)).await?;
     status(&api, account)
 }
 
-/// Removes the password, the app passwords and the API tokens, which prevents logins.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/password", operation_id = "remove_password", tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::AccountDetails)),
-)]
+/// Handles [`op::RemovePassword`].
 async fn remove(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     api.confirm_password(caller, &account, None).await?;
     api.peers
         .change(caller.actor, caller.origin, Change::SetPassword { account: account.id, password_hash: None })
@@ -123,13 +110,7 @@ async fn remove(
     accounts::details(&api, account.id).await.map(Json)
 }
 
-/// Deletes the SCRAM verifiers of all passwords and app passwords.
-///
-/// The passwords stay valid. Nodes on which `login.scram` is on store new verifiers at later logins.
-#[utoipa::path(
-    delete, path = "/password-verifiers", operation_id = "delete_scram_verifiers", tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::Empty)),
-)]
+/// Handles [`op::DeleteScramVerifiers`].
 async fn delete_scram_verifiers(
     State(api): State<Api>,
     caller: Caller,

@@ -2,42 +2,35 @@
 
 use super::{login_name, status, wrong_code};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
 use crate::login::sign_in::check_code;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{secrets, totp};
 use estafette_directory::{Account, Change, CredentialChange, CredentialEdit};
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(new_secret))
-        .routes(routes!(enable))
-        .routes(routes!(reset))
-        .routes(routes!(replace_recovery_codes))
-        .routes(routes!(show_policy, set_policy))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::GenerateSecondFactorSecret => new_secret,
+        op::EnableSecondFactor => enable,
+        op::ResetSecondFactor => reset,
+        op::ReplaceRecoveryCodes => replace_recovery_codes,
+        op::ShowSecondFactorPolicy => show_policy,
+        op::SetSecondFactorPolicy => set_policy,
+    ]
 }
 
-/// Generates a secret for an authenticator app.
-///
-/// Nothing changes until the secret is sent back with a code.
-#[utoipa::path(
-    post, path = "/accounts/{account}/second-factor/secret", operation_id = "generate_second_factor_secret",
-    tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::SecondFactorSecret)),
-)]
+/// Handles [`op::GenerateSecondFactorSecret`].
 async fn new_secret(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::SecondFactorSecret>, ApiError> {
-    let account = api.own_account(caller, &name)?;
     let (secret, login) = (totp::generate()?, login_name(&api.directory(), &account));
     let directory = api.directory();
     let brand = directory.branding(directory.customer_of_account(account.id));
@@ -46,23 +39,14 @@ async fn new_secret(
     Ok(Json(wire::SecondFactorSecret { secret: totp::encode(&secret), uri }))
 }
 
-/// Switches the second factor on.
-///
-/// From then on, mail protocols and HTTP Basic authentication accept only app passwords. All other
-/// sessions that began with the account's password end.
-#[utoipa::path(
-    put, path = "/accounts/{account}/second-factor", operation_id = "enable_second_factor", tag = "credentials",
-    request_body = wire::NewSecondFactor,
-    responses((status = 200, description = "Success.", body = wire::RecoveryCodes)),
-)]
+/// Handles [`op::EnableSecondFactor`].
 async fn enable(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     headers: HeaderMap,
     JsonBody(input): JsonBody<wire::NewSecondFactor>,
 ) -> Result<(HeaderMap, Json<wire::RecoveryCodes>), ApiError> {
-    let account = api.own_account(caller, &name)?;
     let secret = totp::decode(&input.secret)
         .ok_or_else(|| ApiError::field("secret", "expected 160 bits in Base32"))?;
     api.confirm_password(caller, &account, input.current_password.as_deref()).await?;
@@ -94,20 +78,14 @@ pub(super) async fn confirm_both_factors(
     if needs_code { check_code(api, account, input.code.as_deref(), caller.client()).await } else { Ok(()) }
 }
 
-/// Switches the second factor off, and deletes the recovery codes. The owner needs a code.
-#[utoipa::path(
-    post, path = "/accounts/{account}/second-factor/reset", operation_id = "reset_second_factor", tag = "credentials",
-    request_body = wire::PasswordConfirmation,
-    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
-)]
+/// Handles [`op::ResetSecondFactor`].
 async fn reset(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     headers: HeaderMap,
     JsonBody(input): JsonBody<wire::PasswordConfirmation>,
 ) -> Result<(HeaderMap, Json<wire::CredentialStatus>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     confirm_both_factors(&api, caller, &account, &input).await?;
     api.edit_credentials(caller, account.id, CredentialEdit::RemoveSecondFactor).await?;
     let is_own = caller.own() == Some(account.id);
@@ -119,20 +97,13 @@ async fn reset(
     Ok((cookie, status(&api, account.id)?))
 }
 
-/// Replaces all recovery codes. The owner needs a code.
-#[utoipa::path(
-    post, path = "/accounts/{account}/second-factor/recovery-codes", operation_id = "replace_recovery_codes",
-    tag = "credentials",
-    request_body = wire::PasswordConfirmation,
-    responses((status = 200, description = "Success.", body = wire::RecoveryCodes)),
-)]
+/// Handles [`op::ReplaceRecoveryCodes`].
 async fn replace_recovery_codes(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::PasswordConfirmation>,
 ) -> Result<Json<wire::RecoveryCodes>, ApiError> {
-    let account = api.own_account(caller, &name)?;
     confirm_both_factors(&api, caller, &account, &input).await?;
     let (recovery_codes, digests) = secrets::recovery_codes()?;
     api.edit_credentials(caller, account.id, CredentialEdit::ReplaceRecoveryCodes(digests)).await?;
@@ -144,27 +115,12 @@ fn policy(api: &Api) -> Json<wire::SecondFactorPolicy> {
     Json(wire::SecondFactorPolicy { roles })
 }
 
-/// Returns the roles that must use a second factor.
-#[utoipa::path(
-    get, path = "/second-factor-policy", operation_id = "show_second_factor_policy", tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::SecondFactorPolicy)),
-)]
-async fn show_policy(
-    State(api): State<Api>,
-    caller: Caller,
-) -> Result<Json<wire::SecondFactorPolicy>, ApiError> {
-    caller.require_operator(&api.directory())?;
+/// Handles [`op::ShowSecondFactorPolicy`].
+async fn show_policy(State(api): State<Api>) -> Result<Json<wire::SecondFactorPolicy>, ApiError> {
     Ok(policy(&api))
 }
 
-/// Sets the roles that must use a second factor.
-///
-/// An account of such a role can do nothing else in the API until it has set one up.
-#[utoipa::path(
-    put, path = "/second-factor-policy", operation_id = "set_second_factor_policy", tag = "credentials",
-    request_body = wire::SecondFactorPolicy,
-    responses((status = 200, description = "Success.", body = wire::SecondFactorPolicy)),
-)]
+/// Handles [`op::SetSecondFactorPolicy`].
 async fn set_policy(
     State(api): State<Api>,
     caller: Caller,

@@ -7,21 +7,24 @@
 //! - Holds and sending counts stay as they are, because only an operator may lift them.
 
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::PathParams;
+use crate::http::extract::Authorized;
 use crate::login::passwords::NewPassword;
 use crate::login::sessions::end_mail_sessions;
 use crate::mail::sending::purge_outgoing;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, audit};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
-use estafette_directory::{AUDIT_PAGE_MAX, AuditQuery, AuditScope, CredentialEdit, Directory, Refusal};
+use estafette_api_types::operations as op;
+use estafette_directory::{
+    AUDIT_PAGE_MAX, Account, AuditQuery, AuditScope, CredentialEdit, Directory, Refusal,
+};
 use estafette_jmap_server::identity_destinations;
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The period whose changes are shown for review.
 const REVIEW_MS: u64 = 30 * 24 * 60 * 60 * 1000;
@@ -38,25 +41,16 @@ const REVIEWED_ACTIONS: [&str; 9] = [
     "filter.change",
 ];
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(take_back))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::TakeBackAccount => take_back]
 }
 
-/// Takes another account back from an intruder.
-///
-/// The account gets a generated password. Its sessions, API tokens, app passwords, passkeys, links,
-/// second factor and recovery address end, and its queued and scheduled mail is deleted. Its forwards,
-/// rules, shared folders and identities stay, and are returned for review. The request can be repeated.
-#[utoipa::path(
-    post, path = "/accounts/{account}/take-back", operation_id = "take_back_account", tag = "credentials",
-    responses((status = 200, description = "The credentials are revoked.", body = wire::TakenBack)),
-)]
+/// Handles [`op::TakeBackAccount`].
 async fn take_back(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::TakenBack>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
     // An intruder could otherwise replace the password and the second factor without knowing them.
     if caller.own() == Some(account.id) {
         return Err(Refusal::NotAllowed.into());

@@ -6,14 +6,15 @@
 use super::links::check_recipient;
 use super::{login_name, status};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::secrets;
 use estafette_delivery::Author;
 use estafette_delivery::generated::language;
@@ -23,12 +24,16 @@ use estafette_directory::{
 };
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 type Values = Vec<(&'static str, String)>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(invite, revoke_invitation)).routes(routes!(send_settings))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::CreateInvitation => invite,
+        op::RevokeInvitation => revoke_invitation,
+        op::SendWelcomeMail => send_settings,
+    ]
 }
 
 fn recipient(field: &'static str, text: Option<&str>) -> Result<Option<Address>, ApiError> {
@@ -182,61 +187,41 @@ impl Api {
     }
 }
 
-/// Creates a link with which the owner sets a password, and mails or returns it.
-///
-/// The link is valid for a week, and replaces an earlier invitation. A present password stays valid
-/// until the link is used.
-#[utoipa::path(
-    post, path = "/accounts/{account}/invitation", operation_id = "create_invitation", tag = "credentials",
-    request_body = wire::NoticeRecipient,
-    responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
-)]
+/// Handles [`op::CreateInvitation`].
 async fn invite(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NoticeRecipient>,
-) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
+) -> Result<Json<wire::CreatedSingleUseLink>, ApiError> {
     let to = recipient("to", input.to.as_deref())?;
     api.preset_language(caller, account.id, input.language).await?;
     let link = api.create_invitation(caller, &account, "to", to).await?;
-    Ok((StatusCode::CREATED, Json(link)))
+    Ok(Json(link))
 }
 
-/// Revokes the invitation of an account, if it has one.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/invitation", operation_id = "revoke_invitation", tag = "credentials",
-    responses((status = 200, description = "Success.", body = wire::CredentialStatus)),
-)]
+/// Handles [`op::RevokeInvitation`].
 async fn revoke_invitation(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::CredentialStatus>, ApiError> {
-    let account = caller.account(&api.directory(), &name)?.id;
     api.edit_credentials(caller, account, CredentialEdit::RevokeInvitation).await?;
     status(&api, account)
 }
 
-/// Sends the welcome mail: the login, the servers and ports, and the address of the pages.
-#[utoipa::path(
-    post, path = "/accounts/{account}/welcome", operation_id = "send_welcome_mail", tag = "credentials",
-    request_body = wire::NoticeRecipient,
-    responses((status = 202, description = "Queued.", body = wire::NoticeRecipient)),
-)]
+/// Handles [`op::SendWelcomeMail`].
 async fn send_settings(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NoticeRecipient>,
-) -> Result<(StatusCode, Json<wire::NoticeRecipient>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
+) -> Result<Json<wire::NoticeRecipient>, ApiError> {
     let to = recipient("to", input.to.as_deref())?;
     api.preset_language(caller, account.id, input.language).await?;
     let to = api.send_settings(caller, &account, to).await?;
     let language = Some(language(&api.directory(), Some(account.id), account.domain));
-    Ok((StatusCode::ACCEPTED, Json(wire::NoticeRecipient { to: Some(to.to_string()), language })))
+    Ok(Json(wire::NoticeRecipient { to: Some(to.to_string()), language }))
 }
 
 /// The validated invitation and welcome options of an account that is about to be created.

@@ -3,27 +3,30 @@
 use super::{SHARED_SUFFIX, address, check_code, check_password};
 use crate::http::authentication::{duty, incomplete};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody, PathParam};
 use crate::login::passwords::Names;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::{Account, AccountLink, Change, Directory, Refusal, SignInChange};
 use estafette_types::AccountId;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 type Links = Result<Json<wire::LinkedAccounts>, ApiError>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(list, add))
-        .routes(routes!(remove))
-        .routes(routes!(set_shared, remove_shared))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListLinkedAccounts => list,
+        op::LinkAccount => add,
+        op::UnlinkAccount => remove,
+        op::SetSharedSignIn => set_shared,
+        op::RemoveSharedSignIn => remove_shared,
+    ]
 }
 
 fn links(directory: &Directory, account: AccountId) -> wire::LinkedAccounts {
@@ -51,38 +54,19 @@ async fn change(api: &Api, caller: Caller, account: AccountId, change: SignInCha
     Ok(Json(links(&api.directory(), account)))
 }
 
-/// Finds an account to which the caller may add a credential: its own, or any on the control socket.
-fn own_account(api: &Api, caller: Caller, name: &str) -> Result<Arc<Account>, ApiError> {
-    let account = caller.account(&api.directory(), name)?;
-    if caller.own().is_some_and(|own| own != account.id) {
-        return Err(Refusal::NotAllowed.into());
-    }
-    caller.require_direct().map(|()| account)
-}
-
-/// Lists the links from and to an account.
-#[utoipa::path(
-    get, path = "/accounts/{account}/links", operation_id = "list_linked_accounts", tag = "sign-in",
-    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
-)]
-async fn list(State(api): State<Api>, caller: Caller, PathParams(name): PathParams<String>) -> Links {
+/// Handles [`op::ListLinkedAccounts`].
+async fn list(State(api): State<Api>, Authorized(account): Authorized<AccountId>) -> Links {
     let directory = api.directory();
-    Ok(Json(links(&directory, caller.managed_account(&directory, &name)?)))
+    Ok(Json(links(&directory, account)))
 }
 
-/// Lets the caller's account switch to another one, whose password and second factor it proves.
-#[utoipa::path(
-    post, path = "/accounts/{account}/links", operation_id = "link_account", tag = "sign-in",
-    request_body = wire::NewLink,
-    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
-)]
+/// Handles [`op::LinkAccount`].
 async fn add(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::NewLink>,
 ) -> Links {
-    let account = own_account(&api, caller, &name)?.id;
     let other = match check_password(&api, &input.username, &input.password, caller.client()).await {
         Err(ApiError::AuthenticationFailed) => {
             return Err(Coded::invalid(
@@ -113,21 +97,15 @@ async fn add(
     change(&api, caller, account, SignInChange::Link { to: other.id, verified }).await
 }
 
-/// Removes the links between two accounts, in both directions. Sessions that used them end.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/links/{other}", operation_id = "unlink_account", tag = "sign-in",
-    params(("account" = String, Path, description = "A username or an address."),
-        ("other" = String, Path, description = "The username or an address of the other account.")),
-    responses((status = 200, description = "The remaining links.", body = wire::LinkedAccounts)),
-)]
+/// Handles [`op::UnlinkAccount`].
 async fn remove(
     State(api): State<Api>,
     caller: Caller,
-    PathParams((name, other)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(other): PathParam<String>,
 ) -> Links {
     let (account, other) = {
         let directory = api.directory();
-        let account = caller.managed_account(&directory, &name)?;
         let leads =
             |from, to| directory.sign_in(from).is_some_and(|own| own.links.iter().any(|link| link.to == to));
         let other = directory.login(&other).map(|login| login.account.id);
@@ -142,20 +120,13 @@ async fn remove(
     change(&api, caller, account, SignInChange::Unlink { other }).await
 }
 
-/// Sets the password of the shared sign-in, which leads to a choice among the account and those it
-/// links to. The second factor of the chosen account is still required.
-#[utoipa::path(
-    put, path = "/accounts/{account}/shared-sign-in", operation_id = "set_shared_sign_in", tag = "sign-in",
-    request_body = wire::NewSharedSignIn,
-    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
-)]
+/// Handles [`op::SetSharedSignIn`].
 async fn set_shared(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::NewSharedSignIn>,
 ) -> Links {
-    let account = own_account(&api, caller, &name)?;
     if caller.own().is_some() {
         let current = input.current_password.unwrap_or_default();
         match check_password(&api, account.username.as_str(), &current, caller.client()).await {
@@ -176,17 +147,11 @@ async fn set_shared(
     change(&api, caller, account.id, SignInChange::SetSharedPassword(hash)).await
 }
 
-/// Removes the shared sign-in, and ends the sessions that it opened.
-#[utoipa::path(
-    delete, path = "/accounts/{account}/shared-sign-in", operation_id = "remove_shared_sign_in",
-    tag = "sign-in", params(("account" = String, Path, description = "A username or an address.")),
-    responses((status = 200, description = "The links.", body = wire::LinkedAccounts)),
-)]
+/// Handles [`op::RemoveSharedSignIn`].
 async fn remove_shared(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Links {
-    let account = caller.managed_account(&api.directory(), &name)?;
     change(&api, caller, account, SignInChange::SetSharedPassword(None)).await
 }

@@ -1,12 +1,12 @@
 //! Handlers for signing in on the web, and for API tokens, linked accounts and sign-in histories.
 
-mod history;
-mod links;
-mod openid;
+pub(crate) mod history;
+pub(crate) mod links;
+pub(crate) mod openid;
 pub(crate) mod passkey;
-mod session;
-mod single_use;
-mod tokens;
+pub(crate) mod session;
+pub(crate) mod single_use;
+pub(crate) mod tokens;
 
 pub(crate) use session::method_name;
 
@@ -17,20 +17,9 @@ use estafette_auth::{Guarded, Outcome};
 use estafette_directory::{Account, Directory, LoginBlock};
 use std::net::IpAddr;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The name of a shared sign-in is its holder's username and this suffix. No username contains it.
 const SHARED_SUFFIX: &str = "+all";
-
-/// The routes that follow a read barrier on the directory.
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    history::routes().merge(links::routes()).merge(single_use::routes()).merge(tokens::routes())
-}
-
-/// The routes of `/session`. They work as far as they can without a quorum.
-pub(crate) fn session_routes() -> OpenApiRouter<Api> {
-    session::routes().merge(openid::routes()).merge(passkey::routes())
-}
 
 fn address(directory: &Directory, account: &Account) -> Option<String> {
     directory.primary_address(account).map(|address| address.to_string())

@@ -6,19 +6,19 @@
 
 use super::session::{Browser, Current, Proved, Signed, open, reconfirm, require_confidential};
 use crate::http::authentication::{accepted, cookie, host, session_ended};
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
+use crate::router::{ArgumentOf, Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::Method;
 use estafette_auth::openid::{Flow, FlowRequest, OpenIdError};
 use estafette_directory::{Account, OpenIdProvider, OpenIdRefusal, Refusal};
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The longest origin, which the cookie must hold.
 const ORIGIN_MAX_BYTES: usize = 300;
@@ -26,8 +26,14 @@ const ORIGIN_MAX_BYTES: usize = 300;
 /// The browser's session, which only a confirmation needs.
 type MaybeCurrent = Result<Current, ApiError>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(offer)).routes(routes!(start)).routes(routes!(finish))
+impl<O> ArgumentOf<O> for MaybeCurrent {}
+
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::FindIdentityProvider => offer,
+        op::StartSingleSignOn => start,
+        op::FinishSingleSignOn => finish,
+    ]
 }
 
 /// The provider for a request, and the session that it is to confirm.
@@ -95,12 +101,7 @@ fn unknown_flow() -> ApiError {
     Coded::new(StatusCode::UNPROCESSABLE_ENTITY, "oidc-unknown-flow", message).into()
 }
 
-/// Names the identity provider at which a user can sign in. It changes nothing.
-#[utoipa::path(
-    post, path = "/session/oidc/provider", operation_id = "find_identity_provider", tag = "sign-in",
-    security(()), request_body = wire::OpenIdStart,
-    responses((status = 200, description = "Success.", body = wire::OpenIdOffer)),
-)]
+/// Handles [`op::FindIdentityProvider`].
 async fn offer(
     State(api): State<Api>,
     browser: Browser,
@@ -111,12 +112,7 @@ async fn offer(
     Ok(Json(wire::OpenIdOffer { name: provider.map(|one| one.settings.label().to_owned()) }))
 }
 
-/// Begins a sign-in at an identity provider, and sets a cookie that binds it to the browser.
-#[utoipa::path(
-    post, path = "/session/oidc/start", operation_id = "start_single_sign_on", tag = "sign-in",
-    security(()), request_body = wire::OpenIdStart,
-    responses((status = 200, description = "Success.", body = wire::OpenIdRedirect)),
-)]
+/// Handles [`op::StartSingleSignOn`].
 async fn start(
     State(api): State<Api>,
     browser: Browser,
@@ -135,14 +131,7 @@ async fn start(
     Ok((headers, Json(wire::OpenIdRedirect { url })))
 }
 
-/// Completes a sign-in at an identity provider, and sets the session cookie.
-///
-/// The account's own second factor is due next, if it has one.
-#[utoipa::path(
-    post, path = "/session/oidc/finish", operation_id = "finish_single_sign_on", tag = "sign-in",
-    security(()), request_body = wire::OpenIdCallback,
-    responses((status = 200, description = "The session.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::FinishSingleSignOn`].
 async fn finish(
     State(api): State<Api>,
     browser: Browser,

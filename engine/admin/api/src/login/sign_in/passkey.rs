@@ -1,20 +1,23 @@
 //! Handlers for signing in with a passkey.
 
 use super::session::{Browser, Signed, open};
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Ceremony, Method, PasskeyError};
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(begin)).routes(routes!(sign_in))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::BeginPasskeySignIn => begin,
+        op::SignInWithPasskey => sign_in,
+    ]
 }
 
 /// The origin of the page. A client that lies about it gains nothing, because the authenticator signs
@@ -52,22 +55,12 @@ pub(super) async fn verify(
     Ok((account, Method::Passkey(id)))
 }
 
-/// Begins a sign-in with a passkey, for the host name in the request's `Origin`.
-#[utoipa::path(
-    post, path = "/session/passkey/options", operation_id = "begin_passkey_sign_in", tag = "sign-in",
-    security(()),
-    responses((status = 200, description = "Success.", body = wire::PasskeyOptions)),
-)]
+/// Handles [`op::BeginPasskeySignIn`].
 async fn begin(State(api): State<Api>, browser: Browser) -> Result<Json<wire::PasskeyOptions>, ApiError> {
     Ok(options(api.auth.begin_passkey_sign_in(origin(&browser.headers))?))
 }
 
-/// Signs in with a passkey, and sets the session cookie. No code of a second factor is needed.
-#[utoipa::path(
-    post, path = "/session/passkey", operation_id = "sign_in_with_passkey", tag = "sign-in", security(()),
-    request_body = wire::PasskeySignIn,
-    responses((status = 200, description = "The new session.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::SignInWithPasskey`].
 async fn sign_in(
     State(api): State<Api>,
     browser: Browser,

@@ -5,15 +5,16 @@
 use super::{SHARED_SUFFIX, address, blocked, check_code, check_password, passkey};
 use crate::http::authentication::{self, cookie, find_session, incomplete, session_ended, token};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
 use crate::http::extract::JsonBody;
+use crate::router::{ArgumentOf, Route, routes};
 use crate::{Api, ApiError, ListenerKind};
 use axum::Json;
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Guarded, Method, Stage, TokenHash, WebSession};
 use estafette_directory::password::PasswordHash;
 use estafette_directory::{Account, Directory, Refusal};
@@ -22,7 +23,6 @@ use estafette_storage::now_ms;
 use estafette_types::{AccountId, Username};
 use std::net::IpAddr;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// A session keeps this many characters of the `User-Agent` header.
 const USER_AGENT_MAX_CHARS: usize = 200;
@@ -31,12 +31,15 @@ const ID_RANDOM_BITS: u32 = 22;
 
 pub(super) type Signed = Result<(HeaderMap, Json<wire::SignInStatus>), ApiError>;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(sign_in, show, sign_out))
-        .routes(routes!(second_factor))
-        .routes(routes!(choose))
-        .routes(routes!(confirm))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::SignIn => sign_in,
+        op::GiveSecondFactor => second_factor,
+        op::ChooseAccount => choose,
+        op::ConfirmSession => confirm,
+        op::ShowSession => show,
+        op::SignOut => sign_out,
+    ]
 }
 
 /// A request that has passed the checks against forgery.
@@ -55,6 +58,8 @@ impl FromRequestParts<Api> for Browser {
     }
 }
 
+impl<O> ArgumentOf<O> for Browser {}
+
 /// The valid session of a request, in whatever state.
 pub(super) struct Current(pub(super) TokenHash, pub(super) Arc<WebSession>);
 
@@ -64,6 +69,8 @@ impl FromRequestParts<Api> for Current {
         find_session(api, parts).await.map(|(hash, session)| Current(hash, session))
     }
 }
+
+impl<O> ArgumentOf<O> for Current {}
 
 /// Whether a switch to `account` needs a code. The second factor of the account that signed in
 /// stands in for it, but only one that is older than the link: a thief could add a newer one.
@@ -285,15 +292,7 @@ pub(super) async fn reconfirm(
     advance(api, browser, session, Some(hash)).await
 }
 
-/// Signs in with a password, and sets the session cookie.
-///
-/// This and every other request that changes something with the cookie must have the header
-/// `X-Requested-With: estafette`.
-#[utoipa::path(
-    post, path = "/session", operation_id = "sign_in", tag = "sign-in", security(()),
-    request_body = wire::SignInRequest,
-    responses((status = 200, description = "The new session.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::SignIn`].
 async fn sign_in(
     State(api): State<Api>,
     browser: Browser,
@@ -315,12 +314,7 @@ async fn sign_in(
     start(&api, &browser, WebSession { remember: input.remember, ..session }).await
 }
 
-/// Completes a sign-in with a code of the second factor, or with a recovery code.
-#[utoipa::path(
-    post, path = "/session/second-factor", operation_id = "give_second_factor", tag = "sign-in",
-    security(("session" = [])), request_body = wire::SecondFactorAnswer,
-    responses((status = 200, description = "The session, under a new token.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::GiveSecondFactor`].
 async fn second_factor(
     State(api): State<Api>,
     Current(hash, session): Current,
@@ -337,12 +331,7 @@ async fn second_factor(
     advance(&api, &browser, session, Some(hash)).await
 }
 
-/// Switches to a linked account, or chooses an account after a shared sign-in.
-#[utoipa::path(
-    post, path = "/session/account", operation_id = "choose_account", tag = "sign-in",
-    security(("session" = [])), request_body = wire::AccountChoice,
-    responses((status = 200, description = "The session, under a new token.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::ChooseAccount`].
 async fn choose(
     State(api): State<Api>,
     Current(hash, old): Current,
@@ -376,15 +365,7 @@ async fn choose(
     advance(&api, &browser, session, Some(hash)).await
 }
 
-/// Makes the sign-in recent again, with the password, a passkey or a code.
-///
-/// A request that was refused with `recent-sign-in-required` can then be repeated. The password or a
-/// passkey also lifts the limits of a session that a sign-in link has opened.
-#[utoipa::path(
-    post, path = "/session/confirmation", operation_id = "confirm_session", tag = "sign-in",
-    security(("session" = [])), request_body = wire::SessionConfirmation,
-    responses((status = 200, description = "The session, under a new token.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::ConfirmSession`].
 async fn confirm(
     State(api): State<Api>,
     Current(hash, session): Current,
@@ -429,11 +410,7 @@ async fn prove<'a>(
     Ok(Proved::Password(home.password_hash.as_ref()))
 }
 
-/// Shows the session of the cookie, and what it may do.
-#[utoipa::path(
-    get, path = "/session", operation_id = "show_session", tag = "sign-in", security(("session" = [])),
-    responses((status = 200, description = "The session.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::ShowSession`].
 async fn show(
     State(api): State<Api>,
     Current(_, session): Current,
@@ -441,11 +418,7 @@ async fn show(
     status(&api, &session).map(Json)
 }
 
-/// Ends the session of the cookie, if there is one, and tells the browser to clear its data.
-#[utoipa::path(
-    delete, path = "/session", operation_id = "sign_out", tag = "sign-in", security(()),
-    responses((status = 200, description = "The browser is signed out.", body = wire::Empty)),
-)]
+/// Handles [`op::SignOut`].
 async fn sign_out(
     State(api): State<Api>,
     browser: Browser,

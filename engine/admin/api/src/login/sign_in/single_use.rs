@@ -4,51 +4,41 @@
 
 use super::session::{Browser, Signed, open, require_confidential};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::{Method, secrets};
-use estafette_directory::{Actor, CredentialEdit, CredentialRefusal, LinkPurpose, Origin, Refusal};
+use estafette_directory::{Account, Actor, CredentialEdit, CredentialRefusal, LinkPurpose, Origin, Refusal};
 use estafette_storage::now_ms;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(create)).routes(routes!(sign_in))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::CreateSignInLink => create,
+        op::SignInWithLink => sign_in,
+    ]
 }
 
-/// Creates a link that signs a browser in to an account.
-///
-/// The link works once, for five minutes, and replaces an earlier one. It is announced to the owner.
-/// Its session needs the second factor, if there is one, and opens no mail. The accounts of operators,
-/// resellers and support staff have no such links.
-#[utoipa::path(
-    post, path = "/accounts/{account}/sign-in-link", operation_id = "create_sign_in_link", tag = "credentials",
-    responses((status = 201, description = "Created.", body = wire::CreatedSingleUseLink)),
-)]
+/// Handles [`op::CreateSignInLink`].
 async fn create(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
-) -> Result<(StatusCode, Json<wire::CreatedSingleUseLink>), ApiError> {
-    let account = caller.account(&api.directory(), &name)?;
+    Authorized(account): Authorized<Arc<Account>>,
+) -> Result<Json<wire::CreatedSingleUseLink>, ApiError> {
     let token = secrets::token(Some(account.id))?;
     let expires_ms = now_ms().saturating_add(LinkPurpose::SignIn.lifetime_ms());
     let change = CredentialEdit::CreateSignInLink(token.digest).of(account.id);
     api.peers.change(caller.actor, caller.origin, change).await?;
     let url = Some(api.link_url(&account, "/sign-in/link", &token.text));
-    Ok((StatusCode::CREATED, Json(wire::CreatedSingleUseLink { url, expires_ms })))
+    Ok(Json(wire::CreatedSingleUseLink { url, expires_ms }))
 }
 
-/// Signs in with a sign-in link, and sets the session cookie.
-#[utoipa::path(
-    post, path = "/session/link", operation_id = "sign_in_with_link", tag = "sign-in", security(()),
-    request_body = wire::SingleUseToken,
-    responses((status = 200, description = "The new session.", body = wire::SignInStatus)),
-)]
+/// Handles [`op::SignInWithLink`].
 async fn sign_in(
     State(api): State<Api>,
     browser: Browser,

@@ -2,27 +2,31 @@
 
 use crate::http::authentication::token;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{JsonBody, PathParam, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_auth::request::{format_token_id, parse_token_id};
 use estafette_directory::{ApiToken, Change, Directory, Refusal, SignInChange, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The maximum number of tokens in a response.
 const LISTED_MAX: usize = 10_000;
 /// The maximum length of a token's name, in characters.
 const NAME_MAX_CHARS: usize = 100;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListApiTokens => list,
+        op::CreateApiToken => create,
+        op::RevokeApiToken => revoke,
+    ]
 }
 
 fn to_wire(directory: &Directory, account: AccountId, token: &ApiToken) -> wire::ApiToken {
@@ -51,12 +55,7 @@ fn unknown() -> ApiError {
     ApiError::Coded(Coded::new(StatusCode::NOT_FOUND, "unknown-api-token", message))
 }
 
-/// Lists up to 10,000 tokens of the accounts that the caller manages, including expired ones.
-#[utoipa::path(
-    get, path = "/api-tokens", operation_id = "list_api_tokens", tag = "sign-in",
-    params(wire::ApiTokenQuery),
-    responses((status = 200, description = "The tokens.", body = wire::Page<wire::ApiToken>)),
-)]
+/// Handles [`op::ListApiTokens`].
 async fn list(
     State(api): State<Api>,
     caller: Caller,
@@ -108,18 +107,12 @@ fn scope(directory: &Directory, caller: Caller, input: &wire::NewApiToken) -> Re
     })
 }
 
-/// Creates a token that acts as the caller. Unless its only area is `jmap`, the caller must be an
-/// operator, an administrator or a delegate.
-#[utoipa::path(
-    post, path = "/api-tokens", operation_id = "create_api_token", tag = "sign-in",
-    request_body = wire::NewApiToken,
-    responses((status = 201, description = "The token, which is shown only here.", body = wire::CreatedApiToken)),
-)]
+/// Handles [`op::CreateApiToken`].
 async fn create(
     State(api): State<Api>,
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewApiToken>,
-) -> Result<(StatusCode, Json<wire::CreatedApiToken>), ApiError> {
+) -> Result<Json<wire::CreatedApiToken>, ApiError> {
     caller.require_direct()?;
     let account = match &input.account {
         Some(name) => caller.managed_account(&api.directory(), name)?,
@@ -143,19 +136,14 @@ async fn create(
     api.peers.change(caller.actor, caller.origin, Change::SignIn { account, change }).await?;
     let directory = api.directory();
     let token = to_wire(&directory, account, find(&directory, account, id)?);
-    Ok((StatusCode::CREATED, Json(wire::CreatedApiToken { token, secret })))
+    Ok(Json(wire::CreatedApiToken { token, secret }))
 }
 
-/// Revokes a token, on all nodes at once.
-#[utoipa::path(
-    delete, path = "/api-tokens/{id}", operation_id = "revoke_api_token", tag = "sign-in",
-    params(("id" = String, Path, description = "The ID of the token.")),
-    responses((status = 200, description = "The token is revoked.", body = wire::Empty)),
-)]
+/// Handles [`op::RevokeApiToken`].
 async fn revoke(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(id): PathParams<String>,
+    PathParam(id): PathParam<String>,
 ) -> Result<Json<wire::Empty>, ApiError> {
     let found = parse_token_id(&id).filter(|(account, _)| caller.manages(&api.directory(), *account));
     let (account, id) = found.ok_or_else(unknown)?;

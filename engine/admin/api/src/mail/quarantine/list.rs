@@ -5,18 +5,18 @@
 
 use super::describe;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, QueryParams};
 use crate::http::paging::{ShortList, decode_cursor, encode_cursor};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::Right;
 use estafette_mailstore::{Error, Gathered, QuarantineCount, QuarantineOrder, QuarantinePosition};
 use estafette_spam_checks::Message;
-use estafette_types::AccountId;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, DomainId};
 
 /// The default and the maximum number of messages on a page.
 const LIMIT_MAX: usize = 1000;
@@ -36,67 +36,49 @@ const COUNTS: ShortList<wire::QuarantineCount> = ShortList {
     order: wire::Order::Desc,
 };
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(of_account)).routes(routes!(of_domain)).routes(routes!(counts))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListQuarantinedMessages => of_account,
+        op::ListDomainQuarantine => of_domain,
+        op::CountDomainQuarantine => counts,
+    ]
 }
 
 fn complete<T>(gathered: Gathered<T>) -> Result<T, Error> {
     gathered.unreachable.first().map_or(Ok(gathered.value), |shard| Err(Error::NoShard(*shard)))
 }
 
-/// Lists the quarantined messages of an account, by default newest first.
-#[utoipa::path(
-    get, path = "/accounts/{account}/quarantine",
-    operation_id = "list_quarantined_messages", tag = "quarantine",
-    params(wire::QuarantineQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
-)]
+/// Handles [`op::ListQuarantinedMessages`].
 async fn of_account(
     State(api): State<MailApi>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let account = caller.account_for(&api.directory(), &name, Right::Quarantine)?.id;
     Ok(Json(page(&api, &[(account, u64::MAX)], &query).await?))
 }
 
-/// Lists the quarantined messages of all accounts of a domain, by default newest first.
-#[utoipa::path(
-    get, path = "/domains/{domain}/quarantine",
-    operation_id = "list_domain_quarantine", tag = "quarantine",
-    params(wire::QuarantineQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantinedMessage>)),
-)]
+/// Handles [`op::ListDomainQuarantine`].
 async fn of_domain(
     State(api): State<MailApi>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let counts = open_counts(&api, caller, &name).await?;
+    let counts = open_counts(&api, caller, domain).await?;
     let accounts: Vec<_> = counts.iter().map(|count| (count.account, count.newest_ms)).collect();
     let total =
         query.search.trim().is_empty().then(|| counts.iter().map(|count| u64::from(count.messages)).sum());
     Ok(Json(wire::Page { total, ..page(&api, &accounts, &query).await? }))
 }
 
-/// Counts the quarantined messages of each account of a domain that has any.
-///
-/// The sort keys are `messages` (the default, most first), `address`, `size` and `newest`.
-#[utoipa::path(
-    get, path = "/domains/{domain}/quarantine/accounts",
-    operation_id = "count_domain_quarantine", tag = "quarantine",
-    params(wire::QuarantineCountQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::QuarantineCount>)),
-)]
+/// Handles [`op::CountDomainQuarantine`].
 async fn counts(
     State(api): State<Api>,
     caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineCountQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantineCount>>, ApiError> {
-    let counts = open_counts(&api, caller, &name).await?;
+    let counts = open_counts(&api, caller, domain).await?;
     let named = counts.into_iter().map(|QuarantineCount { account, messages, bytes, newest_ms }| {
         let (account, address) = describe::names(&api, account);
         wire::QuarantineCount { account, address, messages, bytes, newest_ms }
@@ -107,8 +89,7 @@ async fn counts(
     ))
 }
 
-async fn open_counts(api: &Api, caller: Caller, name: &str) -> Result<Vec<QuarantineCount>, ApiError> {
-    let domain = caller.domain_for(&api.directory(), name, Right::Quarantine)?.id;
+async fn open_counts(api: &Api, caller: Caller, domain: DomainId) -> Result<Vec<QuarantineCount>, ApiError> {
     let mut counts = complete(api.mail.quarantine_counts(domain).await)?;
     let directory = api.directory();
     counts.retain(|count| {

@@ -2,15 +2,15 @@
 
 use super::Walk;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_queue::{EntryInfo, RecipientInfo};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The number of recipients after which no further entries are fetched.
 const RECIPIENTS_MAX: usize = 20_000;
@@ -19,8 +19,8 @@ const GROUPS_MAX: usize = 500;
 
 type Groups = BTreeMap<String, wire::QueueGroup>;
 
-pub(crate) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::SummarizeQueue => show]
 }
 
 /// Counts an entry once in each group that one of its waiting recipients belongs to.
@@ -47,14 +47,7 @@ fn largest(groups: Groups) -> Vec<wire::QueueGroup> {
     groups
 }
 
-/// Counts the queued messages by destination and by sender.
-#[utoipa::path(
-    get,
-    path = "/queue/summary",
-    operation_id = "summarize_queue",
-    tag = "queue",
-    responses((status = 200, description = "The largest groups", body = wire::QueueSummary))
-)]
+/// Handles [`op::SummarizeQueue`].
 async fn show(State(api): State<Api>, caller: Caller) -> Result<Json<wire::QueueSummary>, ApiError> {
     let mut walk = Walk::new(&api, caller, &wire::QueueQuery::default())?;
     let (mut destinations, mut senders) = (Groups::new(), Groups::new());

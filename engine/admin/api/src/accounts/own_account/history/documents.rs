@@ -2,21 +2,25 @@
 
 use super::{IDS_MAX, Scope, cursor, messages};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{JsonBody, PathParams, QueryParams};
+use crate::http::extract::{Authorized, JsonBody, QueryParams};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_dav_server::history::{is_contact, restoring_edits, title};
 use estafette_mailbox::{AccountView, Action, PastDocument, Refusal};
 use estafette_storage::now_ms;
+use estafette_types::AccountId;
 use std::collections::{BTreeMap, BTreeSet};
-use utoipa_axum::router::OpenApiRouter;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(restore))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListPastDocuments => list,
+        op::RestorePastDocuments => restore,
+    ]
 }
 
 fn page(
@@ -51,19 +55,13 @@ fn page(
     Ok(wire::Page::with_next(items, None))
 }
 
-/// Lists the earlier versions of contacts and events, the latest first. Only the owner may do this.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mail-history/documents", operation_id = "list_past_documents", tag = "mailboxes",
-    params(wire::PastDocumentQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::PastDocument>)),
-)]
+/// Handles [`op::ListPastDocuments`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::PastDocumentQuery>,
 ) -> Result<Json<wire::Page<wire::PastDocument>>, ApiError> {
-    let scope = Scope::of(&api, caller, &name).await?;
+    let scope = Scope::of(&api, account).await?;
     messages::scan(&api, scope.at, move |mail| page(&mail.account_view(scope.at)?, scope, &query))
         .await
         .map(Json)
@@ -94,21 +92,13 @@ fn named(view: &AccountView, scope: Scope, ids: &[String]) -> Result<BTreeMap<u6
     Ok(found)
 }
 
-/// Brings back earlier versions of contacts and events, and creates their collections if necessary. A
-/// version that is replaced enters the history. Attendees get no mail. Only the owner may do this. If
-/// the quota is reached, what was restored stays.
-#[utoipa::path(
-    post, path = "/accounts/{account}/mail-history/restore-documents", operation_id = "restore_past_documents",
-    tag = "mailboxes", request_body = wire::DocumentRestore,
-    responses((status = 200, description = "Success.", body = wire::DocumentsRestored)),
-)]
+/// Handles [`op::RestorePastDocuments`].
 async fn restore(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::DocumentRestore>,
 ) -> Result<Json<wire::DocumentsRestored>, ApiError> {
-    let (scope, beside) = (Scope::of(&api, caller, &name).await?, input.beside);
+    let (scope, beside) = (Scope::of(&api, account).await?, input.beside);
     let (at, mut restored) = (scope.at, 0);
     if !api.mail.accepts_mail() {
         return Err(estafette_mailstore::Error::DiskFull.into());

@@ -2,27 +2,32 @@
 
 use super::{Scope, Selection, cursor, messages};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{PathParams, QueryParams};
+use crate::http::extract::{Authorized, PathParam, QueryParams};
 use crate::mail::quarantine::describe::{attachments, line, text};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_directory::PAGE_MAX;
 use estafette_directory_index::fold;
 use estafette_mailbox::{CurrentLocation, PastMessage, SystemFlags};
 use estafette_mailstore::MailStore;
 use estafette_spam_checks::Message;
 use estafette_storage::Direction;
+use estafette_types::AccountId;
 use std::sync::Arc;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The most messages that one request tests against its filters.
 const FILTERED_MAX: usize = 2000;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(mailboxes)).routes(routes!(list)).routes(routes!(preview))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ListPastMailboxes => mailboxes,
+        op::ListPastMessages => list,
+        op::PreviewPastMessage => preview,
+    ]
 }
 
 fn describe(selection: &Selection, past: &PastMessage, message: &Message<'_>) -> wire::PastMessage {
@@ -47,19 +52,13 @@ fn describe(selection: &Selection, past: &PastMessage, message: &Message<'_>) ->
     }
 }
 
-/// Lists the mailboxes as they were at a moment. Only the owner may do this.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mail-history/mailboxes", operation_id = "list_past_mailboxes", tag = "mailboxes",
-    params(wire::MomentQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::PastMailbox>)),
-)]
+/// Handles [`op::ListPastMailboxes`].
 async fn mailboxes(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::MomentQuery>,
 ) -> Result<Json<wire::Page<wire::PastMailbox>>, ApiError> {
-    let scope = Scope::of(&api, caller, &name).await?;
+    let scope = Scope::of(&api, account).await?;
     let work = move |mail: &Arc<MailStore>| {
         let Selection { history, .. } = scope.open(mail.store(), query.at_ms, None)?;
         let mut items: Vec<wire::PastMailbox> = Vec::new();
@@ -107,36 +106,24 @@ fn page(
     Ok(wire::Page::with_next(items, next.map(|position| position.to_string())))
 }
 
-/// Lists the messages as they were at a moment, by mailbox and newest first, or else the deleted
-/// messages, the last deleted first. Only the owner may do this.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mail-history/messages", operation_id = "list_past_messages", tag = "mailboxes",
-    params(wire::PastMessageQuery),
-    responses((status = 200, description = "Success.", body = wire::Page<wire::PastMessage>)),
-)]
+/// Handles [`op::ListPastMessages`].
 async fn list(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::PastMessageQuery>,
 ) -> Result<Json<wire::Page<wire::PastMessage>>, ApiError> {
-    let scope = Scope::of(&api, caller, &name).await?;
+    let scope = Scope::of(&api, account).await?;
     messages::scan(&api, scope.at, move |mail| page(mail, scope, &query)).await.map(Json)
 }
 
-/// Returns the text of a past message, without markup, images or attachments. Only the owner may do this.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mail-history/messages/{id}", operation_id = "preview_past_message", tag = "mailboxes",
-    params(("id" = String, Path, description = "The ID of a listed message."), wire::MomentQuery),
-    responses((status = 200, description = "Success.", body = wire::PastMessagePreview)),
-)]
+/// Handles [`op::PreviewPastMessage`].
 async fn preview(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams((name, id)): PathParams<(String, String)>,
+    Authorized(account): Authorized<AccountId>,
+    PathParam(id): PathParam<String>,
     QueryParams(query): QueryParams<wire::MomentQuery>,
 ) -> Result<Json<wire::PastMessagePreview>, ApiError> {
-    let scope = Scope::of(&api, caller, &name).await?;
+    let scope = Scope::of(&api, account).await?;
     let work = move |mail: &Arc<MailStore>| {
         let selection = scope.open(mail.store(), query.at_ms, None)?;
         let past = selection.named(&[id])?.pop().ok_or(ApiError::UnknownMessage)?;

@@ -4,42 +4,42 @@
 //! then show them the restored mail. The control socket may do everything, since its user can read
 //! the data directory.
 
-mod documents;
-mod list;
-mod restore;
+pub(crate) mod documents;
+pub(crate) mod list;
+pub(crate) mod restore;
 
 use super::messages::{self, execute};
 use crate::http::authentication::Credential;
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
 use crate::http::error::Coded;
-use crate::http::extract::{self, JsonBody, PathParams};
+use crate::http::extract::{self, Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
-use estafette_directory::Refusal;
+use estafette_api_types::operations as op;
+use estafette_directory::{Account, Refusal};
 use estafette_mailbox::{
     AccountRef, Action, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryOutcome, HistoryUsage, MailboxName,
     PastMailbox, PastMessage, Response, Source, read,
 };
 use estafette_storage::{Direction, Store, now_ms};
+use estafette_types::AccountId;
 use std::ops::RangeInclusive;
-use utoipa_axum::router::OpenApiRouter;
+use std::sync::Arc;
 
 /// The most messages that a request can name.
 const IDS_MAX: usize = 1000;
 /// The most commands with which one request erases the whole history.
 const ERASURES_MAX: usize = 8;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .routes(routes!(erase))
-        .merge(documents::routes())
-        .merge(list::routes())
-        .merge(restore::routes())
+pub(crate) fn routes() -> Vec<Route> {
+    routes![
+        op::ShowMailHistory => show,
+        op::EraseMailHistory => erase,
+    ]
 }
 
 /// The history of an account whose mail the caller may read.
@@ -60,13 +60,8 @@ struct Selection {
 }
 
 impl Scope {
-    async fn of(api: &Api, caller: Caller, name: &str) -> Result<Scope, ApiError> {
-        let account = caller.account(&api.directory(), name)?.id;
-        if caller.own().is_some_and(|own| own != account) {
-            let message = "only the owner of an account can read, restore or erase its mail history";
-            return Err(Coded::new(StatusCode::FORBIDDEN, "history-owner-only", message).into());
-        }
-        let at = messages::locate(api, caller, name).await?;
+    async fn of(api: &Api, account: AccountId) -> Result<Scope, ApiError> {
+        let at = messages::locate(api, account).await?;
         Ok(Scope { at, retention_ms: api.mail.locator().retention(account).keep_ms })
     }
 
@@ -173,17 +168,12 @@ async fn commit(api: &Api, at: AccountRef, action: HistoryAction) -> Result<Hist
     }
 }
 
-/// Shows how far back the mail history of an account reaches, and how much deleted mail it holds.
-#[utoipa::path(
-    get, path = "/accounts/{account}/mail-history", operation_id = "show_mail_history", tag = "mailboxes",
-    responses((status = 200, description = "Success.", body = wire::MailHistory)),
-)]
+/// Handles [`op::ShowMailHistory`].
 async fn show(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::MailHistory>, ApiError> {
-    let at = messages::locate(&api, caller, &name).await?;
+    let at = messages::locate(&api, account).await?;
     let (retention, usage) =
         (api.mail.locator().retention(at.account), HistoryUsage::of(api.mail.store(), at)?);
     let kept_ms = now_ms().saturating_sub(retention.keep_ms);
@@ -197,24 +187,13 @@ async fn show(
     }))
 }
 
-/// Erases deleted messages, or the whole mail history, for good. Only the owner may do this, and not
-/// with an app password. Repeat the request while `more` is true.
-#[utoipa::path(
-    post, path = "/accounts/{account}/mail-history/erase", operation_id = "erase_mail_history", tag = "mailboxes",
-    request_body = wire::HistoryErasure,
-    responses((status = 200, description = "Success.", body = wire::HistoryErased)),
-)]
+/// Handles [`op::EraseMailHistory`].
 async fn erase(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<Arc<Account>>,
     JsonBody(input): JsonBody<wire::HistoryErasure>,
 ) -> Result<Json<wire::HistoryErased>, ApiError> {
-    // The history protects against a faulty or stolen device.
-    if caller.credential == Credential::AppPassword {
-        return Err(Refusal::NotAllowed.into());
-    }
-    let scope = Scope::of(&api, caller, &name).await?;
+    let scope = Scope::of(&api, account.id).await?;
     let mut result = wire::HistoryErased::default();
     if let Some(ids) = input.messages {
         let found =
@@ -226,7 +205,6 @@ async fn erase(
         }
         return Ok(Json(result));
     }
-    let account = caller.account(&api.directory(), &name)?;
     extract::confirm(&wire::ConfirmQuery { confirm: input.confirm }, account.username.as_str())?;
     for _ in 0..ERASURES_MAX {
         let HistoryOutcome { messages, more } = commit(&api, scope.at, HistoryAction::EraseAll).await?;

@@ -2,27 +2,27 @@
 
 use super::{Scope, commit, cursor, messages};
 use crate::http::caller::Caller;
-use crate::http::endpoint::routes;
-use crate::http::extract::{JsonBody, PathParams};
+use crate::http::extract::{Authorized, JsonBody};
+use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailbox::{
     CurrentLocation, Flags, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryPage, MailboxName, PastMailbox,
     SEPARATOR,
 };
 use estafette_storage::{Direction, Store};
-use estafette_types::EmailId;
-use utoipa_axum::router::OpenApiRouter;
+use estafette_types::{AccountId, EmailId};
 
 /// The most messages that one request restores.
 const RESTORED_MAX: usize = 2048;
 /// The most steps in a command. Each may name a mailbox and an email.
 const STEPS_MAX: usize = HISTORY_ITEMS_MAX / 2;
 
-pub(super) fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(restore))
+pub(crate) fn routes() -> Vec<Route> {
+    routes![op::RestorePastMessages => restore]
 }
 
 /// A mailbox that must exist, and an email for it.
@@ -77,21 +77,13 @@ fn plan(
     Ok((steps, next))
 }
 
-/// Brings back messages with the flags that they had, under new UIDs, and creates their mailboxes if
-/// necessary. Nothing is removed, and no message is added to a mailbox that has it. Only the owner may
-/// do this. Repeat the request while `next` is set. If the quota is reached, what was restored stays.
-#[utoipa::path(
-    post, path = "/accounts/{account}/mail-history/restore", operation_id = "restore_past_messages", tag = "mailboxes",
-    request_body = wire::HistoryRestore,
-    responses((status = 200, description = "Success.", body = wire::HistoryRestored)),
-)]
+/// Handles [`op::RestorePastMessages`].
 async fn restore(
     State(api): State<Api>,
-    caller: Caller,
-    PathParams(name): PathParams<String>,
+    Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::HistoryRestore>,
 ) -> Result<Json<wire::HistoryRestored>, ApiError> {
-    let (scope, reset_flags) = (Scope::of(&api, caller, &name).await?, input.reset_flags);
+    let (scope, reset_flags) = (Scope::of(&api, account).await?, input.reset_flags);
     let (steps, next) = messages::scan(&api, scope.at, move |mail| plan(mail.store(), scope, &input)).await?;
     let mut restored = 0;
     for part in steps.chunks(STEPS_MAX) {

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, Method, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 
 /// Serves the web application on the `http` and `https` listeners.
-pub(crate) async fn serve(
+pub(super) async fn serve(
     State(api): State<Api>,
     method: Method,
     uri: Uri,

@@ -7,18 +7,13 @@ use crate::ApiError;
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
-use estafette_api_types::BASE_PATH;
-
-/// Whether a path belongs to the API, JMAP or DAV.
-pub(crate) fn is_service(path: &str) -> bool {
-    path.starts_with(BASE_PATH) || super::jmap::owns(path) || super::dav::owns(path)
-}
+use estafette_api_types::operations::{Operation, ShowMetrics};
 
 /// Middleware that checks `Sec-Fetch-Dest` (W3C Fetch Metadata §2.1).
-pub(crate) async fn refuse(request: Request, next: Next) -> Result<Response, ApiError> {
+pub(super) async fn refuse(request: Request, next: Next) -> Result<Response, ApiError> {
     let path = request.uri().path();
-    let is_protected =
-        (is_service(path) || path == "/metrics") && !path.starts_with(estafette_web::PARTS_PATH);
+    let is_protected = (super::is_service(request.uri()) || path == ShowMetrics::declaration().path)
+        && !path.starts_with(estafette_web::PARTS_PATH);
     let destination = request.headers().get("sec-fetch-dest");
     if is_protected
         && destination

@@ -3,8 +3,8 @@
 //! Pages of other sites can use JMAP with a password or a token that their user gives them (CORS).
 //! No response allows credentials, so a browser never lets them use its cookies or cached passwords.
 
-use crate::http::authentication::VerifiedLogin;
-use crate::http::caller::Caller;
+use crate::http::authentication::scope::Target;
+use crate::http::authentication::{VerifiedLogin, authenticate};
 use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
 use axum::Router;
@@ -40,7 +40,7 @@ const UNCHECKED_TYPES: [&str; 4] =
     ["application/x-www-form-urlencoded", "multipart/form-data", "text/plain", "text/ping"];
 
 /// Whether a path is one of JMAP's.
-pub(crate) fn owns(path: &str) -> bool {
+pub(super) fn owns(path: &str) -> bool {
     path == SESSION_PATH || path.starts_with(PATH_PREFIX)
 }
 
@@ -52,16 +52,16 @@ pub(crate) fn needs_preflight(headers: &HeaderMap) -> bool {
     media_type.is_some_and(|text| UNCHECKED_TYPES.iter().all(|name| !text.contains(name)))
 }
 
-pub(crate) fn routes(api: &Api, jmap: &Arc<Jmap>) -> Router<Api> {
+pub(super) fn routes(api: &Api, jmap: &Arc<Jmap>) -> Router<Api> {
     let shares = Shares::new(PLAIN_STREAMS_MAX, PLAIN_STREAMS_MAX / 2);
     let (jmap, streams) = (Arc::clone(jmap), Pool::new("jmap-plain-events", shares));
-    let handler = any(move |State(api): State<Api>, caller: Caller, request: Request| {
-        serve((Arc::clone(&jmap), streams.clone()), api, caller, request)
+    let handler = any(move |State(api): State<Api>, request: Request| {
+        serve((Arc::clone(&jmap), streams.clone()), api, request)
     });
     Router::new()
         .route(SESSION_PATH, handler.clone())
         .route(&format!("{PATH_PREFIX}{{*rest}}"), handler)
-        .route_layer(middleware::from_fn_with_state(api.clone(), crate::read_barrier))
+        .route_layer(middleware::from_fn_with_state(api.clone(), super::read_barrier))
         .route_layer(middleware::from_fn(allow_other_sites))
 }
 
@@ -81,12 +81,10 @@ pub(crate) fn require_moved(directory: &Directory, id: AccountId) -> Result<(), 
     Err(Coded::new(StatusCode::CONFLICT, "mailbox-not-moved", message).into())
 }
 
-async fn serve(
-    (jmap, streams): (Arc<Jmap>, Pool),
-    api: Api,
-    caller: Caller,
-    request: Request,
-) -> Result<Response, ApiError> {
+async fn serve((jmap, streams): (Arc<Jmap>, Pool), api: Api, request: Request) -> Result<Response, ApiError> {
+    let (mut parts, body) = request.into_parts();
+    let caller = authenticate(&mut parts, &api, Target::Jmap).await?;
+    let request = Request::from_parts(parts, body);
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
     require_moved(&api.directory(), account)?;
