@@ -4,7 +4,9 @@
 import { forget, recall, remember } from '@/store';
 import { QueryClient, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import createClient, { type MaybeOptionalInit, type MethodResponse } from 'openapi-fetch';
+import { createFinalURL, createQuerySerializer, defaultPathSerializer } from 'openapi-fetch';
 import type { ClientPathsWithMethod } from 'openapi-fetch';
+import type { Operations } from '../../scripts/operations';
 import { eraseCopy, isOffline } from './device';
 import { ApiError } from './error';
 import type { components, paths } from './schema';
@@ -12,13 +14,14 @@ import { exchange, HEADERS, isUnreachable } from './transport';
 
 export type Schemas = components['schemas'];
 
-export const BASE_PATH = '/api/v1';
+/** vite.config.ts supplies this from the OpenAPI document. */
+declare const API_OPERATIONS: Operations;
+const operations = API_OPERATIONS;
+
+const BASE_PATH = '/api/v1';
 const SESSION_URL = `${BASE_PATH}/session`;
-/** The operations that go through much data, or wait for other servers, before they respond. */
-const LENGTHY =
-  /\/(backups|mail-history|message-log|erasures|account-imports|import-checks|imap-imports|dav-import|batches|test|sync|certificate-requests|file|dns|explain|apply|preview|empty|purge|restore|take-back|actions|check|move|rename)(\/|$)/;
 /** Slightly more than the server allows a request. */
-const LENGTHY_MAX_MS = 610_000;
+const LONG_SILENCE_MAX_MS = 610_000;
 const SIGN_OUT_KEY = 'sign-out-due';
 /** The most pages that `allPages` reads. */
 const PAGES_MAX = 2000;
@@ -89,21 +92,22 @@ export async function finishSignOut() {
   forget(SIGN_OUT_KEY);
 }
 
-async function send(request: Request): Promise<Response> {
+/** Sends a request to the operation whose path has this template. */
+async function send(request: Request, template: string): Promise<Response> {
   const { url, method, headers } = request;
-  const [isChange, { pathname }] = [method !== 'GET', new URL(url)];
+  const operation = `${method} ${template}`;
+  const isChange = method !== 'GET';
   const isJson = headers.get('Content-Type') === 'application/json';
   const body = isChange ? await (isJson ? request.text() : request.blob()) : undefined;
-  const isLengthy = LENGTHY.test(pathname) || (isChange && pathname.includes('/cluster'));
-  const silenceMaxMs = isLengthy ? LENGTHY_MAX_MS : undefined;
+  const silenceMaxMs = operations.long.includes(operation) ? LONG_SILENCE_MAX_MS : undefined;
   const attempt = () =>
     finishSignOut()
       .then(() => exchange(url, { method, headers, body, isChange, silenceMaxMs }))
       .catch(({ code, values }: ApiError) => Response.json({ code, values }, { status: 503 }));
   let response = await attempt();
   // Every refusal of a session leads to this read.
-  if (response.status === 401 && pathname === SESSION_URL && !isChange) await eraseCopy();
-  if (response.status === 401 && !`${pathname}/`.startsWith(`${SESSION_URL}/`)) {
+  if (response.status === 401 && operation === 'GET /session') await eraseCopy();
+  if (response.status === 401 && !operations.withoutLogin.includes(operation)) {
     const { code, field } = await errorOf(response);
     const wrongInput = field !== undefined || code === 'authentication-failed';
     if (!wrongInput && (await renewSession())) response = await attempt();
@@ -115,7 +119,9 @@ async function send(request: Request): Promise<Response> {
   return response;
 }
 
-export const api = createClient<paths>({ baseUrl: BASE_PATH, headers: HEADERS, fetch: send });
+export const api = createClient<paths>({ baseUrl: BASE_PATH, headers: HEADERS });
+// Only a middleware learns the template. Its response takes the place of the library's `fetch`.
+api.use({ onRequest: ({ request, schemaPath }) => send(request, schemaPath) });
 
 /** Reads again all that is on the screen, and forgets the rest. */
 export async function refresh() {
@@ -168,23 +174,27 @@ export function useGet<P extends GetPath>(
   return useQuery({ queryKey: [path, init ?? null], queryFn, ...options });
 }
 
-/** Sends a body that is not JSON to a path below the API's base, and returns the JSON response. */
-export function upload<T = unknown>(
-  path: string,
-  body: Blob | string,
-  options: { method?: string; type?: string; refresh?: boolean } = {},
-): Promise<T> {
-  const headers = { ...HEADERS, 'Content-Type': options.type ?? 'application/octet-stream' };
-  const request = new Request(BASE_PATH + path, {
-    method: options.method ?? 'POST',
-    headers,
-    body,
+/** Returns the URL of a `GET` that the browser sends itself, such as a download. */
+export function urlOf<P extends GetPath>(
+  path: P,
+  params: NonNullable<paths[P]['get']>['parameters'],
+): string {
+  return createFinalURL(path, {
+    baseUrl: BASE_PATH,
+    params,
+    querySerializer: createQuerySerializer(),
+    pathSerializer: defaultPathSerializer,
   });
-  const outcome = send(request).then(async (response) => {
-    const data: unknown = await response.json().catch(() => undefined);
-    return { data, error: data, response };
-  });
-  return call(outcome, options) as Promise<T>;
+}
+
+/** The options of a request whose body is not JSON: `api.PUT(path, { params, ...fileBody(file) })`. */
+export function fileBody(body: Blob | string, mediaType = 'application/octet-stream') {
+  return {
+    // The OpenAPI document describes bytes as a string.
+    body: body as string,
+    bodySerializer: () => body,
+    headers: { 'Content-Type': mediaType },
+  };
 }
 
 export interface ListPage<T> {

@@ -1,4 +1,4 @@
-import { upload, type Schemas } from '@/api';
+import { api, call, fileBody, type Schemas } from '@/api';
 import { Phrase } from '@/features/phrases/phrase';
 import { useT } from '@/i18n';
 import { Alert, Card, FileField, Form, TextField, useForm } from '@/ui';
@@ -18,14 +18,13 @@ export function Explain() {
     fields: { 'unknown-domain': 'domain' },
     async submit({ file, domain }) {
       setFound(undefined);
-      const query = domain.trim() ? `?${new URLSearchParams({ domain: domain.trim() })}` : '';
+      const query = { domain: domain.trim() || undefined };
       const start = file?.slice(0, FILE_MAX_BYTES) ?? '';
-      setFound(
-        await upload<Schemas['Explanation']>(`/filter/explain${query}`, start, {
-          type: 'message/rfc822',
-          refresh: false,
-        }),
-      );
+      const request = api.POST('/filter/explain', {
+        params: { query },
+        ...fileBody(start, 'message/rfc822'),
+      });
+      setFound(await call(request, { refresh: false }));
     },
   });
   return (

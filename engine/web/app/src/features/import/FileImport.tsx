@@ -1,7 +1,7 @@
 // The import of mbox and EML files. The server recognizes imported messages, so an import that was
 // interrupted can be run again.
 
-import { ApiError, batch, upload, type Schemas } from '@/api';
+import { api, ApiError, batch, call, fileBody } from '@/api';
 import { useAccount } from '@/app';
 import { useFolderOptions } from '@/features/owner/shared';
 import { errorText, useT } from '@/i18n';
@@ -63,8 +63,7 @@ export function FileImportCard() {
   const [current, setCurrent] = useState('');
   const [result, setResult] = useState<Result>();
   const send = async (mailbox: string) => {
-    const query = new URLSearchParams({ mailbox });
-    const path = `/accounts/${encodeURIComponent(account)}/messages/file?${query}`;
+    const params = { path: { account }, query: { mailbox } };
     const sum: Result = { imported: 0, duplicates: 0, problems: [] };
     setResult(undefined);
     for (const file of files) {
@@ -72,7 +71,9 @@ export function FileImportCard() {
         sum.problems.push(t('mail-files-problem', { name: file.name, text }));
       setCurrent(file.name);
       try {
-        const done = await upload<Schemas['ImportedFile']>(path, file);
+        const done = await call(
+          api.POST('/accounts/{account}/messages/file', { params, ...fileBody(file) }),
+        );
         sum.imported += done.imported;
         sum.duplicates += done.duplicates;
         for (const loss of LOSSES.filter((each) => done[each] > 0)) {

@@ -1,6 +1,6 @@
 // The parts of other screens that export an account, rename a domain, and move an account.
 
-import { api, BASE_PATH, call, ensureRecentSignIn } from '@/api';
+import { api, call, ensureRecentSignIn, urlOf } from '@/api';
 import { path, useAccess, useAccount, useNavigate } from '@/app';
 import { useT } from '@/i18n';
 import { Button, Card, Form, Row, TextField, useForm } from '@/ui';
@@ -19,13 +19,14 @@ async function confirmDownload(event: MouseEvent) {
 
 export function ExportCard() {
   const [t, account] = [useT(), useAccount()];
-  const url = `${BASE_PATH}/accounts/${encodeURIComponent(account)}/messages/export`;
+  const url = (format: (typeof FORMATS)[number]) =>
+    urlOf('/accounts/{account}/messages/export', { path: { account }, query: { format } });
   return (
     <Card title={t('mail-export')} description={t('mail-export-help')}>
       <div role="presentation" onClick={(event) => void confirmDownload(event)}>
         <Row>
           {FORMATS.map((format) => (
-            <Button key={format} icon={Download} href={`${url}?format=${format}`} download>
+            <Button key={format} icon={Download} href={url(format)} download>
               {t(`mail-export-${format}`)}
             </Button>
           ))}

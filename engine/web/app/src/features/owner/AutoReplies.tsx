@@ -1,5 +1,5 @@
-import { api, call, upload, useGet } from '@/api';
-import { path, useAccount } from '@/app';
+import { api, call, fileBody, useGet } from '@/api';
+import { useAccount } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import {
   Badge,
@@ -170,10 +170,12 @@ function Files({ replies }: { replies: Reply[] }) {
     initial: { file: null as File | null },
     submit: ({ file }) =>
       file &&
-      upload(path`/accounts/${account}/files/${file.name}`, file, {
-        method: 'PUT',
-        type: file.type || undefined,
-      }),
+      call(
+        api.PUT('/accounts/{account}/files/{name}', {
+          params: { path: { account, name: file.name } },
+          ...fileBody(file, file.type || undefined),
+        }),
+      ),
     success: t('saved'),
     reset: true,
     fields: { name: 'file', 'too-large': 'file', 'over-quota': 'file' },
