@@ -2,9 +2,9 @@
 
 use crate::account_settings::{AddressCommand, Forward, Members, Services};
 use crate::acl::AclCommand;
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::credentials::{CredentialCommand, OnboardingOptions, onboarding_lines};
-use crate::lists::{ListOptions, accounts_path};
+use crate::lists::ListOptions;
 use crate::login_name::LoginNameCommand;
 use crate::output::{Column, bytes, joined, limit, optional, set_flags, timestamp, yes_no};
 use crate::send_as::SendAsCommand;
@@ -14,6 +14,7 @@ use crate::{CliError, Context};
 use crate::{confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
@@ -265,21 +266,14 @@ fn services(details: &wire::AccountDetails) -> String {
     ])
 }
 
-impl AccountArgument {
-    pub(super) fn path(&self) -> String {
-        format!("/accounts/{}", escape(&self.account))
-    }
-}
-
 fn relocate(
     context: &Context,
     client: &mut Client,
-    account: &AccountArgument,
+    account: String,
     address: String,
 ) -> Result<(), CliError> {
-    let sentence = format!("{} is now {address}", account.account);
-    let details: wire::AccountDetails =
-        client.post(&format!("{}/move", account.path()), &wire::AccountMove { address })?;
+    let sentence = format!("{account} is now {address}");
+    let details = client.send(&op::MoveAccount { account }, &wire::AccountMove { address })?;
     context.output.done(&details, &sentence)
 }
 
@@ -292,13 +286,18 @@ impl AccountCommand {
         match self {
             AccountCommand::Create(create) => create.run(context, client),
             AccountCommand::List { domain, state, options } => {
-                context.output.list(&client.list(&accounts_path(state), options.query(domain))?, &COLUMNS)
+                let wire::ListQuery { search, sort, order, .. } = options.query(None);
+                let query =
+                    wire::AccountQuery { domain, state, search, sort, order, after: None, limit: None };
+                context.output.list(&client.list(&op::ListAccounts {}, query)?, &COLUMNS)
             }
             AccountCommand::Show(one) => crate::permissions::show_account(context, client, &one),
-            AccountCommand::Permissions { account, options } => options.run(context, client, &account.path()),
+            AccountCommand::Permissions { account, options } => {
+                options.run_on_account(context, client, account.account)
+            }
             AccountCommand::Change(change) => change.run(context, client),
             AccountCommand::Import(import) => import.run(context, client),
-            AccountCommand::Move { account, address } => relocate(context, client, &account, address),
+            AccountCommand::Move { account, address } => relocate(context, client, account.account, address),
             AccountCommand::Delete { account, confirm, purge, successor } => {
                 delete(context, client, &account, confirm, purge, successor)
             }
@@ -342,7 +341,7 @@ fn patch(
     update: wire::AccountUpdate,
     sentence: &str,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.patch(&one.path(), &update)?;
+    let details = client.send(&op::ChangeAccount { account: one.account.clone() }, &update)?;
     context.output.done(&details, &format!("{} {sentence}", details.account.username))
 }
 
@@ -357,7 +356,7 @@ impl Create {
             role: Some(self.role),
             onboarding: self.onboarding.body(),
         };
-        let created: wire::CreatedAccount = client.post("/accounts", &body)?;
+        let created = client.send(&op::CreateAccount {}, &body)?;
         let (username, password) =
             (&created.account.account.username, with_password(created.password.as_deref()));
         context
@@ -380,8 +379,7 @@ impl Change {
 }
 
 fn references(client: &mut Client, one: &AccountArgument) -> Result<Vec<wire::AccountReference>, CliError> {
-    let page: wire::Page<wire::AccountReference> = client.get(&format!("{}/references", one.path()))?;
-    Ok(page.items)
+    Ok(client.call(&op::ListAccountReferences { account: one.account.clone() })?.items)
 }
 
 fn delete(
@@ -392,7 +390,7 @@ fn delete(
     purge: bool,
     successor: Option<String>,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.get(&one.path())?;
+    let details = client.call(&op::ShowAccount { account: one.account.clone() })?;
     let username = &details.account.username;
     let what = format!(
         "the account {username} ({}) with {} messages ({})",
@@ -413,8 +411,7 @@ fn delete(
         confirm::confirm(username, &format!("{what}{warning}"), confirmed)?;
     }
     let query = wire::AccountDeleteQuery { confirm: username.clone(), purge, successor };
-    let path = with_query(&format!("/accounts/{}", escape(username)), &query)?;
-    let deletion: wire::Deletion = client.delete(&path)?;
+    let deletion = client.query(&op::DeleteAccount { account: username.clone() }, &query)?;
     let note = if places.is_empty() { String::new() } else { format!("\nmail reached it through {list}") };
     context.output.done(&deletion, &format!("{}{note}", crate::deleted::sentence(&deletion, &what)))
 }
@@ -427,9 +424,9 @@ fn password(
     none: bool,
     must_change: bool,
 ) -> Result<(), CliError> {
-    let path = format!("{}/password", one.path());
+    let account = one.account.clone();
     if none {
-        let details: wire::AccountDetails = client.delete(&path)?;
+        let details = client.call(&op::RemovePassword { account })?;
         return context.output.done(&details, &format!("{} has no password now", details.account.username));
     }
     let body = wire::NewPassword {
@@ -437,7 +434,7 @@ fn password(
         must_change,
         ..wire::NewPassword::default()
     };
-    let login: wire::Credentials = client.put(&path, &body)?;
+    let login = client.send(&op::SetPassword { account }, &body)?;
     let sentence = match &login.password {
         Some(generated) => format!("{} has the new password {generated}", login.username),
         None => format!("{} has a new password", login.username),

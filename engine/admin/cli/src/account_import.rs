@@ -1,11 +1,12 @@
 //! `estafette account import`: creates accounts from a CSV file.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, joined, optional};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 use estafette_api_types::account_import::CREATED_MAX;
+use estafette_api_types::operations as op;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -62,15 +63,14 @@ impl Import {
             welcome,
             must_change_password,
         };
-        let path = format!("/domains/{}/account-imports", escape(&self.domain));
         let wire::AccountImportResult { mut rows, ignored_columns } =
-            client.post(&format!("{path}/preview"), &body)?;
+            client.send(&op::PreviewAccountImport { domain: self.domain.clone() }, &body)?;
         let good: Vec<u64> = rows.iter().filter(|row| row.error.is_none()).map(|row| row.line).collect();
         let creates = !self.dry_run && (self.skip_bad || good.len() == rows.len());
         let mut outcome = Ok(());
         for lines in good.chunks(CREATED_MAX).filter(|_| creates) {
             body.lines = Some(lines.to_vec());
-            match client.post::<wire::AccountImportResult>(&path, &body) {
+            match client.send(&op::ImportAccounts { domain: self.domain.clone() }, &body) {
                 Ok(result) => {
                     rows.retain(|row| !lines.contains(&row.line));
                     rows.extend(result.rows);

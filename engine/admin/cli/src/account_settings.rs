@@ -1,13 +1,13 @@
 //! `estafette account address`, `forward`, `services` and `members`.
 
 use crate::account::{AccountArgument, FIELDS};
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{joined, optional, print_json};
 use crate::units::yes_or_no;
 use crate::{CliError, Context};
 use clap::{Args, Subcommand, ValueEnum};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum AddressCommand {
@@ -122,11 +122,12 @@ impl GroupPolicy {
             ("allowed senders", |v| joined(&v.allowed_senders)),
             ("members send as", |v| crate::output::yes_no(v.members_send_as)),
         ];
-        let (path, update) = (format!("{}/group-policy", self.account.path()), self.policy.update());
-        let policy: wire::GroupPolicy = if update == wire::GroupPolicyUpdate::default() {
-            client.get(&path)?
+        let account = self.account.account;
+        let update = self.policy.update();
+        let policy = if update == wire::GroupPolicyUpdate::default() {
+            client.call(&op::ShowGroupPolicy { account })?
         } else {
-            client.patch(&path, &update)?
+            client.send(&op::ChangeGroupPolicy { account }, &update)?
         };
         context.output.fields(&policy, &POLICY)
     }
@@ -135,13 +136,18 @@ impl GroupPolicy {
 impl AddressCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let (Self::Add(of) | Self::Remove(of) | Self::Disable(of) | Self::Enable(of)) = &self;
-        let path = format!("{}/addresses/{}", of.account.path(), escape(&of.address));
+        let account = of.account.account.clone();
+        let address = of.address.clone();
         let update = |enabled| wire::AddressUpdate { enabled };
-        let (details, what): (wire::AccountDetails, _) = match &self {
-            Self::Add(_) => (client.call(Method::PUT, &path)?, "added"),
-            Self::Remove(_) => (client.delete(&path)?, "removed"),
-            Self::Disable(_) => (client.patch(&path, &update(false))?, "disabled"),
-            Self::Enable(_) => (client.patch(&path, &update(true))?, "enabled"),
+        let (details, what) = match &self {
+            Self::Add(_) => (client.call(&op::AddAddress { account, address })?, "added"),
+            Self::Remove(_) => (client.call(&op::RemoveAddress { account, address })?, "removed"),
+            Self::Disable(_) => {
+                (client.send(&op::EnableAddress { account, address }, &update(false))?, "disabled")
+            }
+            Self::Enable(_) => {
+                (client.send(&op::EnableAddress { account, address }, &update(true))?, "enabled")
+            }
         };
         context.output.done(&details, &format!("{}: address {} {what}", details.account.username, of.address))
     }
@@ -149,19 +155,19 @@ impl AddressCommand {
 
 impl Forward {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = format!("{}/forward", self.account.path());
+        let account = self.account.account;
         if self.none {
-            let details: wire::AccountDetails = client.delete(&path)?;
+            let details = client.call(&op::RemoveForward { account })?;
             return context
                 .output
                 .done(&details, &format!("mail for {} is no longer forwarded", details.account.username));
         }
         let mut body = wire::Forward { to: self.to, keep_copy: self.keep_copy, enabled: !self.off };
         if self.on || self.off {
-            let delivery: wire::AccountDelivery = client.get(&format!("{}/delivery", self.account.path()))?;
+            let delivery = client.call(&op::ShowDelivery { account: account.clone() })?;
             (body.to, body.keep_copy) = (delivery.forward.to, delivery.forward.keep_copy);
         }
-        let details: wire::AccountDetails = client.put(&path, &body)?;
+        let details = client.send(&op::SetForward { account }, &body)?;
         if self.off {
             let sentence = format!("forwarding of {} is off; its list is kept", details.account.username);
             return context.output.done(&details, &sentence);
@@ -197,8 +203,8 @@ impl Services {
             dav: state(Service::Dav),
             managesieve: state(Service::Managesieve),
         };
-        let path = format!("{}/services", self.account.path());
-        context.output.fields(&client.patch(&path, &update)?, &FIELDS)
+        let details = client.send(&op::ChangeServices { account: self.account.account }, &update)?;
+        context.output.fields(&details, &FIELDS)
     }
 }
 
@@ -210,10 +216,11 @@ impl Members {
             keep_copy: self.keep_copy,
             enable: None,
         };
-        let details: wire::AccountDetails = if update == wire::MembersUpdate::default() {
-            client.get(&self.account.path())?
+        let account = self.account.account;
+        let details = if update == wire::MembersUpdate::default() {
+            client.call(&op::ShowAccount { account })?
         } else {
-            client.patch(&format!("{}/members", self.account.path()), &update)?
+            client.send(&op::ChangeMembers { account }, &update)?
         };
         if context.output.is_json() {
             return print_json(&details.account.members);

@@ -1,11 +1,12 @@
 //! `estafette account acl`: the rights of other accounts on an account's mail, calendars and address books.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::output::Column;
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum AclCommand {
@@ -57,26 +58,21 @@ fn kind(kind: wire::GrantKind) -> &'static str {
     }
 }
 
-impl Grant {
-    fn path(&self) -> String {
-        format!("{}/mailboxes/acl/{}", self.account.path(), escape(&self.grantee))
-    }
-}
-
 impl AclCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: wire::Page<wire::MailboxGrant> = match self {
-            AclCommand::List(account) => client.get(&format!("{}/mailboxes/acl", account.path()))?,
+        let all = match self {
+            AclCommand::List(AccountArgument { account }) => {
+                client.call(&op::ListMailboxGrants { account })?
+            }
             AclCommand::Set { grant, rights } => {
-                let path = grant.path();
-                let Grant { folder: mailbox, calendar, address_book, .. } = grant;
-                client.put(&path, &wire::NewMailboxGrant { mailbox, calendar, address_book, rights })?
+                let Grant { account, grantee, folder: mailbox, calendar, address_book } = grant;
+                let body = wire::NewMailboxGrant { mailbox, calendar, address_book, rights };
+                client.send(&op::GrantMailboxRights { account: account.account, grantee }, &body)?
             }
             AclCommand::Remove(grant) => {
-                let path = grant.path();
-                let Grant { folder: mailbox, calendar, address_book, .. } = grant;
+                let Grant { account, grantee, folder: mailbox, calendar, address_book } = grant;
                 let query = wire::MailboxGrantQuery { mailbox, calendar, address_book };
-                client.delete(&with_query(&path, &query)?)?
+                client.query(&op::RevokeMailboxRights { account: account.account, grantee }, &query)?
             }
         };
         context.output.list(&all.items, &GRANTS)

@@ -4,6 +4,7 @@ use crate::client::Client;
 use crate::output::{Column, bytes, joined, optional, print_json, timestamp};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 const NODES: [Column<wire::NodeActivity>; 6] = [
     ("NODE", |v| v.node.to_string()),
@@ -22,7 +23,7 @@ const GROUPS: [Column<wire::QueueGroup>; 4] = [
 ];
 
 pub(crate) fn nodes(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let activity: wire::ClusterActivity = client.get("/cluster/activity")?;
+    let activity = client.query(&op::ShowClusterActivity {}, &wire::ClusterActivityQuery::default())?;
     if context.output.is_json() {
         return print_json(&activity);
     }
@@ -35,7 +36,7 @@ pub(crate) fn nodes(context: &Context, client: &mut Client) -> Result<(), CliErr
 }
 
 pub(crate) fn queue(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let summary: wire::QueueSummary = client.get("/queue/summary")?;
+    let summary = client.call(&op::SummarizeQueue {})?;
     if context.output.is_json() {
         return print_json(&summary);
     }

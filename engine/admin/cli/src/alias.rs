@@ -1,12 +1,12 @@
 //! `estafette alias`: manages aliases.
 
-use crate::client::escape;
 use crate::lists::ListOptions;
 use crate::output::{Column, joined, set_flags, yes_no};
 use crate::units::yes_or_no;
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum AliasCommand {
@@ -157,7 +157,6 @@ fn options(alias: &wire::AliasInfo) -> String {
 impl AliasCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let path = |address: &str| format!("/aliases/{}", escape(address));
         let print =
             |address: &str, alias: wire::AliasInfo| context.output.done(&alias, &summary(address, &alias));
         match self {
@@ -172,10 +171,10 @@ impl AliasCommand {
                 };
                 let allowed_senders = policy.allowed_senders.unwrap_or_default();
                 let body = wire::NewAlias { address, destinations, options, allowed_senders };
-                print(&body.address, client.post("/aliases", &body)?)
+                print(&body.address, client.send(&op::CreateAlias {}, &body)?)
             }
             AliasCommand::List { domain, options } => {
-                let items = client.list("/aliases", options.query(domain))?;
+                let items = client.list(&op::ListAliases {}, options.query(domain))?;
                 context.output.list(&items, &COLUMNS)
             }
             AliasCommand::Change { address, to, add, remove, options } => {
@@ -193,13 +192,13 @@ impl AliasCommand {
                     allowed_senders,
                     members_send_as,
                 };
-                print(&address, client.patch(&path(&address), &update)?)
+                print(&address, client.send(&op::ChangeAlias { alias: address.clone() }, &update)?)
             }
             AliasCommand::Test { address, from } => crate::routing::test(context, &mut client, address, from),
             AliasCommand::Import(import) => import.run(context, &mut client),
             AliasCommand::Export { domain } => crate::alias_files::export(context, &mut client, &domain),
             AliasCommand::Delete { address } => {
-                let response: wire::Empty = client.delete(&path(&address))?;
+                let response = client.call(&op::DeleteAlias { alias: address.clone() })?;
                 context.output.done(&response, &format!("alias {address} deleted"))
             }
         }

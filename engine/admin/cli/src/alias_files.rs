@@ -1,11 +1,12 @@
 //! `estafette alias import` and `estafette alias export`: aliases as CSV.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, joined, optional, print_json};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
 use estafette_api_types::alias_import::{AliasImportAction as Action, SAVED_MAX};
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 
 #[derive(Args, Debug)]
@@ -37,14 +38,13 @@ fn is_due(row: &wire::AliasImportRow) -> bool {
 impl Import {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let mut body = wire::AliasImport { csv: crate::account_import::read(&self.file)?, lines: None };
-        let path = format!("/domains/{}/alias-imports", escape(&self.domain));
-        let wire::AliasImportResult { mut rows } = client.post(&format!("{path}/preview"), &body)?;
+        let mut rows = client.send(&op::PreviewAliasImport { domain: self.domain.clone() }, &body)?.rows;
         let due: Vec<u64> = rows.iter().filter(|row| is_due(row)).map(|row| row.line).collect();
         let saves = !self.dry_run && (self.skip_bad || rows.iter().all(|row| row.error.is_none()));
         let mut saved = 0;
         for lines in due.chunks(SAVED_MAX).filter(|_| saves) {
             body.lines = Some(lines.to_vec());
-            let result: wire::AliasImportResult = client.post(&path, &body)?;
+            let result = client.send(&op::ImportAliases { domain: self.domain.clone() }, &body)?;
             saved += result.rows.iter().filter(|row| is_due(row)).count();
             rows.retain(|row| !lines.contains(&row.line));
             rows.extend(result.rows);
@@ -61,7 +61,7 @@ impl Import {
 }
 
 pub(super) fn export(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
-    let file: wire::AliasExport = client.get(&format!("/domains/{}/alias-export", escape(domain)))?;
+    let file = client.call(&op::ExportAliases { domain: domain.to_owned() })?;
     if context.output.is_json() {
         return print_json(&file);
     }

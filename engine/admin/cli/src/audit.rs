@@ -1,10 +1,11 @@
 //! `estafette audit`: shows or exports the audit log.
 
-use crate::client::{PAGE, escape, with_query};
+use crate::client::PAGE;
 use crate::output::{Column, timestamp};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Args, Debug)]
 pub struct AuditArguments {
@@ -63,17 +64,16 @@ impl AuditArguments {
             ..Default::default()
         };
         if self.csv {
-            let csv = client.get_bytes(&with_query("/audit/export", &query)?)?;
-            return Ok(std::io::Write::write_all(&mut std::io::stdout(), &csv)?);
+            return client.download(&op::ExportAuditEntries {}, &query, &mut std::io::stdout()).map(drop);
         }
-        let path = self
-            .account
-            .map_or_else(|| "/audit".to_owned(), |name| format!("/accounts/{}/history", escape(&name)));
         let limit = usize::try_from(self.limit).unwrap_or(usize::MAX);
         let mut items: Vec<wire::AuditEntry> = Vec::new();
         while items.len() < limit {
             query.limit = Some(PAGE.min(limit - items.len()));
-            let page: wire::Page<wire::AuditEntry> = client.get(&with_query(&path, &query)?)?;
+            let page = match self.account.clone() {
+                Some(account) => client.query(&op::ListAccountHistory { account }, &query)?,
+                None => client.query(&op::ListAuditEntries {}, &query)?,
+            };
             items.extend(page.items);
             query.after = page.next;
             if query.after.is_none() {

@@ -2,10 +2,11 @@
 //!
 //! The commands that must work after a server is lost are passed to the program as [`OfflineRequest`]s.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::output::{Column, bytes, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{ArgGroup, Args, Subcommand};
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, BackupJobKind as Kind, BackupJobState as State};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -279,33 +280,28 @@ impl BackupArguments {
         let mut columns_of_messages = false;
         let outcome = match self.command {
             BackupCommand::Key { file } => offline(None, OfflineRequest::Key(file)),
-            BackupCommand::Create => job(context, "/backups", &location),
+            BackupCommand::Create => job(context, |api| api.send(&op::CreateBackup {}, &location)),
             BackupCommand::List(Settings { config }) if is_offline(&config) => {
                 offline(config, OfflineRequest::List(location))
             }
             BackupCommand::List(_) => {
-                let url = with_query("/backups", &location)?;
-                context.client()?.get(&url).map(BackupOutcome::List)
+                context.client()?.query(&op::ListBackups {}, &location).map(BackupOutcome::List)
             }
             BackupCommand::Verify { backup: Choice { backup }, settings: Settings { config } } => {
                 let request = wire::BackupVerify { location, backup };
                 match is_offline(&config) {
                     true => offline(config, OfflineRequest::Verify(request)),
-                    false => job(context, "/backups/verify", &request),
+                    false => job(context, |api| api.send(&op::VerifyBackup {}, &request)),
                 }
             }
-            BackupCommand::Prune { keep_daily, keep_weekly, forget } => job(
-                context,
-                "/backups/prune",
-                &wire::BackupPrune { location, keep_daily, keep_weekly, forget },
-            ),
+            BackupCommand::Prune { keep_daily, keep_weekly, forget } => {
+                let request = wire::BackupPrune { location, keep_daily, keep_weekly, forget };
+                job(context, |api| api.send(&op::PruneBackups {}, &request))
+            }
             BackupCommand::Browse { account, folder, before, backup: Choice { backup } } => {
                 columns_of_messages = folder.is_some();
-                job(
-                    context,
-                    "/backups/browse",
-                    &wire::BackupBrowse { location, backup, account: Some(account), folder, before },
-                )
+                let request = wire::BackupBrowse { location, backup, account: Some(account), folder, before };
+                job(context, |api| api.send(&op::BrowseBackup {}, &request))
             }
             BackupCommand::Image(command) => command.run(context, location),
             BackupCommand::Restore(restore) => restore.run(context, location, offline),
@@ -330,13 +326,13 @@ impl ImageCommand {
         let image = wire::ImageFile { path: absolute(file)?, key_file, no_encryption };
         match self {
             ImageCommand::Export { account, domain, customer, .. } => {
-                job(context, "/backups/export", &wire::ImageExport { image, account, domain, customer })
+                let request = wire::ImageExport { image, account, domain, customer };
+                job(context, |api| api.send(&op::ExportImage {}, &request))
             }
-            ImageCommand::Import { dry_run, allow_missing, customer, .. } => job(
-                context,
-                "/backups/import",
-                &wire::ImageImport { image, dry_run, allow_missing, customer },
-            ),
+            ImageCommand::Import { dry_run, allow_missing, customer, .. } => {
+                let request = wire::ImageImport { image, dry_run, allow_missing, customer };
+                job(context, |api| api.send(&op::ImportImage {}, &request))
+            }
         }
     }
 }
@@ -371,16 +367,21 @@ impl Restore {
             into,
             beside,
         };
-        job(context, "/backups/restore", &request)
+        job(context, |api| api.send(&op::RestoreFromBackup {}, &request))
     }
 }
 
-fn job(context: &Context, path: &str, request: &impl Serialize) -> Result<BackupOutcome, CliError> {
-    let (mut api, began): (Client, _) = (context.client()?, Instant::now());
-    let mut job: wire::BackupJob = api.post(path, request)?;
+/// Starts a job, and waits for its end.
+fn job(
+    context: &Context,
+    start: impl FnOnce(&mut Client) -> Result<wire::BackupJob, CliError>,
+) -> Result<BackupOutcome, CliError> {
+    let mut api = context.client()?;
+    let began = Instant::now();
+    let mut job = start(&mut api)?;
     while matches!(job.state, State::Queued | State::Running) {
         std::thread::sleep((began.elapsed() / 20).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1));
-        job = api.get(&format!("/backups/jobs/{}", escape(&job.id)))?;
+        job = api.call(&op::GetBackupJob { job: job.id })?;
     }
     Ok(BackupOutcome::Job(Box::new(job)))
 }

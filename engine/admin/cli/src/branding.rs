@@ -1,11 +1,11 @@
 //! `estafette branding`: shows or changes the branding of the provider or of a customer.
 
-use crate::client::escape;
 use crate::output::{Column, joined, optional};
 use crate::{CliError, Context};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::path::Path;
 
 #[derive(Args, Debug)]
@@ -66,11 +66,13 @@ impl Branding {
             sender_address: field(self.sender_address),
             sender_name: field(self.sender_name),
         };
-        let owner = self.customer.map(|name| format!("/customers/{}", escape(&name))).unwrap_or_default();
-        let (mut client, path) = (context.client()?, format!("{owner}/branding"));
-        let branding: wire::Branding = match update == wire::BrandingUpdate::default() {
-            true => client.get(&path)?,
-            false => client.patch(&path, &update)?,
+        let mut client = context.client()?;
+        let is_change = update != wire::BrandingUpdate::default();
+        let branding = match self.customer {
+            Some(customer) if is_change => client.send(&op::ChangeCustomerBranding { customer }, &update)?,
+            Some(customer) => client.call(&op::ShowCustomerBranding { customer })?,
+            None if is_change => client.send(&op::ChangeBranding {}, &update)?,
+            None => client.call(&op::ShowBranding {})?,
         };
         context.output.fields(&branding, &FIELDS)
     }

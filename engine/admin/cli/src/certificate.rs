@@ -1,10 +1,11 @@
 //! `estafette certificate`: lists, requests, imports and deletes TLS certificates.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -98,11 +99,11 @@ impl CertificateCommand {
             CertificateCommand::Rollover(order) => order.run(context, &mut api, true, Some(true)),
             CertificateCommand::Import { chain, key } => {
                 let new = wire::NewCertificate { chain: read(&chain)?, key: read(&key)? };
-                let page: wire::Page<wire::Certificate> = api.post("/certificates", &new)?;
+                let page = api.send(&op::ImportCertificate {}, &new)?;
                 context.output.list(&page.items, &COLUMNS)
             }
             CertificateCommand::Delete { name } => {
-                let result: wire::Empty = api.delete(&format!("/certificates/{}", escape(&name)))?;
+                let result = api.call(&op::DeleteCertificate { name: name.clone() })?;
                 context.output.done(&result, &format!("the certificate of {name} was deleted"))
             }
         }
@@ -118,7 +119,7 @@ impl Order {
         rollover: Option<bool>,
     ) -> Result<(), CliError> {
         let request = wire::CertificateRequest { name: self.name, renew, rollover };
-        let page: wire::Page<wire::Certificate> = api.post("/certificate-requests", &request)?;
+        let page = api.send(&op::RequestCertificate {}, &request)?;
         let (mut items, started) = (page.items, Instant::now());
         while self.wait && items.iter().any(|item| item.requested) && started.elapsed() < WAIT_TIMEOUT {
             std::thread::sleep(POLL_INTERVAL);
@@ -141,7 +142,7 @@ impl Order {
 }
 
 fn list(api: &mut Client, domain: Option<String>) -> Result<Vec<wire::Certificate>, CliError> {
-    api.list("/certificates", wire::ListQuery { domain, ..Default::default() })
+    api.list(&op::ListCertificates {}, wire::ListQuery { domain, ..Default::default() })
 }
 
 fn read(path: &Path) -> Result<String, CliError> {

@@ -1,17 +1,20 @@
-//! A typed HTTP client for the control socket. All paths are relative to `/api/v1`.
+//! A typed HTTP client for the control socket.
+//!
+//! The declaration of an operation gives the method, the path, the media type and the types of the
+//! query, the body and the response, so a call that disagrees with it does not compile.
 //!
 //! Calls block, so that no command is a future. Only encoding and decoding are generic.
 
 use crate::CliError;
 use bytes::Bytes;
 use estafette_api_types as wire;
+use estafette_api_types::operations::{Content, Method, NoBody, NoQuery, Operation, Raw};
 use estafette_api_types::socket::{SOCKET_NAME, SocketDirectory, socket_path};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{Method, Request, Response, StatusCode, header};
+use hyper::{Request, Response, StatusCode, header};
 use hyper_util::rt::TokioIo;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::io::Write;
@@ -28,7 +31,51 @@ pub(crate) const PAGE: usize = 1000;
 const BUSY_TIMEOUT: Duration = Duration::from_secs(900);
 const BUSY_INTERVAL: Duration = Duration::from_secs(1);
 
-const JSON: &str = "application/json";
+/// The query of a list that [`Client::list`] can read to its end.
+pub(crate) trait PagedQuery: Serialize {
+    /// Selects the page that follows the cursor `after`, or the first one.
+    fn select_page(&mut self, after: Option<String>);
+}
+
+macro_rules! paged_queries {
+    ($($query:ident),+) => {
+        $(impl PagedQuery for wire::$query {
+            fn select_page(&mut self, after: Option<String>) {
+                self.after = after;
+                self.limit = Some(PAGE);
+            }
+        })+
+    };
+}
+
+paged_queries!(AccountQuery, DomainQuery, ListQuery, QuarantineCountQuery, QuarantineQuery);
+
+/// An encoded request, which can be sent more than once.
+struct Call<'a> {
+    method: Method,
+    /// The absolute path, and the query if there is one.
+    target: String,
+    media_type: Option<&'a str>,
+    body: Bytes,
+}
+
+impl Call<'_> {
+    fn new<O: Operation>(operation: &O, body: Bytes) -> Self {
+        let declaration = O::declaration();
+        let media_type = media_type(declaration.request);
+        Call { method: declaration.method, target: operation.path(), media_type, body }
+    }
+
+    fn with_query<O>(operation: &O, query: &O::Query, body: Bytes) -> Result<Self, CliError>
+    where
+        O: Operation<Query: Serialize>,
+    {
+        let query = serde_urlencoded::to_string(query).map_err(cannot_build)?;
+        let mut call = Call::new(operation, body);
+        call.target = format!("{}?{query}", call.target);
+        Ok(call)
+    }
+}
 
 /// A connection to the server.
 pub(crate) struct Client {
@@ -56,82 +103,102 @@ impl Client {
         Ok(sender)
     }
 
-    pub(crate) fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
-        self.call(Method::GET, path)
+    /// Calls an operation that has neither a query nor a body.
+    pub(crate) fn call<O>(&mut self, operation: &O) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query = NoQuery, Request = NoBody, Response: DeserializeOwned>,
+    {
+        self.fetch(&Call::new(operation, Bytes::new()))
     }
 
-    pub(crate) fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, CliError> {
-        self.call(Method::DELETE, path)
+    /// Calls an operation that has a JSON body.
+    pub(crate) fn send<O>(&mut self, operation: &O, body: &O::Request) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query = NoQuery, Request: Serialize, Response: DeserializeOwned>,
+    {
+        let body = serde_json::to_vec(body).map_err(cannot_build)?;
+        self.fetch(&Call::new(operation, body.into()))
     }
 
-    pub(crate) fn post<T: DeserializeOwned>(
-        &mut self,
-        path: &str,
-        body: &impl Serialize,
-    ) -> Result<T, CliError> {
-        self.send(Method::POST, path, JSON, to_json(body)?)
-    }
-
-    pub(crate) fn put<T: DeserializeOwned>(
-        &mut self,
-        path: &str,
-        body: &impl Serialize,
-    ) -> Result<T, CliError> {
-        self.send(Method::PUT, path, JSON, to_json(body)?)
-    }
-
-    pub(crate) fn patch<T: DeserializeOwned>(
-        &mut self,
-        path: &str,
-        body: &impl Serialize,
-    ) -> Result<T, CliError> {
-        self.send(Method::PATCH, path, JSON, to_json(body)?)
-    }
-
-    /// Sends a request without a body.
-    pub(crate) fn call<T: DeserializeOwned>(&mut self, method: Method, path: &str) -> Result<T, CliError> {
-        self.send(method, path, "application/octet-stream", Bytes::new())
+    /// Calls an operation that has a query.
+    pub(crate) fn query<O>(&mut self, operation: &O, query: &O::Query) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query: Serialize, Request = NoBody, Response: DeserializeOwned>,
+    {
+        self.fetch(&Call::with_query(operation, query, Bytes::new())?)
     }
 
     /// Fetches all pages of a list.
-    pub(crate) fn list<T: DeserializeOwned>(
-        &mut self,
-        path: &str,
-        mut query: wire::ListQuery,
-    ) -> Result<Vec<T>, CliError> {
-        query.limit = Some(PAGE);
+    pub(crate) fn list<O, T>(&mut self, operation: &O, mut query: O::Query) -> Result<Vec<T>, CliError>
+    where
+        O: Operation<Query: PagedQuery, Request = NoBody, Response = wire::Page<T>>,
+        T: DeserializeOwned,
+    {
         let mut items = Vec::new();
+        query.select_page(None);
         loop {
-            let page: wire::Page<T> = self.get(&with_query(path, &query)?)?;
+            let page = self.query(operation, &query)?;
             items.extend(page.items);
-            query.after = page.next;
-            if query.after.is_none() {
+            if page.next.is_none() {
                 return Ok(items);
             }
+            query.select_page(page.next);
         }
     }
 
-    /// Sends a request with an arbitrary body, reconnecting first if the server closed the
-    /// connection.
-    pub(crate) fn send<T: DeserializeOwned>(
-        &mut self,
-        method: Method,
-        path: &str,
-        content_type: &str,
-        body: Bytes,
-    ) -> Result<T, CliError> {
-        let bytes = self.exchange(method, path, content_type, body)?;
-        serde_json::from_slice(&bytes).map_err(|_| CliError::InvalidResponse)
+    /// Calls an operation whose body is not JSON.
+    pub(crate) fn upload<O>(&mut self, operation: &O, body: Bytes) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query = NoQuery, Request = Raw, Response: DeserializeOwned>,
+    {
+        self.fetch(&Call::new(operation, body))
     }
 
-    /// Fetches a response that is not JSON.
-    pub(crate) fn get_bytes(&mut self, path: &str) -> Result<Bytes, CliError> {
-        self.exchange(Method::GET, path, JSON, Bytes::new())
+    /// As [`Client::upload`], for an operation that takes any media type, and stores it with the body.
+    pub(crate) fn upload_as<O>(
+        &mut self,
+        operation: &O,
+        media_type: &str,
+        body: Bytes,
+    ) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query = NoQuery, Request = Raw, Response: DeserializeOwned>,
+    {
+        self.fetch(&Call { media_type: Some(media_type), ..Call::new(operation, body) })
+    }
+
+    /// As [`Client::upload`], for an operation that has a query.
+    pub(crate) fn upload_with_query<O>(
+        &mut self,
+        operation: &O,
+        query: &O::Query,
+        body: Bytes,
+    ) -> Result<O::Response, CliError>
+    where
+        O: Operation<Query: Serialize, Request = Raw, Response: DeserializeOwned>,
+    {
+        self.fetch(&Call::with_query(operation, query, body)?)
     }
 
     /// Writes a response of any size to `out`, and returns its size in bytes.
-    pub(crate) fn download(&mut self, path: &str, out: &mut dyn Write) -> Result<u64, CliError> {
-        let response = self.begin(Method::GET, path, JSON, Bytes::new())?;
+    pub(crate) fn download<O>(
+        &mut self,
+        operation: &O,
+        query: &O::Query,
+        out: &mut dyn Write,
+    ) -> Result<u64, CliError>
+    where
+        O: Operation<Query: Serialize, Request = NoBody, Response = Raw>,
+    {
+        self.copy(&Call::with_query(operation, query, Bytes::new())?, out)
+    }
+
+    fn fetch<T: DeserializeOwned>(&mut self, call: &Call<'_>) -> Result<T, CliError> {
+        serde_json::from_slice(&self.exchange(call)?).map_err(|_| CliError::InvalidResponse)
+    }
+
+    fn copy(&mut self, call: &Call<'_>, out: &mut dyn Write) -> Result<u64, CliError> {
+        let response = self.begin(call)?;
         if !response.status().is_success() {
             return self.collect(response).and(Err(CliError::InvalidResponse));
         }
@@ -145,28 +212,16 @@ impl Client {
         Ok(out.flush().map(|()| size)?)
     }
 
-    fn exchange(
-        &mut self,
-        method: Method,
-        path: &str,
-        content_type: &str,
-        body: Bytes,
-    ) -> Result<Bytes, CliError> {
-        let response = self.begin(method, path, content_type, body)?;
+    fn exchange(&mut self, call: &Call<'_>) -> Result<Bytes, CliError> {
+        let response = self.begin(call)?;
         self.collect(response)
     }
 
     /// Sends a request, and repeats it while the customer's share is used up.
-    fn begin(
-        &mut self,
-        method: Method,
-        path: &str,
-        content_type: &str,
-        body: Bytes,
-    ) -> Result<Response<Incoming>, CliError> {
+    fn begin(&mut self, call: &Call<'_>) -> Result<Response<Incoming>, CliError> {
         let began = Instant::now();
         while began.elapsed() < BUSY_TIMEOUT {
-            let response = self.attempt(method.clone(), path, content_type, body.clone())?;
+            let response = self.attempt(call)?;
             let is_busy = response.status() == StatusCode::SERVICE_UNAVAILABLE
                 && response.headers().contains_key(header::RETRY_AFTER);
             if !is_busy {
@@ -176,26 +231,22 @@ impl Client {
             let _ = self.collect(response);
             std::thread::sleep(BUSY_INTERVAL);
         }
-        self.attempt(method, path, content_type, body)
+        self.attempt(call)
     }
 
-    fn attempt(
-        &mut self,
-        method: Method,
-        path: &str,
-        content_type: &str,
-        body: Bytes,
-    ) -> Result<Response<Incoming>, CliError> {
+    /// Sends a request, reconnecting first if the server has closed the connection.
+    fn attempt(&mut self, call: &Call<'_>) -> Result<Response<Incoming>, CliError> {
         if self.sender.is_closed() {
             self.sender = self.runtime.block_on(Self::open(&self.data))?;
         }
-        let request = Request::builder()
-            .method(method)
-            .uri(format!("{}{path}", wire::BASE_PATH))
-            .header("host", "localhost")
-            .header("content-type", content_type)
-            .body(Full::new(body))
-            .map_err(|error| CliError::argument("cannot build the request", error))?;
+        let mut request = Request::builder()
+            .method(call.method.as_str())
+            .uri(&call.target)
+            .header(header::HOST, "localhost");
+        if let Some(media_type) = call.media_type {
+            request = request.header(header::CONTENT_TYPE, media_type);
+        }
+        let request = request.body(Full::new(call.body.clone())).map_err(cannot_build)?;
         self.runtime.block_on(self.sender.ready()).map_err(CliError::Connection)?;
         self.runtime.block_on(self.sender.send_request(request)).map_err(CliError::Connection)
     }
@@ -219,21 +270,15 @@ impl Client {
     }
 }
 
-fn to_json(body: &impl Serialize) -> Result<Bytes, CliError> {
-    serde_json::to_vec(body)
-        .map(Bytes::from)
-        .map_err(|error| CliError::argument("cannot build the request", error))
+fn media_type(content: Content) -> Option<&'static str> {
+    match content {
+        Content::Nothing => None,
+        Content::Json(_) | Content::Page(_) => Some("application/json"),
+        Content::Form(_) => Some("application/x-www-form-urlencoded"),
+        Content::File(media_type) | Content::Stream(media_type) => Some(media_type),
+    }
 }
 
-/// Appends a query string to a path.
-pub(crate) fn with_query(path: &str, query: &impl Serialize) -> Result<String, CliError> {
-    let query = serde_urlencoded::to_string(query)
-        .map_err(|error| CliError::argument("cannot build the request", error))?;
-    Ok(format!("{path}{}{query}", if path.contains('?') { '&' } else { '?' }))
-}
-
-/// Percent-encodes a path segment, leaving only the unreserved characters (RFC 3986 §2.3).
-pub(crate) fn escape(text: &str) -> String {
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-    utf8_percent_encode(text, RESERVED).to_string()
+fn cannot_build(error: impl ToString) -> CliError {
+    CliError::argument("cannot build the request", error)
 }

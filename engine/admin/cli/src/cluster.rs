@@ -6,7 +6,7 @@ use crate::output::{Column, joined, optional, print_json, yes_no};
 use crate::{CliError, Context, shard_move, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -142,7 +142,7 @@ impl ClusterCommand {
         let client = &mut context.client()?;
         match self {
             ClusterCommand::Init => {
-                let _: wire::NodeRef = client.call(Method::POST, "/cluster")?;
+                client.call(&op::InitCluster {})?;
                 tell_address(context, client)?;
                 token(context, client, wire::NewJoinToken::default())
             }
@@ -173,7 +173,7 @@ impl ClusterCommand {
                     migration_rate_kib: migration_rate,
                     auto_rebalance,
                 };
-                let response: wire::Empty = client.patch("/cluster", &update)?;
+                let response = client.send(&op::ChangeCluster {}, &update)?;
                 context.output.done(&response, "cluster settings changed")
             }
         }
@@ -189,7 +189,7 @@ fn abandon_data(
     if !yes {
         crate::ask("clients delete their own copies of the mail, contacts and events")?;
     }
-    let done: wire::AbandonedData = client.post("/cluster/abandoned-data", body)?;
+    let done = client.send(&op::AbandonData {}, body)?;
     if done.accounts.is_empty() && !body.all {
         return Err(CliError::argument("ACCOUNT", "this account does not await its data"));
     }
@@ -201,7 +201,7 @@ fn tell_address(context: &Context, client: &mut Client) -> Result<(), CliError> 
     if context.output.is_json() {
         return Ok(());
     }
-    let status: wire::ClusterStatus = client.get("/cluster")?;
+    let status = client.call(&op::ShowCluster {})?;
     if let Some(own) = status.nodes.iter().find(|node| node.id == status.node) {
         let _ = writeln!(std::io::stderr(), "{}", address_notice(&own.address));
     }
@@ -218,12 +218,12 @@ fn address_notice(address: &str) -> String {
 }
 
 fn token(context: &Context, client: &mut Client, body: wire::NewJoinToken) -> Result<(), CliError> {
-    let token: wire::JoinToken = client.post("/cluster/tokens", &body)?;
+    let token = client.send(&op::CreateJoinToken {}, &body)?;
     context.output.done(&token, &token.token)
 }
 
 fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let wire::Comparison { groups } = client.get("/cluster/comparison")?;
+    let groups = client.call(&op::CompareCluster {})?.groups;
     context.output.list(&groups, &COMPARISONS)?;
     let unknown: Vec<_> = groups.iter().filter(|group| group.verdict == "unknown").collect();
     match groups.iter().filter(|group| group.verdict == "different").count() {
@@ -234,7 +234,7 @@ fn compare(context: &Context, client: &mut Client) -> Result<(), CliError> {
 }
 
 fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
-    let status: wire::ClusterStatus = client.get("/cluster")?;
+    let status = client.call(&op::ShowCluster {})?;
     if context.output.is_json() {
         return print_json(&status);
     }
@@ -284,19 +284,19 @@ fn leave(
     no_wait: bool,
     was_removed: fn(&Path) -> bool,
 ) -> Result<(), CliError> {
-    let before: wire::ClusterStatus = client.get("/cluster")?;
+    let before = client.call(&op::ShowCluster {})?;
     let node = node.unwrap_or(before.node);
     let remaining = before.nodes.iter().filter(|other| other.id != node).count();
     let warning = if remaining < NODES_SAFE_MIN { TOO_FEW } else { "" };
     let update = wire::NodeUpdate { state: Some(wire::NodeState::Leaving), ..Default::default() };
-    let _: wire::Empty = client.patch(&format!("/cluster/nodes/{node}"), &update)?;
+    client.send(&op::ChangeNode { node }, &update)?;
     if no_wait {
         return context.output.done(&wire::NodeRef { node }, &format!("node {node} is leaving{warning}"));
     }
     let mut reported = None;
     loop {
         std::thread::sleep(POLL_INTERVAL);
-        let response = client.get::<wire::ClusterStatus>("/cluster");
+        let response = client.call(&op::ShowCluster {});
         let status = if node == before.node {
             poll_of_leaving_node(response, || was_removed(&context.data))?
         } else {

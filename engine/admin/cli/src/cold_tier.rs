@@ -4,8 +4,8 @@ use crate::client::Client;
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use clap::Subcommand;
+use estafette_api_types::operations as op;
 use estafette_api_types::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
-use hyper::Method;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -72,14 +72,14 @@ const SHARDS: [Column<ColdShard>; 9] = [
 impl ColdTierCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut api = context.client()?;
-        let (status, waits): (ColdTierStatus, bool) = match self {
-            ColdTierCommand::Status => (api.get("/cold-tier")?, false),
+        let (status, waits) = match self {
+            ColdTierCommand::Status => (api.call(&op::ShowColdTier {})?, false),
             ColdTierCommand::Run { verify, no_wait } => {
-                (api.post("/cold-tier/run", &ColdTierRun { verify })?, !no_wait)
+                (api.send(&op::RunColdTier {}, &ColdTierRun { verify })?, !no_wait)
             }
-            ColdTierCommand::Recall { no_wait } => (api.call(Method::POST, "/cold-tier/recall")?, !no_wait),
-            ColdTierCommand::Resume => (api.call(Method::POST, "/cold-tier/resume")?, false),
-            ColdTierCommand::TakeOver => (api.call(Method::POST, "/cold-tier/take-over")?, true),
+            ColdTierCommand::Recall { no_wait } => (api.call(&op::RecallColdTier {})?, !no_wait),
+            ColdTierCommand::Resume => (api.call(&op::ResumeColdTier {})?, false),
+            ColdTierCommand::TakeOver => (api.call(&op::TakeOverColdTier {})?, true),
         };
         if !waits {
             return print(context, &status);
@@ -118,7 +118,7 @@ fn wait(api: &mut Client, mut status: ColdTierStatus) -> Result<ColdTierStatus, 
             return Err(CliError::MissingShards { shards: joined(silent) });
         }
         std::thread::sleep(POLL_INTERVAL);
-        status = api.get("/cold-tier")?;
+        status = api.call(&op::ShowColdTier {})?;
     }
     Ok(status)
 }

@@ -6,7 +6,7 @@ use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 /// The subcommands of `estafette account` that concern credentials.
 #[derive(Debug, Subcommand)]
@@ -208,44 +208,45 @@ impl CredentialCommand {
         let output = context.output;
         match self {
             CredentialCommand::Credentials(one) => {
-                output.fields(&client.get(&format!("{}/credentials", one.path()))?, &FIELDS)
+                output.fields(&client.call(&op::ShowCredentials { account: one.account })?, &FIELDS)
             }
             CredentialCommand::TakeBack { account, yes } => take_back(context, client, &account, yes),
             CredentialCommand::MustChangePassword { account, no } => {
                 let body = wire::PasswordUpdate { must_change: !no };
-                output.fields(&client.patch(&format!("{}/password", account.path()), &body)?, &FIELDS)
+                let status = client.send(&op::RequirePasswordChange { account: account.account }, &body)?;
+                output.fields(&status, &FIELDS)
             }
             CredentialCommand::Invite { account, revoke: true, .. } => {
-                output.fields(&client.delete(&format!("{}/invitation", account.path()))?, &FIELDS)
+                output.fields(&client.call(&op::RevokeInvitation { account: account.account })?, &FIELDS)
             }
             CredentialCommand::Invite { account, to, language, .. } => {
-                let path = format!("{}/invitation", account.path());
-                print_link(context, &client.post(&path, &wire::NoticeRecipient { to, language })?)
+                let body = wire::NoticeRecipient { to, language };
+                print_link(context, &client.send(&op::CreateInvitation { account: account.account }, &body)?)
             }
             CredentialCommand::SendSettings { account, to, language } => {
-                let path = format!("{}/welcome", account.path());
-                let sent: wire::NoticeRecipient =
-                    client.post(&path, &wire::NoticeRecipient { to, language })?;
+                let body = wire::NoticeRecipient { to, language };
+                let sent = client.send(&op::SendWelcomeMail { account: account.account }, &body)?;
                 output.done(&sent, &format!("the settings are queued for {}", optional(sent.to.as_ref())))
             }
             CredentialCommand::ForgotPassword(one) => {
                 let body = wire::PasswordResetRequest { login: one.account };
-                let done: wire::Empty = client.post("/password-reset", &body)?;
+                let done = client.send(&op::RequestPasswordReset {}, &body)?;
                 output.done(&done, "if the account has a recovery address, a link is sent to it")
             }
             CredentialCommand::RecoveryAddress(command) => command.run(context, client),
             CredentialCommand::SecondFactor(command) => command.run(context, client),
             CredentialCommand::AppPassword(command) => command.run(context, client),
             CredentialCommand::Passkey(PasskeyCommand::List(one)) => {
-                let all: wire::Page<wire::Passkey> = client.get(&format!("{}/passkeys", one.path()))?;
-                output.list(&all.items, &PASSKEYS)
+                let all =
+                    client.list(&op::ListPasskeys { account: one.account }, wire::ListQuery::default())?;
+                output.list(&all, &PASSKEYS)
             }
             CredentialCommand::Passkey(PasskeyCommand::Remove { account, id }) => {
-                let done: wire::Empty = client.delete(&format!("{}/passkeys/{id}", account.path()))?;
+                let done = client.call(&op::RemovePasskey { account: account.account, id })?;
                 output.done(&done, &format!("passkey {id} removed"))
             }
             CredentialCommand::SignInLink(one) => {
-                print_link(context, &client.call(Method::POST, &format!("{}/sign-in-link", one.path()))?)
+                print_link(context, &client.call(&op::CreateSignInLink { account: one.account })?)
             }
         }
     }
@@ -261,7 +262,7 @@ fn take_back(
         let name = &one.account;
         crate::confirm::ask(&format!("{name} loses all its credentials, and its queued and scheduled mail"))?;
     }
-    let done: wire::TakenBack = client.post(&format!("{}/take-back", one.path()), &wire::Empty {})?;
+    let done = client.call(&op::TakeBackAccount { account: one.account.clone() })?;
     context.output.done(&done, &format!("{} has the temporary password {}", done.username, done.password))?;
     let mut lines = vec![
         "revoked: sessions, API tokens, app passwords, passkeys, links, second factor and recovery address"
@@ -318,37 +319,37 @@ impl RecoveryCommand {
             RecoveryCommand::Remove(account) => (account, None),
             RecoveryCommand::Confirm => {
                 let token = secret_from_stdin()?.rsplit('#').next().unwrap_or_default().to_owned();
-                let path = "/single-use-links/recovery-address";
-                let done: wire::Empty = client.post(path, &wire::SingleUseToken { token })?;
+                let done = client.send(&op::ConfirmRecoveryAddress {}, &wire::SingleUseToken { token })?;
                 return context.output.done(&done, "the recovery address is confirmed");
             }
         };
         let body = wire::RecoveryAddressUpdate { address, current_password: None };
-        context.output.fields(&client.put(&format!("{}/recovery-address", account.path()), &body)?, &FIELDS)
+        let status = client.send(&op::SetRecoveryAddress { account: account.account }, &body)?;
+        context.output.fields(&status, &FIELDS)
     }
 }
 
 impl SecondFactorCommand {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = |one: &AccountArgument, rest: &str| format!("{}/second-factor{rest}", one.path());
         let confirmation = wire::PasswordConfirmation::default();
-        let codes: wire::RecoveryCodes = match self {
+        let codes = match self {
             SecondFactorCommand::Secret(one) => {
-                let new: wire::SecondFactorSecret = client.call(Method::POST, &path(&one, "/secret"))?;
+                let new = client.call(&op::GenerateSecondFactorSecret { account: one.account })?;
                 return context
                     .output
                     .fields(&new, &[("secret", |v| v.secret.clone()), ("URI", |v| v.uri.clone())]);
             }
             SecondFactorCommand::Reset(one) => {
-                return context.output.fields(&client.post(&path(&one, "/reset"), &confirmation)?, &FIELDS);
+                let status = client.send(&op::ResetSecondFactor { account: one.account }, &confirmation)?;
+                return context.output.fields(&status, &FIELDS);
             }
             SecondFactorCommand::Enable { account, code } => {
                 let body =
                     wire::NewSecondFactor { secret: secret_from_stdin()?, code, current_password: None };
-                client.put(&path(&account, ""), &body)?
+                client.send(&op::EnableSecondFactor { account: account.account }, &body)?
             }
             SecondFactorCommand::RecoveryCodes(one) => {
-                client.post(&path(&one, "/recovery-codes"), &confirmation)?
+                client.send(&op::ReplaceRecoveryCodes { account: one.account }, &confirmation)?
             }
         };
         context.output.done(&codes, "each of these recovery codes works once:")?;
@@ -358,22 +359,22 @@ impl SecondFactorCommand {
 
 impl AppPasswordCommand {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = |one: &AccountArgument| format!("{}/app-passwords", one.path());
         match self {
             AppPasswordCommand::List(one) => {
-                let all: wire::Page<wire::AppPassword> = client.get(&path(&one))?;
-                context.output.list(&all.items, &APP_PASSWORDS)
+                let all = client
+                    .list(&op::ListAppPasswords { account: one.account }, wire::ListQuery::default())?;
+                context.output.list(&all, &APP_PASSWORDS)
             }
             AppPasswordCommand::Create { account, name, protocols } => {
                 let protocols = Some(protocols);
                 let body = wire::NewAppPassword { name, protocols, current_password: None };
-                let created: wire::CreatedAppPassword = client.post(&path(&account), &body)?;
+                let created = client.send(&op::CreateAppPassword { account: account.account }, &body)?;
                 let sentence =
                     format!("app password {} created: {}", created.app_password.id, created.password);
                 context.output.done(&created, &sentence)
             }
             AppPasswordCommand::Revoke { account, id } => {
-                let done: wire::Empty = client.delete(&format!("{}/{id}", path(&account)))?;
+                let done = client.call(&op::RevokeAppPassword { account: account.account, id })?;
                 context.output.done(&done, &format!("app password {id} revoked"))
             }
         }
@@ -401,9 +402,9 @@ pub(super) fn onboarding_lines(result: Option<&wire::OnboardingResult>) -> Vec<S
 impl PolicyArguments {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let wanted = wire::SecondFactorPolicy { roles: self.roles };
-        let policy: wire::SecondFactorPolicy = match wanted.roles.is_empty() && !self.none {
-            true => client.get("/second-factor-policy")?,
-            false => client.put("/second-factor-policy", &wanted)?,
+        let policy = match wanted.roles.is_empty() && !self.none {
+            true => client.call(&op::ShowSecondFactorPolicy {})?,
+            false => client.send(&op::SetSecondFactorPolicy {}, &wanted)?,
         };
         context.output.fields(&policy, &[("roles", |v| joined(v.roles.iter().map(|role| role.as_str())))])
     }

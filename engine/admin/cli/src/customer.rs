@@ -1,12 +1,12 @@
 //! `estafette customer`: manages customers.
 
-use crate::client::escape;
 use crate::domain::usage;
 use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum CustomerCommand {
@@ -105,25 +105,24 @@ fn count(used: wire::PlanUsage) -> String {
 impl CustomerCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let path = |name: &str| format!("/customers/{}", escape(name));
         let suspended = |value| wire::CustomerUpdate { suspended: Some(value), ..Default::default() };
-        let (customer, verb): (wire::CustomerInfo, &str) = match self {
+        let (customer, verb) = match self {
             CustomerCommand::List(options) => {
-                let customers = client.list("/customers", options.query(None))?;
+                let customers = client.list(&op::ListCustomers {}, options.query(None))?;
                 return context.output.list(&customers, &COLUMNS);
             }
             CustomerCommand::Sending(sending) => return sending.run(context, &mut client),
             CustomerCommand::Show { name } => {
-                return context.output.fields(&client.get(&path(&name))?, &FIELDS);
+                return context.output.fields(&client.call(&op::ShowCustomer { customer: name })?, &FIELDS);
             }
             CustomerCommand::Delete { name } => {
-                let response: wire::Empty = client.delete(&path(&name))?;
+                let response = client.call(&op::DeleteCustomer { customer: name.clone() })?;
                 return context.output.done(&response, &format!("customer {name} deleted"));
             }
             CustomerCommand::Create { name, plan, extras } => {
                 let Extras { extra_storage: extra_storage_bytes, extra_mailboxes } = extras;
                 let body = wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes };
-                (client.post("/customers", &body)?, "created")
+                (client.send(&op::CreateCustomer {}, &body)?, "created")
             }
             CustomerCommand::Change { name, rename, plan, extras } => {
                 let update = wire::CustomerUpdate {
@@ -133,10 +132,14 @@ impl CustomerCommand {
                     extra_mailboxes: extras.extra_mailboxes,
                     suspended: None,
                 };
-                (client.patch(&path(&name), &update)?, "changed")
+                (client.send(&op::ChangeCustomer { customer: name }, &update)?, "changed")
             }
-            CustomerCommand::Suspend { name } => (client.patch(&path(&name), &suspended(true))?, "suspended"),
-            CustomerCommand::Resume { name } => (client.patch(&path(&name), &suspended(false))?, "resumed"),
+            CustomerCommand::Suspend { name } => {
+                (client.send(&op::ChangeCustomer { customer: name }, &suspended(true))?, "suspended")
+            }
+            CustomerCommand::Resume { name } => {
+                (client.send(&op::ChangeCustomer { customer: name }, &suspended(false))?, "resumed")
+            }
         };
         context.output.done(&customer, &format!("customer {} {verb}", customer.name))
     }

@@ -5,7 +5,7 @@ use crate::output::{Column, optional, timestamp};
 use crate::{CliError, Context, confirm};
 use clap::{Subcommand, ValueEnum};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
@@ -84,37 +84,47 @@ impl DeletedCommand {
             DeletedCommand::List { kind, domain } => {
                 let query = wire::ListQuery { domain, ..Default::default() };
                 match kind {
-                    Kind::Account => output.list(&client.list("/deleted/accounts", query)?, &ACCOUNTS),
-                    Kind::Domain => output.list(&client.list("/deleted/domains", query)?, &DOMAINS),
+                    Kind::Account => {
+                        output.list(&client.list(&op::ListDeletedAccounts {}, query)?, &ACCOUNTS)
+                    }
+                    Kind::Domain => output.list(&client.list(&op::ListDeletedDomains {}, query)?, &DOMAINS),
                 }
             }
             DeletedCommand::Restore { kind: Kind::Account, plan: Some(_), .. } => {
                 Err(CliError::argument("--plan", "only a domain has a plan"))
             }
             DeletedCommand::Restore { kind, name, plan } => {
-                let path = format!("{}/restore", find(&mut client, kind, &name)?);
-                let restored: serde_json::Value = match kind {
-                    Kind::Account => client.call(Method::POST, &path)?,
-                    Kind::Domain => client.post(&path, &wire::DomainRestore { plan })?,
-                };
-                let noun = if matches!(kind, Kind::Account) { "account" } else { "domain" };
-                output.done(&restored, &format!("{noun} {name} restored"))
+                let id = find(&mut client, kind, &name)?;
+                match kind {
+                    Kind::Account => {
+                        let restored = client.call(&op::RestoreAccount { id })?;
+                        output.done(&restored, &format!("account {name} restored"))
+                    }
+                    Kind::Domain => {
+                        let restored =
+                            client.send(&op::RestoreDomain { id }, &wire::DomainRestore { plan })?;
+                        output.done(&restored, &format!("domain {name} restored"))
+                    }
+                }
             }
             DeletedCommand::Purge { kind, name, yes } => {
-                let path = find(&mut client, kind, &name)?;
+                let id = find(&mut client, kind, &name)?;
                 if !yes {
                     confirm::ask(&format!("{name} and all its mail would be removed"))?;
                 }
-                let deletion: wire::Deletion = client.delete(&path)?;
+                let deletion = match kind {
+                    Kind::Account => client.call(&op::PurgeAccount { id })?,
+                    Kind::Domain => client.call(&op::PurgeDomain { id })?,
+                };
                 output.done(&deletion, &format!("{name} purged"))
             }
             DeletedCommand::Keep { time } => {
-                let settings: wire::DeletionSettings = match time {
+                let settings = match time {
                     Some(time) => {
                         let keep_ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-                        client.put("/deleted/settings", &wire::DeletionSettings { keep_ms })?
+                        client.send(&op::SetDeletionSettings {}, &wire::DeletionSettings { keep_ms })?
                     }
-                    None => client.get("/deleted/settings")?,
+                    None => client.call(&op::ShowDeletionSettings {})?,
                 };
                 let time = humantime::format_duration(Duration::from_millis(settings.keep_ms));
                 output.done(&settings, &format!("deletions can be undone for {time}"))
@@ -123,26 +133,25 @@ impl DeletedCommand {
     }
 }
 
-/// Returns the path of the deleted account or domain that `name` means.
-fn find(client: &mut Client, kind: Kind, name: &str) -> Result<String, CliError> {
+/// Returns the ID of the deleted account or domain that `name` means.
+fn find(client: &mut Client, kind: Kind, name: &str) -> Result<u64, CliError> {
     let query = wire::ListQuery { search: name.to_owned(), ..Default::default() };
     let is_named = |text: &str| text.to_lowercase() == name.to_lowercase();
-    let path = if kind == Kind::Account { "/deleted/accounts" } else { "/deleted/domains" };
     let id = match (name.parse::<u64>(), kind) {
         (Ok(id), _) => Some(id),
         (Err(_), Kind::Account) => {
-            let all: Vec<wire::DeletedAccount> = client.list(path, query)?;
+            let all = client.list(&op::ListDeletedAccounts {}, query)?;
             let found = all
                 .iter()
                 .find(|one| is_named(&one.username) || one.address.as_deref().is_some_and(is_named));
             found.map(|one| one.id)
         }
         (Err(_), Kind::Domain) => {
-            let all: Vec<wire::DeletedDomain> = client.list(path, query)?;
+            let all = client.list(&op::ListDeletedDomains {}, query)?;
             all.iter().find(|one| is_named(&one.name)).map(|one| one.id)
         }
     };
-    id.map(|id| format!("{path}/{id}")).ok_or_else(|| CliError::Refused {
+    id.ok_or_else(|| CliError::Refused {
         code: if kind == Kind::Account { "unknown-account" } else { "unknown-domain" }.to_owned(),
         message: format!("{name} is not among the deleted ones; see `estafette deleted list`"),
     })

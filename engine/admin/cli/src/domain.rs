@@ -1,13 +1,13 @@
 //! `estafette domain`: manages domains.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::credentials::{OnboardingOptions, onboarding_lines};
 use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, confirm, password_from_stdin, units, with_password};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum DomainCommand {
@@ -282,14 +282,9 @@ fn default_addresses(details: &wire::DomainDetails) -> String {
     details.default_addresses.iter().map(route).collect::<Vec<_>>().join("; ")
 }
 
-fn path(name: &str) -> String {
-    format!("/domains/{}", escape(name))
-}
-
 fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Result<(), CliError> {
     let sentence = format!("{old} is now {name}; publish the records of `estafette domain dns {name}`");
-    let details: wire::DomainDetails =
-        client.post(&format!("{}/rename", path(old)), &wire::DomainRename { name })?;
+    let details = client.send(&op::RenameDomain { domain: old.to_owned() }, &wire::DomainRename { name })?;
     context.output.done(&details, &sentence)
 }
 
@@ -306,8 +301,7 @@ impl DomainCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
         let suspended = |value| wire::DomainUpdate { suspended: Some(value), ..Default::default() };
-        let alias_path = |name: &str, alias: &str| format!("{}/aliases/{}", path(name), escape(alias));
-        let (details, sentence): (wire::DomainDetails, String) = match self {
+        let (details, sentence) = match self {
             DomainCommand::Rename { name, new_name } => {
                 return rename(context, &mut client, &name, new_name);
             }
@@ -315,19 +309,19 @@ impl DomainCommand {
             DomainCommand::Administrator(command) => return command.run(context, &mut client),
             DomainCommand::Delegate(command) => return command.run(context, &mut client),
             DomainCommand::Permissions { name, options } => {
-                return options.run(context, &mut client, &format!("/domains/{}", escape(&name)));
+                return options.run_on_domain(context, &mut client, name);
             }
             DomainCommand::Dkim(command) => return command.run(context, &mut client),
             DomainCommand::Sending(sending) => return sending.run(context, &mut client),
             DomainCommand::Dns(dns) => return dns.run(context, &mut client),
             DomainCommand::List { plan, options } => {
-                let path =
-                    plan.map_or("/domains".to_owned(), |plan| format!("/domains?plan={}", escape(&plan)));
-                let items = client.list(&path, options.query(None))?;
+                let wire::ListQuery { search, sort, order, .. } = options.query(None);
+                let query = wire::DomainQuery { plan, search, sort, order, after: None, limit: None };
+                let items = client.list(&op::ListDomains {}, query)?;
                 return context.output.list(&items, &COLUMNS);
             }
             DomainCommand::Show { name } => {
-                return context.output.fields(&client.get(&path(&name))?, &FIELDS);
+                return context.output.fields(&client.call(&op::ShowDomain { domain: name })?, &FIELDS);
             }
             DomainCommand::Warnings { name } => {
                 return crate::routing::warnings(context, &mut client, &name);
@@ -337,22 +331,27 @@ impl DomainCommand {
             }
             DomainCommand::Change(change) => return change.run(context, &mut client),
             DomainCommand::Suspend { name } => {
-                (client.patch(&path(&name), &suspended(true))?, format!("{name} suspended"))
+                let details = client.send(&op::ChangeDomain { domain: name.clone() }, &suspended(true))?;
+                (details, format!("{name} suspended"))
             }
-            DomainCommand::Resume { name } => resumed(client.patch(&path(&name), &suspended(false))?),
-            DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => (
-                client.call(Method::PUT, &alias_path(&name, &alias))?,
-                format!("{alias} is now an alias of {name}"),
-            ),
+            DomainCommand::Resume { name } => {
+                resumed(client.send(&op::ChangeDomain { domain: name }, &suspended(false))?)
+            }
+            DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => {
+                let sentence = format!("{alias} is now an alias of {name}");
+                (client.call(&op::AddDomainAlias { domain: name, alias })?, sentence)
+            }
             DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => {
-                return alias_removed(context, &alias, &client.delete(&alias_path(&name, &alias))?);
+                let removed = client.call(&op::RemoveDomainAlias { domain: name, alias: alias.clone() })?;
+                return alias_removed(context, &alias, &removed);
             }
             DomainCommand::CatchAll { name, to, none: _ } => {
-                let path = format!("{}/catch-all", path(&name));
                 let sentence = format!("catch-all of {name}: {}", to.as_deref().unwrap_or("none"));
                 match to {
-                    Some(to) => (client.put(&path, &wire::CatchAll { to })?, sentence),
-                    None => (client.delete(&path)?, sentence),
+                    Some(to) => {
+                        (client.send(&op::SetCatchAll { domain: name }, &wire::CatchAll { to })?, sentence)
+                    }
+                    None => (client.call(&op::RemoveCatchAll { domain: name })?, sentence),
                 }
             }
         };
@@ -388,7 +387,7 @@ impl Change {
                 .language
                 .map(|name| wire::Language::ALL.into_iter().find(|one| one.as_str() == name)),
         };
-        let details: wire::DomainDetails = client.patch(&path(&self.name), &update)?;
+        let details = client.send(&op::ChangeDomain { domain: self.name.clone() }, &update)?;
         context.output.done(&details, &format!("{} changed", self.name))?;
         self.state.map_or(Ok(()), |_| crate::migration::explain_state(context, client, &self.name))
     }
@@ -423,7 +422,7 @@ impl Create {
             administrator: self.administrator,
             state: self.state,
         };
-        let created: wire::CreatedDomain = client.post("/domains", &body)?;
+        let created = client.send(&op::CreateDomain {}, &body)?;
         let wire::Credentials { username, password } = &created.administrator;
         let (name, password) = (&body.name, with_password(password.as_deref()));
         context
@@ -443,11 +442,12 @@ fn delete(
     confirmed: Option<String>,
     purge: bool,
 ) -> Result<(), CliError> {
-    let wire::DomainDetails { domain, accounts, aliases, .. } = client.get(&path(name))?;
+    let wire::DomainDetails { domain, accounts, aliases, .. } =
+        client.call(&op::ShowDomain { domain: name.to_owned() })?;
     let name = domain.name;
     let what = format!("the domain {name} with {accounts} accounts, all their mail, and {aliases} aliases");
     confirm::confirm(&name, &what, confirmed)?;
-    let path = with_query(&path(&name), &wire::DeleteQuery { confirm: name, purge })?;
-    let deletion: wire::Deletion = client.delete(&path)?;
+    let query = wire::DeleteQuery { confirm: name.clone(), purge };
+    let deletion = client.query(&op::DeleteDomain { domain: name }, &query)?;
     context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))
 }

@@ -1,11 +1,11 @@
 //! `estafette domain dns`: prints the DNS records of a domain, and checks the published ones.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Output, print_json};
 use crate::{CliError, Context};
 use clap::Args;
+use estafette_api_types::operations as op;
 use estafette_api_types::{DnsCheck, DnsStatus, DomainDns};
-use hyper::Method;
 
 #[derive(Args, Debug)]
 pub struct Dns {
@@ -21,11 +21,12 @@ pub struct Dns {
 
 impl Dns {
     pub(crate) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let (output, path) = (context.output, format!("/domains/{}/dns", escape(&self.name)));
-        let dns: DomainDns = if self.check {
-            client.call(Method::POST, &format!("{path}/check"))?
+        let output = context.output;
+        let domain = self.name.clone();
+        let dns = if self.check {
+            client.call(&op::CheckDomainDns { domain })?
         } else {
-            client.get(&path)?
+            client.call(&op::ShowDomainDns { domain })?
         };
         if output.is_json() {
             print_json(&dns)?;

@@ -1,12 +1,13 @@
 //! `estafette erase`: erases an account or a customer, and reports what remains.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::confirm::confirm;
 use crate::lists::ListOptions;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use serde::Serialize;
 use std::time::Duration;
 
@@ -67,17 +68,19 @@ impl EraseCommand {
         let Subject { name, confirm: given, id, no_wait } = match self {
             EraseCommand::Account(subject) | EraseCommand::Customer(subject) => subject,
             EraseCommand::List(options) => {
-                return context.output.list(&client.list("/erasures", options.query(None))?, &COLUMNS);
+                return context
+                    .output
+                    .list(&client.list(&op::ListErasures {}, options.query(None))?, &COLUMNS);
             }
             EraseCommand::Status { id } => {
-                let erasure = client.get(&format!("/erasures/{}", escape(&id)))?;
+                let erasure = client.call(&op::ShowErasure { id })?;
                 return report(context, &mut client, erasure);
             }
         };
         confirm(&name, &format!("all data of {name}, and no backup will restore it"), given)?;
         let (account, customer) = (is_account.then(|| name.clone()), (!is_account).then(|| name.clone()));
         let body = wire::NewErasure { account, customer, confirm: name, id };
-        let mut erasure: wire::Erasure = client.post("/erasures", &body)?;
+        let mut erasure = client.send(&op::BeginErasure {}, &body)?;
         let begun = format!("erasure {} has begun, and continues without this command", erasure.id);
         if no_wait {
             return context.output.done(&erasure, &begun);
@@ -85,7 +88,7 @@ impl EraseCommand {
         context.output.line(&begun)?;
         while erasure.problems.is_empty() && erasure.pending_nodes != erasure.unreachable_nodes {
             std::thread::sleep(POLL_INTERVAL);
-            erasure = client.get(&format!("/erasures/{}", erasure.id))?;
+            erasure = client.call(&op::ShowErasure { id: erasure.id })?;
         }
         report(context, &mut client, erasure)
     }
@@ -94,7 +97,7 @@ impl EraseCommand {
 /// Prints the state of the nodes and the backups. Fails unless all nodes are done.
 fn report(context: &Context, client: &mut Client, erasure: wire::Erasure) -> Result<(), CliError> {
     let (id, is_finished) = (erasure.id.clone(), erasure.finished_ms.is_some());
-    let remains: Result<wire::ErasureRemains, _> = client.get(&format!("/erasures/{id}/backups"));
+    let remains = client.call(&op::ShowErasureRemains { id: id.clone() });
     let sentence = match erasure.finished_ms {
         Some(time_ms) => format!("{id} is erased on all nodes since {}", timestamp(time_ms)),
         None => format!("data of {id} remains on these nodes: {}", joined(&erasure.pending_nodes)),

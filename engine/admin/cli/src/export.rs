@@ -1,10 +1,10 @@
 //! `estafette export`: writes an account as a tar archive.
 
-use crate::client::{escape, with_query};
 use crate::output::bytes;
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -28,17 +28,18 @@ pub struct ExportArguments {
 impl ExportArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let format = self.format;
-        let path = format!("/accounts/{}/messages/export", escape(&self.account));
-        let (path, mut client) = (with_query(&path, &wire::ExportQuery { format })?, context.client()?);
+        let export = op::ExportAccount { account: self.account.clone() };
+        let query = wire::ExportQuery { format };
+        let mut client = context.client()?;
         if self.file.as_os_str() == "-" {
             let mut archive = Inspector::new(io::stdout());
-            return client.download(&path, &mut archive).and_then(|_| archive.require_complete());
+            return client.download(&export, &query, &mut archive).and_then(|_| archive.require_complete());
         }
         let failed = |source| CliError::File { path: self.file.clone(), source };
         let file =
             OpenOptions::new().write(true).create_new(true).mode(0o600).open(&self.file).map_err(failed)?;
         let mut archive = Inspector::new(&file);
-        let written = client.download(&path, &mut archive);
+        let written = client.download(&export, &query, &mut archive);
         let written = written.and_then(|size| file.sync_all().map(|()| size).map_err(failed));
         // A part of an archive must not be taken for the whole.
         let size = written.inspect_err(|_| drop(std::fs::remove_file(&self.file)))?;

@@ -1,11 +1,11 @@
 //! `estafette cluster failed-commands`: shows and resolves the commands that a Raft group cannot apply.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, joined};
 use crate::{CliError, Context};
 use clap::Subcommand;
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 /// The subcommands of `estafette cluster failed-commands`.
 #[derive(Debug, Subcommand)]
@@ -53,22 +53,26 @@ pub(crate) fn append(context: &Context, commands: &[wire::FailedCommand]) -> Res
 
 impl FailedCommands {
     pub(crate) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let (id, method, suffix, outcome) = match self {
+        let (response, sentence) = match self {
             FailedCommands::List => {
-                let status: wire::ClusterStatus = client.get("/cluster")?;
+                let status = client.call(&op::ShowCluster {})?;
                 return context.output.list(&status.failed_commands, &COLUMNS);
             }
-            FailedCommands::SetAside { id } => (id, Method::POST, "/set-aside", "set aside"),
+            FailedCommands::SetAside { id } => {
+                let sentence = format!("command {id} set aside");
+                (client.call(&op::SetAsideFailedCommand { id })?, sentence)
+            }
             FailedCommands::Retry { id } => {
-                (id, Method::POST, "/retry", "submitted again; check its effect before you discard it")
+                let sentence =
+                    format!("command {id} submitted again; check its effect before you discard it");
+                (client.call(&op::RetryFailedCommand { id })?, sentence)
             }
             FailedCommands::Discard { id, confirm } => {
                 crate::confirm::confirm(&id, "the command and the messages that it carries", confirm)?;
-                (id, Method::DELETE, "", "discarded")
+                let sentence = format!("command {id} discarded");
+                (client.call(&op::DiscardFailedCommand { id })?, sentence)
             }
         };
-        let path = format!("/cluster/failed-commands/{}{suffix}", escape(&id));
-        let response: wire::Empty = client.call(method, &path)?;
-        context.output.done(&response, &format!("command {id} {outcome}"))
+        context.output.done(&response, &sentence)
     }
 }

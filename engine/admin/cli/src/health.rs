@@ -2,9 +2,8 @@
 
 use crate::output::Column;
 use crate::{CliError, Context};
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, HealthSeverity, HealthStatus};
-
-pub(super) const PATH: &str = "/status/checks";
 
 const COLUMNS: [Column<wire::HealthCheck>; 4] = [
     ("CHECK", |v| v.code.clone()),
@@ -21,7 +20,7 @@ const COLUMNS: [Column<wire::HealthCheck>; 4] = [
 ];
 
 pub(super) fn run(context: &Context) -> Result<(), CliError> {
-    let checks: wire::HealthChecks = context.client()?.get(PATH)?;
+    let checks = context.client()?.call(&op::ListHealthChecks {})?;
     context.output.list(&checks.items, &COLUMNS)?;
     let open = checks.items.iter().filter(|check| check.status != HealthStatus::Passed);
     match open.filter(|check| check.severity > HealthSeverity::Notice).count() {

@@ -1,11 +1,12 @@
 //! `estafette history`: lists, restores and erases the deleted mail and the past mailboxes of an account.
 
-use crate::client::{Client, PAGE, escape, with_query};
+use crate::client::{Client, PAGE};
 use crate::output::{Column, bytes, joined, optional, timestamp};
 use crate::trace::time_ms;
 use crate::{CliError, Context, confirm};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
@@ -158,21 +159,17 @@ fn state(message: &wire::PastMessage) -> String {
     }
 }
 
-fn path(account: &str, rest: &str) -> String {
-    format!("/accounts/{}/mail-history{rest}", escape(account))
-}
-
 impl HistoryCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let (mut client, output) = (context.client()?, context.output);
         match self {
             HistoryCommand::Show { account } => {
-                let history: wire::MailHistory = client.get(&path(&account, ""))?;
+                let history = client.call(&op::ShowMailHistory { account })?;
                 output.fields(&history, &EXTENT)
             }
             HistoryCommand::Mailboxes { account, at } => {
-                let path = with_query(&path(&account, "/mailboxes"), &wire::MomentQuery { at_ms: Some(at) })?;
-                let page: wire::Page<wire::PastMailbox> = client.get(&path)?;
+                let query = wire::MomentQuery { at_ms: Some(at) };
+                let page = client.query(&op::ListPastMailboxes { account }, &query)?;
                 output.list(&page.items, &MAILBOXES)
             }
             HistoryCommand::List { selection, search } => list(context, &mut client, selection, search),
@@ -210,8 +207,7 @@ fn list(
     };
     let mut pages = context.output.pages(&MESSAGES);
     loop {
-        let page: wire::Page<wire::PastMessage> =
-            client.get(&with_query(&path(&account, "/messages"), &query)?)?;
+        let page = client.query(&op::ListPastMessages { account: account.clone() }, &query)?;
         pages.print(&page.items)?;
         query.after = page.next;
         if query.after.is_none() {
@@ -225,8 +221,7 @@ impl Documents {
         let (search, mut all) = (self.search.clone().unwrap_or_default(), Vec::new());
         let mut query = wire::PastDocumentQuery { since_ms: self.since, search, ..Default::default() };
         loop {
-            let page: wire::Page<wire::PastDocument> =
-                client.get(&with_query(&path(&self.account, "/documents"), &query)?)?;
+            let page = client.query(&op::ListPastDocuments { account: self.account.clone() }, &query)?;
             all.extend(page.items);
             query.after = page.next;
             if query.after.is_none() {
@@ -248,8 +243,7 @@ impl Documents {
         let mut restored = 0;
         for part in ids.chunks(PAGE) {
             let body = wire::DocumentRestore { documents: part.to_vec(), beside };
-            let done: wire::DocumentsRestored =
-                client.post(&path(&self.account, "/restore-documents"), &body)?;
+            let done = client.send(&op::RestorePastDocuments { account: self.account.clone() }, &body)?;
             restored += done.restored;
         }
         Ok(wire::DocumentsRestored { restored })
@@ -274,7 +268,7 @@ impl Restore {
         };
         let mut total = wire::HistoryRestored::default();
         loop {
-            let part: wire::HistoryRestored = client.post(&path(&account, "/restore"), &body)?;
+            let part = client.send(&op::RestorePastMessages { account: account.clone() }, &body)?;
             total.restored += part.restored;
             body.after = part.next;
             if body.after.is_none() {
@@ -290,11 +284,11 @@ fn erase(
     account: &str,
     messages: Option<Vec<String>>,
 ) -> Result<(), CliError> {
-    let details: wire::AccountDetails = client.get(&format!("/accounts/{}", escape(account)))?;
+    let details = client.call(&op::ShowAccount { account: account.to_owned() })?;
     let body = wire::HistoryErasure { messages, confirm: details.account.username };
     let mut total = wire::HistoryErased::default();
     loop {
-        let part: wire::HistoryErased = client.post(&path(account, "/erase"), &body)?;
+        let part = client.send(&op::EraseMailHistory { account: account.to_owned() }, &body)?;
         total.erased += part.erased;
         if !part.more {
             return context.output.done(&total, &format!("messages erased: {}", total.erased));

@@ -4,6 +4,7 @@ use crate::output::{Column, optional, timestamp};
 use crate::{CliError, Context};
 use clap::Subcommand;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum JobCommand {
@@ -24,7 +25,7 @@ const COLUMNS: [Column<wire::JobStatus>; 7] = [
 impl JobCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let JobCommand::List = self;
-        let jobs: wire::JobList = context.client()?.get("/status/jobs")?;
+        let jobs = context.client()?.call(&op::ListJobs {})?;
         context.output.list(&jobs.items, &COLUMNS)
     }
 }

@@ -3,12 +3,13 @@
 //! The server runs a sync, so interrupting the command that waits for one changes nothing.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::import::read_text;
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, ask, password_from_stdin, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -167,10 +168,6 @@ fn summary(run: &wire::LdapRun) -> String {
     }
 }
 
-fn path(customer: &str, rest: &str) -> String {
-    format!("/customers/{}/ldap{rest}", escape(customer))
-}
-
 fn failed(code: &str, message: impl ToString) -> CliError {
     CliError::Refused { code: code.to_owned(), message: message.to_string() }
 }
@@ -178,7 +175,8 @@ fn failed(code: &str, message: impl ToString) -> CliError {
 impl Settings {
     /// The stored settings with the given options.
     fn update(self, client: &mut Client) -> Result<wire::LdapUpdate, CliError> {
-        let mut own = client.get::<wire::LdapStatus>(&path(&self.customer, ""))?.settings.unwrap_or_default();
+        let status = client.call(&op::ShowLdap { customer: self.customer.clone() })?;
+        let mut own = status.settings.unwrap_or_default();
         if own.url.is_empty() && self.url.is_none() {
             return Err(failed("value-required", "the customer has no LDAP server; name one with --url"));
         }
@@ -219,16 +217,17 @@ impl LdapCommand {
             LdapCommand::Set(settings) => {
                 let customer = settings.customer.clone();
                 let update = settings.update(&mut client)?;
-                let status: wire::LdapStatus = client.put(&path(&customer, ""), &update)?;
+                let status = client.send(&op::SetLdap { customer: customer.clone() }, &update)?;
                 output.done(&status, &format!("LDAP server saved; `estafette ldap test {customer}` tries it"))
             }
             LdapCommand::Test(settings) => {
-                let (path, update) = (path(&settings.customer, "/test"), settings.update(&mut client)?);
-                let test: wire::LdapTest = client.post(&path, &update)?;
+                let customer = settings.customer.clone();
+                let update = settings.update(&mut client)?;
+                let test = client.send(&op::TestLdap { customer }, &update)?;
                 output.fields(&test, &TEST)?;
                 test.failure.map_or(Ok(()), |failure| Err(failed("ldap-failed", failure)))
             }
-            LdapCommand::Show { customer } => match client.get::<wire::LdapStatus>(&path(&customer, ""))? {
+            LdapCommand::Show { customer } => match client.call(&op::ShowLdap { customer })? {
                 status if status.settings.is_some() => output.fields(&status, &STATUS),
                 status => output.done(&status, "the customer has no LDAP server"),
             },
@@ -236,15 +235,14 @@ impl LdapCommand {
                 sync(context, &mut client, &customer, wire::LdapSyncRequest { dry_run, confirm })
             }
             LdapCommand::Release(AccountArgument { account }) => {
-                let details: wire::AccountDetails =
-                    client.delete(&format!("/accounts/{}/ldap", escape(&account)))?;
+                let details = client.call(&op::ReleaseLdapAccount { account: account.clone() })?;
                 output.done(&details, &format!("{account} is a local account now, and has no password"))
             }
             LdapCommand::Remove { customer, yes } => {
                 if !yes {
                     ask("all LDAP accounts of the customer are signed out, and need new passwords")?;
                 }
-                let response: wire::Empty = client.delete(&path(&customer, ""))?;
+                let response = client.call(&op::RemoveLdap { customer })?;
                 output.done(&response, "LDAP server removed")
             }
         }
@@ -257,10 +255,10 @@ fn sync(
     customer: &str,
     request: wire::LdapSyncRequest,
 ) -> Result<(), CliError> {
-    let mut run: wire::LdapRun = client.post(&path(customer, "/sync"), &request)?;
+    let mut run = client.send(&op::SyncLdap { customer: customer.to_owned() }, &request)?;
     while run.finished_ms.is_none() {
         std::thread::sleep(POLL_INTERVAL);
-        let status: wire::LdapStatus = client.get(&path(customer, ""))?;
+        let status = client.call(&op::ShowLdap { customer: customer.to_owned() })?;
         let latest = if request.dry_run { status.last_dry_run } else { status.last_sync };
         run = latest.filter(|latest| latest.started_ms == run.started_ms).ok_or_else(|| {
             failed(
@@ -269,8 +267,8 @@ fn sync(
             )
         })?;
     }
-    let list = path(customer, &format!("/runs/{}", run.started_ms));
-    let items: Vec<wire::LdapItem> = client.list(&list, wire::ListQuery::default())?;
+    let list = op::ListLdapRun { customer: customer.to_owned(), run: run.started_ms };
+    let items = client.list(&list, wire::ListQuery::default())?;
     if !context.output.is_json() && !items.is_empty() {
         context.output.list(&items, &ITEMS)?;
     }

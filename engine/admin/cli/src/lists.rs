@@ -1,10 +1,11 @@
 //! The `list` commands of accounts, domains, aliases, plans and operators, and `estafette search`.
 
-use crate::client::{Client, with_query};
+use crate::client::Client;
 use crate::output::{Column, print_json};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 /// The options that all these lists share.
 #[derive(Debug, Args)]
@@ -27,11 +28,6 @@ impl ListOptions {
     }
 }
 
-/// Returns the path of the accounts in `state`.
-pub(crate) fn accounts_path(state: Option<wire::AccountState>) -> String {
-    state.map_or_else(|| "/accounts".to_owned(), |state| format!("/accounts?state={state}"))
-}
-
 #[derive(Debug, Args)]
 pub struct Search {
     /// The text to look for, ignoring case and accents
@@ -51,7 +47,7 @@ impl Search {
     pub(crate) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = Client::connect(&context.data)?;
         let query = wire::SearchQuery { search: self.text, limit: Some(self.limit) };
-        let found: wire::SearchResults = client.get(&with_query("/search", &query)?)?;
+        let found = client.query(&op::Search {}, &query)?;
         if context.output.is_json() {
             return print_json(&found);
         }

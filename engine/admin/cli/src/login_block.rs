@@ -1,10 +1,10 @@
 //! `estafette login-block`: lists and lifts the blocks that follow from failed logins.
 
-use crate::client::with_query;
 use crate::output::Column;
 use crate::{CliError, Context};
 use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum LoginBlockCommand {
@@ -44,12 +44,10 @@ fn account(block: &wire::LoginBlock) -> String {
 impl LoginBlockCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut api = context.client()?;
-        let path = |Conditions { account, client }| {
-            with_query("/login-blocks", &wire::LoginBlockQuery { account, client })
-        };
+        let query = |Conditions { account, client }| wire::LoginBlockQuery { account, client };
         match self {
             LoginBlockCommand::List(conditions) => {
-                let page: wire::Page<wire::LoginBlock> = api.get(&path(conditions)?)?;
+                let page = api.query(&op::ListLoginBlocks {}, &query(conditions))?;
                 context.output.list(&page.items, &COLUMNS)?;
                 if page.more {
                     context.output.line("there are more blocks; select with --account or --client")?;
@@ -57,7 +55,7 @@ impl LoginBlockCommand {
                 Ok(())
             }
             LoginBlockCommand::Lift(conditions) => {
-                let result: wire::LiftedBlocks = api.delete(&path(conditions)?)?;
+                let result = api.query(&op::LiftLoginBlocks {}, &query(conditions))?;
                 context.output.done(&result, &format!("blocks lifted: {}", result.lifted))
             }
         }

@@ -1,12 +1,12 @@
 //! `estafette account login-name`: the names with which an account logged in at its old server.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::Column;
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum LoginNameCommand {
@@ -28,18 +28,16 @@ pub struct LoginName {
 
 const NAMES: [Column<wire::LoginName>; 1] = [("NAME", |v| v.name.clone())];
 
-impl LoginName {
-    fn path(&self) -> String {
-        format!("{}/login-names/{}", self.account.path(), escape(&self.login_name))
-    }
-}
-
 impl LoginNameCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: wire::Page<wire::LoginName> = match self {
-            LoginNameCommand::List(account) => client.get(&format!("{}/login-names", account.path()))?,
-            LoginNameCommand::Add(name) => client.call(Method::PUT, &name.path())?,
-            LoginNameCommand::Remove(name) => client.delete(&name.path())?,
+        let all = match self {
+            LoginNameCommand::List(one) => client.call(&op::ListLoginNames { account: one.account })?,
+            LoginNameCommand::Add(LoginName { account, login_name }) => {
+                client.call(&op::AddLoginName { account: account.account, name: login_name })?
+            }
+            LoginNameCommand::Remove(LoginName { account, login_name }) => {
+                client.call(&op::RemoveLoginName { account: account.account, name: login_name })?
+            }
         };
         context.output.list(&all.items, &NAMES)
     }

@@ -1,11 +1,11 @@
 //! `estafette mailbox`: inspects and empties the mailboxes of an account.
 
 use crate::account::AccountArgument;
-use crate::client::escape;
 use crate::output::{Column, bytes, limit, optional, print_json, yes_no};
 use crate::{CliError, Context, own_account};
 use clap::Subcommand;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum MailboxCommand {
@@ -39,7 +39,7 @@ impl MailboxCommand {
             }
             MailboxCommand::Empty(empty) => return empty.run(context, &mut client),
         };
-        let list: wire::MailboxList = client.get(&format!("/accounts/{}/mailboxes", escape(&account)))?;
+        let list = client.call(&op::ListMailboxes { account })?;
         if context.output.is_json() {
             return print_json(&list);
         }

@@ -3,13 +3,13 @@
 //! The work is done by the server, so interrupting a command that waits changes nothing.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::import::{FOLDERS, FolderArguments, bar, read_text};
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
 use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -208,21 +208,13 @@ const MOVES: [Column<wire::AccountMigration>; 8] = [
     }),
 ];
 
-fn path(domain: &str, rest: &str) -> String {
-    format!("/domains/{}/migration{rest}", escape(domain))
-}
-
-fn account_path(account: &str) -> String {
-    format!("/accounts/{}/migration", escape(account))
-}
-
 fn incomplete(message: String) -> CliError {
     CliError::Refused { code: "incomplete".to_owned(), message }
 }
 
 /// Says what the state of a domain means for its mail, unless it is live.
 pub(crate) fn explain_state(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
-    let status: wire::DomainMigration = client.get(&path(domain, ""))?;
+    let status = client.call(&op::ShowDomainMigration { domain: domain.to_owned() })?;
     context.output.line(match status.state {
         wire::DomainState::Live => return Ok(()),
         wire::DomainState::Preparing => "its mail follows the MX records, and is not accepted here",
@@ -281,14 +273,15 @@ impl MigrationCommand {
         let mut client = context.client()?;
         match self {
             MigrationCommand::Server(server) => print_status(context, &server.send(&mut client)?),
-            MigrationCommand::Status { domain } => print_status(context, &client.get(&path(&domain, ""))?),
+            MigrationCommand::Status { domain } => {
+                print_status(context, &client.call(&op::ShowDomainMigration { domain })?)
+            }
             MigrationCommand::Start(start) => start.run(context, &mut client),
             MigrationCommand::Finish { domain, force, without_passwords } => {
                 finish(context, &mut client, &domain, force, without_passwords)
             }
             MigrationCommand::Test { domain, account } => {
-                let checks: wire::Page<wire::OldServerCheck> =
-                    client.post(&path(&domain, "/test"), &wire::OldServerTest { account })?;
+                let checks = client.send(&op::TestOldServer { domain }, &wire::OldServerTest { account })?;
                 context.output.list(&checks.items, &CHECKS)?;
                 let failed =
                     joined(checks.items.iter().filter(|one| one.error.is_some()).map(|one| &one.service));
@@ -309,7 +302,7 @@ impl MigrationCommand {
                 context.output.list(&list(&mut client, &domain, query)?, &MOVES)
             }
             MigrationCommand::Show(account) => {
-                let one: wire::AccountMigration = client.get(&account_path(&account.account))?;
+                let one = client.call(&op::ShowAccountMigration { account: account.account })?;
                 if context.output.is_json() {
                     return context.output.done(&one, "");
                 }
@@ -320,12 +313,14 @@ impl MigrationCommand {
                 one.notes.iter().try_for_each(|note| context.output.line(&format!("note: {note}")))?;
                 if one.folders.is_empty() { Ok(()) } else { context.output.list(&one.folders, &FOLDERS) }
             }
-            MigrationCommand::Cancel { accounts } => {
-                change_each(context, &accounts, |path| client.delete(path))
-            }
+            MigrationCommand::Cancel { accounts } => change_each(context, &accounts, |account| {
+                client.call(&op::CancelAccountMigration { account })
+            }),
             MigrationCommand::Mark { accounts, unmoved } => {
                 let update = wire::AccountMigrationUpdate { moved: !unmoved };
-                change_each(context, &accounts, |path| client.patch(path, &update))
+                change_each(context, &accounts, |account| {
+                    client.send(&op::MarkAccountMigration { account }, &update)
+                })
             }
         }
     }
@@ -338,8 +333,7 @@ fn list(
 ) -> Result<Vec<wire::AccountMigration>, CliError> {
     let mut all = Vec::new();
     loop {
-        let page: wire::Page<wire::AccountMigration> =
-            client.get(&with_query(&path(domain, "/accounts"), &query)?)?;
+        let page = client.query(&op::ListAccountMigrations { domain: domain.to_owned() }, &query)?;
         all.extend(page.items);
         query.after = page.next;
         if query.after.is_none() {
@@ -352,11 +346,11 @@ fn list(
 fn change_each(
     context: &Context,
     accounts: &[String],
-    mut change: impl FnMut(&str) -> Result<wire::AccountMigration, CliError>,
+    mut change: impl FnMut(String) -> Result<wire::AccountMigration, CliError>,
 ) -> Result<(), CliError> {
     let (mut changed, mut refused) = (Vec::new(), Vec::new());
     for account in accounts {
-        match change(&account_path(account)) {
+        match change(account.clone()) {
             Err(CliError::Refused { message, .. }) if accounts.len() > 1 => {
                 refused.push(format!("{account}: {message}"))
             }
@@ -378,13 +372,13 @@ fn finish(
     let unknown = list(client, domain, query)?;
     if force {
         let update = wire::DomainUpdate { state: Some(wire::DomainState::Live), force, ..Default::default() };
-        client.patch::<wire::DomainDetails>(&format!("/domains/{}", escape(domain)), &update)?;
+        client.send(&op::ChangeDomain { domain: domain.to_owned() }, &update)?;
     }
-    let request = with_query(&path(domain, "/finish"), &wire::MigrationFinishQuery { without_passwords })?;
-    let mut status: wire::DomainMigration = client.call(Method::POST, &request)?;
+    let query = wire::MigrationFinishQuery { without_passwords };
+    let mut status = client.query(&op::FinishDomainMigration { domain: domain.to_owned() }, &query)?;
     while status.finishing {
         std::thread::sleep(POLL_INTERVAL);
-        status = client.get(&path(domain, ""))?;
+        status = client.call(&op::ShowDomainMigration { domain: domain.to_owned() })?;
     }
     if status.state == wire::DomainState::Live {
         for wire::AccountMigration { address, .. } in unknown {
@@ -426,10 +420,10 @@ impl Server {
             forget_passwords: self.forget_passwords,
         };
         match (self.remove, update == wire::OldServerUpdate::default()) {
-            (true, true) => client.delete(&path(&self.domain, "/server")),
+            (true, true) => client.call(&op::RemoveOldServer { domain: self.domain }),
             (true, false) => Err(CliError::argument("--remove", "cannot be used with other options")),
-            (false, true) => client.get(&path(&self.domain, "")),
-            (false, false) => client.patch(&path(&self.domain, "/server"), &update),
+            (false, true) => client.call(&op::ShowDomainMigration { domain: self.domain }),
+            (false, false) => client.send(&op::SetOldServer { domain: self.domain }, &update),
         }
     }
 }
@@ -447,8 +441,7 @@ impl Start {
         };
         let mut rows = Vec::new();
         loop {
-            let page: wire::Page<wire::MigrationStart> =
-                client.post(&path(&self.domain, "/batches"), &request)?;
+            let page = client.send(&op::StartMigrationBatch { domain: self.domain.clone() }, &request)?;
             rows.extend(page.items);
             request.after = page.next;
             if request.after.is_none() {
@@ -456,7 +449,7 @@ impl Start {
             }
         }
         if rows.is_empty() {
-            let status: wire::DomainMigration = client.get(&path(&self.domain, ""))?;
+            let status = client.call(&op::ShowDomainMigration { domain: self.domain })?;
             return context.output.done(&rows, &format!("no account is ready to move ({})", counts(&status)));
         }
         let mut refusals = String::new();
@@ -487,7 +480,7 @@ fn wait(client: &mut Client, rows: &[wire::MigrationStart]) -> Result<Vec<wire::
     let (bar, mut ended) = (bar(), Vec::new());
     for row in rows.iter().filter(|row| row.error.is_none()) {
         ended.push(loop {
-            let one: wire::AccountMigration = client.get(&account_path(&row.account))?;
+            let one = client.call(&op::ShowAccountMigration { account: row.account.clone() })?;
             if !one.phase.is_active() {
                 break one;
             }

@@ -1,12 +1,12 @@
 //! `estafette oidc`: identity providers, and the bindings of accounts to them.
 
 use crate::account::AccountArgument;
-use crate::client::escape;
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
 use clap::builder::BoolishValueParser;
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::io::Read;
 
 /// The longest token on standard input.
@@ -120,14 +120,6 @@ const ACCOUNT: [Column<wire::OpenIdAccount>; 6] = [
     ("bound", |v| optional(v.binding.as_ref().map(|one| timestamp(one.created_ms)))),
 ];
 
-impl Owner {
-    fn path(&self) -> String {
-        self.customer
-            .as_ref()
-            .map_or_else(|| "/oidc".to_owned(), |name| format!("/customers/{}/oidc", escape(name)))
-    }
-}
-
 impl Set {
     fn update(self) -> Result<wire::OpenIdUpdate, CliError> {
         let secret = password_from_stdin(self.secret_stdin)?;
@@ -155,8 +147,12 @@ impl Test {
                 return Err(CliError::argument("--token-stdin", "standard input has no token"));
             }
         }
-        let (path, body) = (format!("{}/test", self.owner.path()), wire::OpenIdTest { token: Some(token) });
-        let result: wire::OpenIdTestResult = context.client()?.post(&path, &body)?;
+        let body = wire::OpenIdTest { token: Some(token) };
+        let mut client = context.client()?;
+        let result = match self.owner.customer {
+            Some(customer) => client.send(&op::TestCustomerOidc { customer }, &body)?,
+            None => client.send(&op::TestServerOidc {}, &body)?,
+        };
         let sentence = match (&result.detail, &result.account) {
             (Some(_), _) => "the test has failed".to_owned(),
             (None, Some(account)) => format!("the provider works, and the token opens the account {account}"),
@@ -169,19 +165,34 @@ impl Test {
 
 impl OpenIdCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let path = |account: &AccountArgument| format!("{}/oidc", account.path());
         let provider = |status: wire::OpenIdStatus| context.output.fields(&status, &PROVIDER);
         let binding = |account: wire::OpenIdAccount| context.output.fields(&account, &ACCOUNT);
         match self {
-            OpenIdCommand::Show(owner) => provider(context.client()?.get(&owner.path())?),
-            OpenIdCommand::Set(set) => provider(context.client()?.patch(&set.owner.path(), &set.update()?)?),
+            OpenIdCommand::Show(owner) => provider(match owner.customer {
+                Some(customer) => context.client()?.call(&op::ShowCustomerOidc { customer })?,
+                None => context.client()?.call(&op::ShowServerOidc {})?,
+            }),
+            OpenIdCommand::Set(set) => provider(match set.owner.customer.clone() {
+                Some(customer) => {
+                    context.client()?.send(&op::ChangeCustomerOidc { customer }, &set.update()?)?
+                }
+                None => context.client()?.send(&op::ChangeServerOidc {}, &set.update()?)?,
+            }),
             OpenIdCommand::Test(test) => test.run(context),
-            OpenIdCommand::Remove(owner) => provider(context.client()?.delete(&owner.path())?),
-            OpenIdCommand::Binding(account) => binding(context.client()?.get(&path(&account))?),
-            OpenIdCommand::Bind(Bind { account, subject }) => {
-                binding(context.client()?.put(&path(&account), &wire::NewOpenIdBinding { subject })?)
+            OpenIdCommand::Remove(owner) => provider(match owner.customer {
+                Some(customer) => context.client()?.call(&op::RemoveCustomerOidc { customer })?,
+                None => context.client()?.call(&op::RemoveServerOidc {})?,
+            }),
+            OpenIdCommand::Binding(one) => {
+                binding(context.client()?.call(&op::ShowOidcBinding { account: one.account })?)
             }
-            OpenIdCommand::Unbind(account) => binding(context.client()?.delete(&path(&account))?),
+            OpenIdCommand::Bind(Bind { account, subject }) => {
+                let body = wire::NewOpenIdBinding { subject };
+                binding(context.client()?.send(&op::SetOidcBinding { account: account.account }, &body)?)
+            }
+            OpenIdCommand::Unbind(one) => {
+                binding(context.client()?.call(&op::RemoveOidcBinding { account: one.account })?)
+            }
         }
     }
 }

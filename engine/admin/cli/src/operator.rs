@@ -6,6 +6,7 @@ use crate::output::{Column, optional, yes_no};
 use crate::{CliError, Context, password_from_stdin, with_password};
 use clap::Subcommand;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum OperatorCommand {
@@ -46,20 +47,18 @@ impl OperatorCommand {
             OperatorCommand::Create { username, name, password_stdin } => {
                 let password = password_from_stdin(password_stdin)?.map(Some);
                 let body = wire::NewOperator { username, real_name: name, password };
-                let created: wire::CreatedOperator = client.post("/operators", &body)?;
+                let created = client.send(&op::CreateOperator {}, &body)?;
                 let password = with_password(created.password.as_deref());
                 context
                     .output
                     .done(&created, &format!("operator {} created{password}", created.account.username))
             }
             OperatorCommand::List(options) => {
-                context.output.list(&client.list("/operators", options.query(None))?, &COLUMNS)
+                context.output.list(&client.list(&op::ListOperators {}, options.query(None))?, &COLUMNS)
             }
-            OperatorCommand::SetupLink => {
-                print_link(context, &client.call(hyper::Method::POST, "/setup-link")?)
-            }
+            OperatorCommand::SetupLink => print_link(context, &client.call(&op::CreateSetupLink {})?),
             OperatorCommand::DeleteScramVerifiers => {
-                let done: wire::Empty = client.call(hyper::Method::DELETE, "/password-verifiers")?;
+                let done = client.call(&op::DeleteScramVerifiers {})?;
                 context.output.done(&done, "all SCRAM verifiers deleted")
             }
             OperatorCommand::RequireSecondFactor(arguments) => arguments.run(context, &mut client),

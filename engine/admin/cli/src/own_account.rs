@@ -2,12 +2,13 @@
 //! `estafette mailbox largest` and `empty`.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, bytes, joined, optional, print_json, timestamp, yes_no};
 use crate::user_rules::{read, time_ms};
 use crate::{CliError, Context, confirm, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
@@ -205,24 +206,24 @@ impl OwnAccountCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
             Self::Preferences(preferences) => preferences.run(context, client),
-            Self::FolderNaming { account, separator, prefix } => {
-                let (path, prefix) =
-                    (format!("{}/folder-naming", account.path()), prefix.unwrap_or_default());
+            Self::FolderNaming { account: AccountArgument { account }, separator, prefix } => {
+                let prefix = prefix.unwrap_or_default();
                 let naming = match separator {
                     Some(separator) => {
-                        client.put(&path, &wire::NewFolderNaming { separator, prefix, if_unused: false })?
+                        let body = wire::NewFolderNaming { separator, prefix, if_unused: false };
+                        client.send(&op::SetFolderNaming { account }, &body)?
                     }
-                    None => client.get(&path)?,
+                    None => client.call(&op::ShowFolderNaming { account })?,
                 };
                 context.output.fields(&naming, &FOLDER_NAMING)
             }
-            Self::Delivery(account) => {
-                context.output.fields(&client.get(&format!("{}/delivery", account.path()))?, &DELIVERY)
+            Self::Delivery(one) => {
+                context.output.fields(&client.call(&op::ShowDelivery { account: one.account })?, &DELIVERY)
             }
             Self::Disposable(command) => command.run(context, client),
             Self::Rule(command) => command.run(context, client),
-            Self::ClientSettings(account) => {
-                let settings = client.get(&format!("{}/client-settings", account.path()))?;
+            Self::ClientSettings(one) => {
+                let settings = client.call(&op::ShowClientSettings { account: one.account })?;
                 context.output.fields(&settings, &CLIENT_SETTINGS)
             }
         }
@@ -244,32 +245,32 @@ impl Preferences {
                 _ => wire::Theme::System,
             }),
         };
-        let path = format!("{}/preferences", self.account.path());
-        context.output.fields(&client.patch(&path, &update)?, &PREFERENCES)
+        let preferences = client.send(&op::ChangePreferences { account: self.account.account }, &update)?;
+        context.output.fields(&preferences, &PREFERENCES)
     }
 }
 
 impl DisposableCommand {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = |account: &AccountArgument| format!("{}/disposable-aliases", account.path());
         match self {
-            Self::List(account) => {
-                context.output.list(&client.list(&path(&account), wire::ListQuery::default())?, &DISPOSABLES)
+            Self::List(AccountArgument { account }) => {
+                let all = client.list(&op::ListDisposableAliases { account }, wire::ListQuery::default())?;
+                context.output.list(&all, &DISPOSABLES)
             }
             Self::Create { account, name, note, expires } => {
                 let body = wire::NewDisposableAlias { name, note, expires_ms: expires };
-                let alias: wire::DisposableAlias = client.post(&path(&account), &body)?;
+                let alias = client.send(&op::CreateDisposableAlias { account: account.account }, &body)?;
                 context.output.done(&alias, &format!("disposable alias {} created", alias.address))
             }
             Self::Change { account, address, note, expires, no_expiry, enabled } => {
                 let expires_ms = (no_expiry || expires.is_some()).then_some(expires);
                 let body = wire::DisposableAliasUpdate { note, expires_ms, enabled };
-                let alias: wire::DisposableAlias =
-                    client.patch(&format!("{}/{}", path(&account), escape(&address)), &body)?;
+                let change = op::ChangeDisposableAlias { account: account.account, alias: address };
+                let alias = client.send(&change, &body)?;
                 context.output.done(&alias, &format!("disposable alias {} changed", alias.address))
             }
-            Self::Delete { account, address } => {
-                let done: wire::Empty = client.delete(&format!("{}/{}", path(&account), escape(&address)))?;
+            Self::Delete { account: AccountArgument { account }, address } => {
+                let done = client.call(&op::DeleteDisposableAlias { account, alias: address.clone() })?;
                 context.output.done(&done, &format!("disposable alias {address} deleted"))
             }
         }
@@ -278,7 +279,8 @@ impl DisposableCommand {
 
 /// Fetches the rules, which must be in the form of a list.
 fn rules_of(client: &mut Client, account: &AccountArgument) -> Result<wire::RulesUpdate, CliError> {
-    let wire::Rules { revision, rules, .. } = client.get(&format!("{}/rules", account.path()))?;
+    let wire::Rules { revision, rules, .. } =
+        client.call(&op::ShowRules { account: account.account.clone() })?;
     let hand_written =
         || CliError::argument("the rules", "the script is hand-written; see `account sieve-script`");
     Ok(wire::RulesUpdate { revision, rules: rules.ok_or_else(hand_written)? })
@@ -298,21 +300,25 @@ impl RuleCommand {
             Self::Set { account, file } => {
                 let body: wire::RulesUpdate = serde_json::from_slice(&read(&file)?)
                     .map_err(|error| CliError::argument("the file", error))?;
-                let rules: wire::Rules = client.put(&format!("{}/rules", account.path()), &body)?;
+                let rules = client.send(&op::ReplaceRules { account: account.account }, &body)?;
                 let is_unused = rules.script.is_some() && rules.active_script.as_deref() != Some("rules");
                 let note = if is_unused { ", but the script `rules` is not the active one" } else { "" };
                 context.output.done(&rules, &format!("rules of {} saved{note}", account.account))
             }
-            Self::Previous(account) => {
-                let rules: wire::Rules = client.get(&format!("{}/rules", account.path()))?;
+            Self::Previous(one) => {
+                let rules = client.call(&op::ShowRules { account: one.account })?;
                 if context.output.is_json() {
                     return print_json(&wire::SieveScript { script: rules.previous });
                 }
                 rules.previous.unwrap_or_default().lines().try_for_each(|line| context.output.line(line))
             }
-            Self::Preview(run) => context.output.list(&run.complete(client, "preview")?.items, &MESSAGES),
+            Self::Preview(run) => {
+                let preview = op::PreviewRule { account: run.account.account.clone() };
+                context.output.list(&run.complete(client, &preview)?.items, &MESSAGES)
+            }
             Self::Apply(run) => {
-                let total = run.complete(client, "apply")?;
+                let apply = op::ApplyRule { account: run.account.account.clone() };
+                let total = run.complete(client, &apply)?;
                 let wire::RuleRunResult { matched, examined, skipped, .. } = total;
                 let sentence = format!("rule applied to {matched} of {examined} messages; {skipped} skipped");
                 context.output.done(&total, &sentence)
@@ -323,15 +329,17 @@ impl RuleCommand {
 
 impl RuleRun {
     /// Follows the cursor to the oldest message, and adds up the results.
-    fn complete(self, client: &mut Client, operation: &str) -> Result<wire::RuleRunResult, CliError> {
+    fn complete<O>(self, client: &mut Client, operation: &O) -> Result<wire::RuleRunResult, CliError>
+    where
+        O: op::Operation<Query = op::NoQuery, Request = wire::RuleRun, Response = wire::RuleRunResult>,
+    {
         let rule = rules_of(client, &self.account)?.rules.into_iter().find(|rule| rule.name == self.name);
         let rule =
             rule.ok_or_else(|| CliError::argument("the rule", format!("none is named '{}'", self.name)))?;
-        let path = format!("{}/rules/{operation}", self.account.path());
         let mut body = wire::RuleRun { rule, mailbox: self.mailbox, after: None };
         let mut total = wire::RuleRunResult::default();
         loop {
-            let part: wire::RuleRunResult = client.post(&path, &body)?;
+            let part = client.send(operation, &body)?;
             total.items.extend(part.items);
             total.examined += part.examined;
             total.matched += part.matched;
@@ -350,7 +358,7 @@ pub(super) fn largest(
     client: &mut Client,
     account: &AccountArgument,
 ) -> Result<(), CliError> {
-    let largest: wire::LargestMessages = client.get(&format!("{}/storage/largest", account.path()))?;
+    let largest = client.call(&op::ListLargestMessages { account: account.account.clone() })?;
     if context.output.is_json() {
         return print_json(&largest);
     }
@@ -368,17 +376,17 @@ impl Empty {
         let confirm = match target {
             wire::EmptyTarget::Trash | wire::EmptyTarget::Junk => String::new(),
             wire::EmptyTarget::All => {
-                let details: wire::AccountDetails = client.get(&self.account.path())?;
+                let details = client.call(&op::ShowAccount { account: self.account.account.clone() })?;
                 let username = details.account.username;
                 confirm::confirm(&username, &format!("all mail of {username}"), self.confirm)?;
                 username
             }
         };
-        let (path, body) =
-            (format!("{}/storage/empty", self.account.path()), wire::EmptyMailboxes { target, confirm });
+        let empty = op::EmptyMailboxes { account: self.account.account };
+        let body = wire::EmptyMailboxes { target, confirm };
         let mut total = wire::EmptiedMailboxes { deleted: 0, more: true };
         while total.more {
-            let part: wire::EmptiedMailboxes = client.post(&path, &body)?;
+            let part = client.send(&empty, &body)?;
             total = wire::EmptiedMailboxes { deleted: total.deleted + part.deleted, more: part.more };
         }
         context.output.done(&total, &format!("{} messages deleted", total.deleted))

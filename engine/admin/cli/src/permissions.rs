@@ -1,12 +1,12 @@
 //! `estafette domain delegate`, `domain administrator`, and the `permissions` of accounts and domains.
 
 use crate::account::{AccountArgument, FIELDS};
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, joined, optional, set_flags, yes_no};
 use crate::{CliError, Context, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use serde::Serialize;
 
 #[derive(Debug, Subcommand)]
@@ -154,33 +154,23 @@ const PERMISSIONS: [Column<wire::PermissionSettings>; 17] = [
     }),
 ];
 
-fn list_path(domain: &str, list: &str) -> String {
-    format!("/domains/{}/{list}", escape(domain))
-}
-
-impl Member {
-    fn path(&self, list: &str) -> String {
-        format!("{}/{}", list_path(&self.name, list), escape(&self.account))
-    }
-
-    fn done(&self, context: &Context, result: &wire::Empty, state: &str) -> Result<(), CliError> {
-        context.output.done(result, &format!("{} {state} {}", self.account, self.name))
-    }
-}
-
 impl DelegateCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         match self {
             DelegateCommand::List { name } => {
-                let all = client.list(&list_path(&name, "delegates"), wire::ListQuery::default())?;
+                let all = client.list(&op::ListDelegates { domain: name }, wire::ListQuery::default())?;
                 context.output.list(&all, &DELEGATES)
             }
-            DelegateCommand::Set { member, rights, open_locked } => {
+            DelegateCommand::Set { member: Member { name, account }, rights, open_locked } => {
+                let sentence = format!("{account} is a delegate of {name}");
                 let body = wire::NewDelegate { rights, locked_closed: Some(!open_locked) };
-                member.done(context, &client.put(&member.path("delegates"), &body)?, "is a delegate of")
+                context
+                    .output
+                    .done(&client.send(&op::SetDelegate { domain: name, account }, &body)?, &sentence)
             }
-            DelegateCommand::Remove(member) => {
-                member.done(context, &client.delete(&member.path("delegates"))?, "is no longer a delegate of")
+            DelegateCommand::Remove(Member { name, account }) => {
+                let sentence = format!("{account} is no longer a delegate of {name}");
+                context.output.done(&client.call(&op::RemoveDelegate { domain: name, account })?, &sentence)
             }
         }
     }
@@ -188,21 +178,29 @@ impl DelegateCommand {
 
 impl AdministratorCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let (member, method, state) = match self {
+        match self {
             AdministratorCommand::List { name } => {
-                let all = client.list(&list_path(&name, "administrators"), wire::ListQuery::default())?;
-                return context.output.list(&all, &ADMINISTRATORS);
+                let all =
+                    client.list(&op::ListAdministrators { domain: name }, wire::ListQuery::default())?;
+                context.output.list(&all, &ADMINISTRATORS)
             }
-            AdministratorCommand::Add(member) => (member, Method::PUT, "administers"),
-            AdministratorCommand::Remove(member) => (member, Method::DELETE, "is no longer assigned to"),
-        };
-        member.done(context, &client.call(method, &member.path("administrators"))?, state)
+            AdministratorCommand::Add(Member { name, account }) => {
+                let sentence = format!("{account} administers {name}");
+                let done = client.call(&op::AssignAdministrator { domain: name, account })?;
+                context.output.done(&done, &sentence)
+            }
+            AdministratorCommand::Remove(Member { name, account }) => {
+                let sentence = format!("{account} is no longer assigned to {name}");
+                let done = client.call(&op::RemoveAdministrator { domain: name, account })?;
+                context.output.done(&done, &sentence)
+            }
+        }
     }
 }
 
 impl PermissionOptions {
-    /// Shows or changes the permissions of the account or domain at `path`.
-    pub(super) fn run(self, context: &Context, client: &mut Client, path: &str) -> Result<(), CliError> {
+    /// Returns the change that the options ask for, if any.
+    fn update(self) -> Option<wire::PermissionsUpdate> {
         let update = wire::PermissionsUpdate {
             manager: self.manager,
             change_password: self.change_password,
@@ -219,10 +217,33 @@ impl PermissionOptions {
             dav: self.dav,
             managesieve: self.managesieve,
         };
-        let path = format!("{path}/permissions");
-        let settings = match update == wire::PermissionsUpdate::default() {
-            true => client.get(&path)?,
-            false => client.patch(&path, &update)?,
+        (update != wire::PermissionsUpdate::default()).then_some(update)
+    }
+
+    /// Shows or changes the permissions of an account.
+    pub(super) fn run_on_account(
+        self,
+        context: &Context,
+        client: &mut Client,
+        account: String,
+    ) -> Result<(), CliError> {
+        let settings = match self.update() {
+            Some(update) => client.send(&op::ChangeAccountPermissions { account }, &update)?,
+            None => client.call(&op::ShowAccountPermissions { account })?,
+        };
+        context.output.fields(&settings, &PERMISSIONS)
+    }
+
+    /// Shows or changes the permissions of a domain.
+    pub(super) fn run_on_domain(
+        self,
+        context: &Context,
+        client: &mut Client,
+        domain: String,
+    ) -> Result<(), CliError> {
+        let settings = match self.update() {
+            Some(update) => client.send(&op::ChangeDomainPermissions { domain }, &update)?,
+            None => client.call(&op::ShowDomainPermissions { domain })?,
         };
         context.output.fields(&settings, &PERMISSIONS)
     }
@@ -270,9 +291,9 @@ pub(super) fn show_account(
     client: &mut Client,
     one: &AccountArgument,
 ) -> Result<(), CliError> {
-    let details = client.get(&one.path())?;
-    let access = client.get(&format!("{}/access", one.path()))?;
-    let grants: wire::Page<wire::SendAsGrant> = client.get(&format!("{}/send-as", one.path()))?;
+    let details = client.call(&op::ShowAccount { account: one.account.clone() })?;
+    let access = client.call(&op::ShowAccountAccess { account: one.account.clone() })?;
+    let grants = client.call(&op::ListSendAsGrants { account: one.account.clone() })?;
     let shown = Shown { details, access, send_as: grants.items };
     let basic = FIELDS.iter().map(|(name, cell)| (*name, cell(&shown.details)));
     context.output.cells(&shown, basic.chain(ACCESS.iter().map(|(name, cell)| (*name, cell(&shown)))))

@@ -1,12 +1,12 @@
 //! `estafette plan`: manages plans.
 
-use crate::client::escape;
 use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, limit};
 use crate::units::{self, Limit};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
@@ -125,7 +125,6 @@ const COLUMNS: [Column<wire::PlanInfo>; 11] = [
 impl PlanCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let path = |name: &str| format!("/plans/{}", escape(name));
         match self {
             PlanCommand::Create { name, limits } => {
                 let body = wire::PlanFields {
@@ -140,15 +139,15 @@ impl PlanCommand {
                     overcommit: limits.overcommit.unwrap_or(false),
                     max_domains: limits.domains.and_then(|limit| limit.0),
                 };
-                let plan: wire::PlanInfo = client.post("/plans", &body)?;
+                let plan = client.send(&op::CreatePlan {}, &body)?;
                 context.output.done(&plan, &format!("plan {} created", body.name))
             }
             PlanCommand::List(options) => {
-                let plans = client.list("/plans", options.query(None))?;
+                let plans = client.list(&op::ListPlans {}, options.query(None))?;
                 context.output.list(&plans, &COLUMNS)
             }
             PlanCommand::Change { name, rename, limits } => {
-                let before: wire::PlanInfo = client.get(&path(&name))?;
+                let before = client.call(&op::ShowPlan { plan: name.clone() })?;
                 let update = wire::PlanUpdate {
                     name: rename,
                     disabled_features: Some(limits.disabled(before.disabled_features)?),
@@ -161,11 +160,11 @@ impl PlanCommand {
                     overcommit: limits.overcommit,
                     max_domains: limits.domains.map(|limit| limit.0),
                 };
-                let plan: wire::PlanInfo = client.patch(&path(&name), &update)?;
+                let plan = client.send(&op::ChangePlan { plan: name }, &update)?;
                 context.output.done(&plan, &format!("plan {} changed", plan.name))
             }
             PlanCommand::Delete { name } => {
-                let response: wire::Empty = client.delete(&path(&name))?;
+                let response = client.call(&op::DeletePlan { plan: name.clone() })?;
                 context.output.done(&response, &format!("plan {name} deleted"))
             }
         }

@@ -2,10 +2,11 @@
 //!
 //! Lists are printed page by page, so the memory does not depend on the length of the queue.
 
-use crate::client::{Client, PAGE, escape, with_query};
+use crate::client::{Client, PAGE};
 use crate::output::{Column, bytes, joined, optional, timestamp};
 use crate::{CliError, Context, confirm};
 use clap::{ArgGroup, Args, Subcommand};
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, QueueActionKind as Kind};
 use std::collections::BTreeSet;
 
@@ -266,7 +267,7 @@ fn participle(kind: Kind) -> &'static str {
 fn perform(client: &mut Client, mut action: wire::QueueAction) -> Result<wire::QueueActionResult, CliError> {
     let mut sum = wire::QueueActionResult::default();
     loop {
-        let part: wire::QueueActionResult = client.post("/queue/actions", &action)?;
+        let part = client.send(&op::ActOnQueue {}, &action)?;
         sum.matched += part.matched;
         sum.changed += part.changed;
         sum.skipped += part.skipped;
@@ -309,7 +310,7 @@ fn list(
     let (mut pages, mut missing) = (context.output.pages(&COLUMNS), Vec::new());
     let (mut count, mut held, mut size) = (0, 0, 0);
     loop {
-        let page: wire::QueuePage = client.get(&with_query("/queue", &query)?)?;
+        let page = client.query(&op::ListQueue {}, &query)?;
         pages.print(&page.items)?;
         count += page.items.len() as u64;
         held += page.items.iter().filter(|entry| entry.hold.is_some()).count();
@@ -327,7 +328,7 @@ fn list(
 
 fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliError> {
     let output = context.output;
-    let entry: wire::EntryInfo = client.get(&format!("/queue/{}", escape(&id)))?;
+    let entry = client.call(&op::ShowQueueEntry { id: id.clone() })?;
     output.fields(&entry, &FIELDS)?;
     if output.is_json() {
         return Ok(());
@@ -343,7 +344,7 @@ fn show(context: &Context, client: &mut Client, id: String) -> Result<(), CliErr
         return Ok(());
     }
     let query = wire::QueueQuery { id: Some(id), ..wire::QueueQuery::default() };
-    let all: wire::QueuePage = client.get(&with_query("/queue", &query)?)?;
+    let all = client.query(&op::ListQueue {}, &query)?;
     let others = joined(all.items.iter().map(|other| &other.id).filter(|other| **other != entry.id));
     if !others.is_empty() {
         output.line("")?;

@@ -1,10 +1,10 @@
 //! `estafette report`: reads received DMARC and TLS reports, and sends the pending ones.
 
-use crate::client::{escape, with_query};
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum ReportCommand {
@@ -48,10 +48,9 @@ pub struct Selection {
 }
 
 impl Selection {
-    fn path(&self, suffix: &str, after: Option<String>) -> Result<String, CliError> {
+    fn query(&self, after: Option<String>) -> wire::ReportQuery {
         let Selection { kind, days, authenticated, limit, .. } = *self;
-        let query = wire::ReportQuery { kind, days, authenticated, after, limit };
-        with_query(&format!("/domains/{}/reports{suffix}", escape(&self.domain)), &query)
+        wire::ReportQuery { kind, days, authenticated, after, limit }
     }
 }
 
@@ -151,7 +150,8 @@ impl ReportCommand {
         let (mut api, output) = (context.client()?, context.output);
         match self {
             ReportCommand::List { selection, after } => {
-                let page: wire::Page<wire::ReportInfo> = api.get(&selection.path("", after)?)?;
+                let query = selection.query(after);
+                let page = api.query(&op::ListReports { domain: selection.domain }, &query)?;
                 output.list(&page.items, &LIST)?;
                 match page.items.last().filter(|_| page.more) {
                     Some(last) => {
@@ -161,8 +161,7 @@ impl ReportCommand {
                 }
             }
             ReportCommand::Show { domain, id } => {
-                let path = format!("/domains/{}/reports/{}", escape(&domain), escape(&id));
-                let details: wire::ReportDetails = api.get(&path)?;
+                let details = api.call(&op::ShowReport { domain, id })?;
                 output.fields(&details, &FIELDS)?;
                 let wire::Report { dmarc_records, tls_policies, .. } = details.report;
                 table(context, &dmarc_records, &RECORDS)?;
@@ -174,7 +173,8 @@ impl ReportCommand {
                 )
             }
             ReportCommand::Summary(selection) => {
-                let summary: wire::ReportSummary = api.get(&selection.path("/summary", None)?)?;
+                let query = selection.query(None);
+                let summary = api.query(&op::SummarizeReports { domain: selection.domain }, &query)?;
                 output.done(&summary, &totals("DMARC", "messages", &summary.dmarc))?;
                 output.line(&totals("TLS", "sessions", &summary.tls))?;
                 table(context, &summary.sources, &SOURCES)?;
@@ -182,7 +182,7 @@ impl ReportCommand {
                 if summary.more { output.line("only the most frequent entries are shown") } else { Ok(()) }
             }
             ReportCommand::Send => {
-                let result: wire::SentReports = api.post("/reports/send", &wire::Empty {})?;
+                let result = api.call(&op::SendReports {})?;
                 let wire::SentReports { sent, skipped, deferred, unfinished } = result;
                 let text = format!(
                     "reports sent: {sent}; without a usable destination: {skipped}; deferred: {deferred}"

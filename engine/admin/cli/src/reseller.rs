@@ -1,12 +1,12 @@
 //! `estafette reseller` and `estafette support`: manage the accounts of these two roles.
 
-use crate::client::escape;
 use crate::lists::ListOptions;
 use crate::output::{Column, bytes, joined, limit, timestamp, yes_no};
 use crate::units::{self, Limit};
 use crate::{CliError, Context, password_from_stdin, with_password};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum ResellerCommand {
@@ -160,31 +160,32 @@ fn print_created(context: &Context, role: &str, created: &wire::CreatedOperator)
 impl ResellerCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let path = |username: &str| format!("/resellers/{}", escape(username));
         let (customer, reseller) = match self {
             ResellerCommand::Create { login, allowance } => {
                 let wire::NewOperator { username, real_name, password } = login.body()?;
                 let allowance = allowance.apply(wire::ResellerAllowance::default());
                 let body = wire::NewReseller { username, real_name, password, allowance };
-                return print_created(context, "reseller", &client.post("/resellers", &body)?);
+                return print_created(context, "reseller", &client.send(&op::CreateReseller {}, &body)?);
             }
             ResellerCommand::List(options) => {
-                return context.output.list(&client.list("/resellers", options.query(None))?, &COLUMNS);
+                let all = client.list(&op::ListResellers {}, options.query(None))?;
+                return context.output.list(&all, &COLUMNS);
             }
             ResellerCommand::Show { username } => {
-                return context.output.fields(&client.get(&path(&username))?, &FIELDS);
+                let reseller = client.call(&op::ShowReseller { reseller: username })?;
+                return context.output.fields(&reseller, &FIELDS);
             }
             ResellerCommand::Change { username, allowance } => {
-                let old: wire::Reseller = client.get(&path(&username))?;
+                let old = client.call(&op::ShowReseller { reseller: username.clone() })?;
                 let body = allowance.apply(old.allowance);
-                let new: wire::Reseller = client.put(&format!("{}/allowance", path(&username)), &body)?;
+                let new = client.send(&op::SetResellerAllowance { reseller: username.clone() }, &body)?;
                 return context.output.done(&new, &format!("reseller {username} changed"));
             }
             ResellerCommand::Assign { username, customer } => (customer, Some(username)),
             ResellerCommand::Release { customer } => (customer, None),
         };
-        let path = format!("/customers/{}/reseller", escape(&customer));
-        let changed: wire::CustomerInfo = client.put(&path, &wire::CustomerReseller { reseller })?;
+        let changed =
+            client.send(&op::SetCustomerReseller { customer }, &wire::CustomerReseller { reseller })?;
         let holder = changed.reseller.as_deref().unwrap_or("the provider");
         context.output.done(&changed, &format!("customer {} now belongs to {holder}", changed.name))
     }
@@ -195,10 +196,12 @@ impl SupportCommand {
         let mut client = context.client()?;
         match self {
             SupportCommand::Create(login) => {
-                print_created(context, "support account", &client.post("/support-accounts", &login.body()?)?)
+                let created = client.send(&op::CreateSupportAccount {}, &login.body()?)?;
+                print_created(context, "support account", &created)
             }
             SupportCommand::List(options) => {
-                context.output.list(&client.list("/support-accounts", options.query(None))?, &SUPPORT_COLUMNS)
+                let all = client.list(&op::ListSupportAccounts {}, options.query(None))?;
+                context.output.list(&all, &SUPPORT_COLUMNS)
             }
         }
     }

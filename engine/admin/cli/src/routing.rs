@@ -1,9 +1,10 @@
 //! `estafette alias test` and `estafette domain warnings`: what happens to a domain's mail.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::output::{Column, joined, optional, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::time::Duration;
 
 /// How often, and at which interval, the warnings are read while the DNS check runs.
@@ -20,14 +21,14 @@ const WARNINGS: [Column<wire::DomainWarnings>; 6] = [
 ];
 
 pub(super) fn warnings(context: &Context, client: &mut Client, domain: &str) -> Result<(), CliError> {
-    let path = format!("/domains/{}/warnings", escape(domain));
-    let mut warnings: wire::DomainWarnings = client.get(&path)?;
+    let show = op::ShowDomainWarnings { domain: domain.to_owned() };
+    let mut warnings = client.call(&show)?;
     for _ in 0..POLLS_MAX {
         if warnings.dns.is_some() {
             break;
         }
         std::thread::sleep(POLL_INTERVAL);
-        warnings = client.get(&path)?;
+        warnings = client.call(&show)?;
     }
     context.output.fields(&warnings, &WARNINGS)?;
     crate::health::append(context, &warnings.checks)
@@ -41,9 +42,8 @@ pub(super) fn test(
 ) -> Result<(), CliError> {
     let (_, domain) =
         address.rsplit_once('@').ok_or_else(|| CliError::argument("address", "it has no '@'"))?;
-    let path = format!("/domains/{}/address-test", escape(domain));
-    let test: wire::AddressTest =
-        client.get(&with_query(&path, &wire::AddressTestQuery { address, sender })?)?;
+    let domain = domain.to_owned();
+    let test = client.query(&op::TestAddress { domain }, &wire::AddressTestQuery { address, sender })?;
     if context.output.is_json() {
         return context.output.done(&test, "");
     }

@@ -1,11 +1,10 @@
 //! `estafette search-index`: shows and rebuilds the search index of one node.
 
-use crate::client::with_query;
 use crate::output::{Column, bytes, yes_no};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum SearchIndexCommand {
@@ -34,15 +33,14 @@ const FIELDS: [Column<wire::SearchIndex>; 6] = [
 impl SearchIndexCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut api = context.client()?;
-        let url = |path, Selection { account }| with_query(path, &wire::SearchIndexQuery { account });
+        let query = |Selection { account }| wire::SearchIndexQuery { account };
         match self {
             SearchIndexCommand::Status(selection) => {
-                let index: wire::SearchIndex = api.get(&url("/search-index", selection)?)?;
+                let index = api.query(&op::GetSearchIndex {}, &query(selection))?;
                 context.output.fields(&index, &FIELDS)
             }
             SearchIndexCommand::Rebuild(selection) => {
-                let url = url("/search-index/rebuild", selection)?;
-                let rebuild: wire::SearchIndexRebuild = api.call(Method::POST, &url)?;
+                let rebuild = api.query(&op::RebuildSearchIndex {}, &query(selection))?;
                 context.output.done(&rebuild, &format!("accounts queued for a rebuild: {}", rebuild.accounts))
             }
         }

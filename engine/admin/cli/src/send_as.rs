@@ -1,12 +1,12 @@
 //! `estafette account send-as`: the addresses that an account may send as besides its own.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, yes_no};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum SendAsCommand {
@@ -29,18 +29,16 @@ pub struct Grant {
 const GRANTS: [Column<wire::SendAsGrant>; 2] =
     [("SENDER", |v| v.sender.clone()), ("ACTIVE", |v| yes_no(v.active))];
 
-impl Grant {
-    fn path(&self) -> String {
-        format!("{}/send-as/{}", self.account.path(), escape(&self.sender))
-    }
-}
-
 impl SendAsCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: wire::Page<wire::SendAsGrant> = match self {
-            SendAsCommand::List(account) => client.get(&format!("{}/send-as", account.path()))?,
-            SendAsCommand::Add(grant) => client.call(Method::PUT, &grant.path())?,
-            SendAsCommand::Remove(grant) => client.delete(&grant.path())?,
+        let all = match self {
+            SendAsCommand::List(one) => client.call(&op::ListSendAsGrants { account: one.account })?,
+            SendAsCommand::Add(Grant { account, sender }) => {
+                client.call(&op::GrantSendAs { account: account.account, sender })?
+            }
+            SendAsCommand::Remove(Grant { account, sender }) => {
+                client.call(&op::RevokeSendAs { account: account.account, sender })?
+            }
         };
         context.output.list(&all.items, &GRANTS)
     }

@@ -1,13 +1,13 @@
 //! `estafette sender`, `domain sending` and `customer sending`: sending limits, their use, and holds.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::output::{Column, bytes, limit, optional, timestamp};
 use crate::queue::{messages, require_all_shards};
 use crate::{CliError, Context, confirm, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Subcommand)]
@@ -278,17 +278,13 @@ fn print_sender(context: &Context, sender: &wire::Sender) -> Result<(), CliError
     print_limits(context, &sender.limits, sender.enforced)
 }
 
-fn path(account: &AccountArgument) -> String {
-    format!("/senders/{}", escape(&account.account))
-}
-
 impl SenderCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let (change, sentence): (wire::SenderQueueChange, _) = match self {
+        let (change, sentence) = match self {
             SenderCommand::List { domain, held, limit } => {
                 let query = wire::SenderQuery { domain, held, limit: Some(limit) };
-                let page: wire::Page<wire::Sender> = client.get(&with_query("/senders", &query)?)?;
+                let page = client.query(&op::ListSenders {}, &query)?;
                 context.output.list(&page.items, &COLUMNS)?;
                 return if page.more {
                     context.output.line("Further accounts follow; raise --limit.")
@@ -298,8 +294,7 @@ impl SenderCommand {
             }
             SenderCommand::Rates { by, days, limit } => {
                 let query = wire::SendingRateQuery { by, days: Some(days), limit: Some(limit) };
-                let page: wire::Page<wire::SendingRate> =
-                    client.get(&with_query("/sending/rates", &query)?)?;
+                let page = client.query(&op::ListSendingRates {}, &query)?;
                 context.output.list(&page.items, &RATES)?;
                 return if page.more {
                     context.output.line("Further rows follow; raise --limit.")
@@ -307,25 +302,25 @@ impl SenderCommand {
                     Ok(())
                 };
             }
-            SenderCommand::Show(account) => {
-                return print_sender(context, &client.get(&path(&account))?);
+            SenderCommand::Show(AccountArgument { account }) => {
+                return print_sender(context, &client.call(&op::ShowSender { account })?);
             }
-            SenderCommand::Limit { account, rates } => {
+            SenderCommand::Limit { account: AccountArgument { account }, rates } => {
                 let update = wire::SenderUpdate { limits: rates.by_name(None) };
-                return print_sender(context, &client.patch(&path(&account), &update)?);
+                return print_sender(context, &client.send(&op::ChangeSender { account }, &update)?);
             }
-            SenderCommand::Hold { account, reason } => {
-                let change = client.put(&format!("{}/hold", path(&account)), &wire::NewHold { reason })?;
-                (change, format!("outgoing mail of {} is held", account.account))
+            SenderCommand::Hold { account: AccountArgument { account }, reason } => {
+                let sentence = format!("outgoing mail of {account} is held");
+                (client.send(&op::HoldSender { account }, &wire::NewHold { reason })?, sentence)
             }
-            SenderCommand::Confirm(account) => {
+            SenderCommand::Confirm(AccountArgument { account }) => {
                 let body = wire::MailingConfirmation::default();
-                let change = client.post(&format!("{}/confirm", path(&account)), &body)?;
-                (change, format!("the mailing of {} is confirmed", account.account))
+                let sentence = format!("the mailing of {account} is confirmed");
+                (client.send(&op::ConfirmMailing { account }, &body)?, sentence)
             }
-            SenderCommand::Release(account) => {
-                let change = client.delete(&format!("{}/hold", path(&account)))?;
-                (change, format!("outgoing mail of {} is released", account.account))
+            SenderCommand::Release(AccountArgument { account }) => {
+                let sentence = format!("outgoing mail of {account} is released");
+                (client.call(&op::ReleaseSender { account })?, sentence)
             }
             SenderCommand::Purge { account, yes } => return purge(context, &mut client, &account, yes),
         };
@@ -340,13 +335,13 @@ fn purge(
     account: &AccountArgument,
     yes: bool,
 ) -> Result<(), CliError> {
-    let wire::Sender { username, hold, .. } = client.get(&path(account))?;
+    let wire::Sender { username, hold, .. } =
+        client.call(&op::ShowSender { account: account.account.clone() })?;
     if !yes && hold.is_some() {
         confirm::ask(&format!("all scheduled and queued mail of {username} would be deleted"))?;
     }
     let query = wire::ConfirmQuery { confirm: username.clone() };
-    let change: wire::SenderQueueChange =
-        client.call(Method::POST, &with_query(&format!("{}/purge", path(account)), &query)?)?;
+    let change = client.query(&op::PurgeSender { account: account.account.clone() }, &query)?;
     let deleted = messages(change.entries + change.scheduled);
     let sentence = format!("{deleted} deleted; the hold lasts until `estafette sender release {username}`");
     context.output.done(&change, &sentence)?;
@@ -355,7 +350,7 @@ fn purge(
 
 impl DomainSending {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = format!("/domains/{}/sending", escape(&self.name));
+        let domain = self.name;
         let update = wire::DomainSendingUpdate {
             language: self.language,
             pool: if self.no_pool { Some(None) } else { self.pool.map(Some) },
@@ -363,9 +358,9 @@ impl DomainSending {
             mta_sts_max_age_seconds: self.mta_sts_max_age,
             limits: self.rates.by_name(self.max_message_size),
         };
-        let sending: wire::DomainSending = match update == wire::DomainSendingUpdate::default() {
-            true => client.get(&path)?,
-            false => client.patch(&path, &update)?,
+        let sending = match update == wire::DomainSendingUpdate::default() {
+            true => client.call(&op::ShowDomainSending { domain })?,
+            false => client.send(&op::ChangeDomainSending { domain }, &update)?,
         };
         context.output.fields(&sending, &DOMAIN_FIELDS)?;
         print_limits(context, &sending.limits, sending.enforced)
@@ -378,13 +373,13 @@ impl CustomerSending {
             ("customer", |v| v.customer.clone()),
             ("pool", |v| v.pool.clone().unwrap_or_else(|| "(those of its domains)".to_owned())),
         ];
-        let path = format!("/customers/{}/sending", escape(&self.name));
+        let customer = self.name;
         let pool = if self.no_pool { Some(None) } else { self.pool.map(Some) };
         let update = wire::CustomerSendingUpdate { limits: self.rates.by_name(None), pool };
-        let sending: wire::CustomerSending = if update == wire::CustomerSendingUpdate::default() {
-            client.get(&path)?
+        let sending = if update == wire::CustomerSendingUpdate::default() {
+            client.call(&op::ShowCustomerSending { customer })?
         } else {
-            client.patch(&path, &update)?
+            client.send(&op::ChangeCustomerSending { customer }, &update)?
         };
         context.output.fields(&sending, &FIELDS)?;
         print_limits(context, &sending.limits, sending.enforced)

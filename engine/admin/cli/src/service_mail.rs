@@ -4,6 +4,7 @@ use crate::output::Column;
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Args, Debug)]
 pub struct ServiceMail {
@@ -33,9 +34,9 @@ impl ServiceMail {
         let (mut client, ServiceMail { address, name, language }) = (context.client()?, self);
         let address = address.map(|address| (!address.is_empty()).then_some(address));
         let update = wire::ServiceMailUpdate { address, name, language };
-        let settings: wire::ServiceMail = match update == wire::ServiceMailUpdate::default() {
-            true => client.get("/service-mail")?,
-            false => client.patch("/service-mail", &update)?,
+        let settings = match update == wire::ServiceMailUpdate::default() {
+            true => client.call(&op::ShowServiceMail {})?,
+            false => client.send(&op::ChangeServiceMail {}, &update)?,
         };
         context.output.fields(&settings, &FIELDS)
     }

@@ -1,11 +1,12 @@
 //! `estafette session`: lists and ends the authenticated sessions of all nodes.
 
-use crate::client::{PAGE, escape, with_query};
+use crate::client::PAGE;
 use crate::lists::ListOptions;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{ArgGroup, Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::collections::BTreeSet;
 
 #[derive(Debug, Subcommand)]
@@ -93,7 +94,7 @@ impl SessionCommand {
                 };
                 let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
                 loop {
-                    let page: wire::SessionPage = api.get(&with_query("/sessions", &query)?)?;
+                    let page = api.query(&op::ListSessions {}, &query)?;
                     query.after = page.next;
                     items.extend(page.items);
                     unreachable.extend(page.unreachable_nodes);
@@ -108,14 +109,13 @@ impl SessionCommand {
                 crate::sign_in::single_session(context, api, &account, single)
             }
             SessionCommand::End { id, conditions: Conditions { account, domain, client } } => {
-                let path = match id {
-                    Some(id) => format!("/sessions/{}", escape(&id)),
-                    None => with_query(
-                        "/sessions",
-                        &wire::EndSessionsQuery { account, domain, client, others: false },
-                    )?,
+                let result = match id {
+                    Some(id) => api.call(&op::EndSession { id })?,
+                    None => {
+                        let query = wire::EndSessionsQuery { account, domain, client, others: false };
+                        api.query(&op::EndSessions {}, &query)?
+                    }
                 };
-                let result: wire::EndedSessions = api.delete(&path)?;
                 context.output.done(&result, &format!("sessions ended: {}", result.ended))?;
                 all_responded(result.unreachable_nodes)
             }

@@ -1,10 +1,9 @@
 //! `estafette queue destinations` and `estafette queue resume`: the state of traffic shaping.
 
-use crate::client::escape;
 use crate::output::{Column, optional, timestamp};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 const COLUMNS: [Column<wire::QueueDestination>; 6] = [
     ("DESTINATION", |v| v.name.clone()),
@@ -40,7 +39,7 @@ fn state(site: &wire::QueueDestination) -> String {
 }
 
 pub(super) fn list(context: &Context) -> Result<(), CliError> {
-    let all: wire::QueueDestinations = context.client()?.get("/queue/destinations")?;
+    let all = context.client()?.call(&op::ListQueueDestinations {})?;
     context.output.list(&all.items, &COLUMNS)?;
     if all.missing_nodes.is_empty() || context.output.is_json() {
         return Ok(());
@@ -50,7 +49,6 @@ pub(super) fn list(context: &Context) -> Result<(), CliError> {
 }
 
 pub(super) fn resume(context: &Context, name: &str) -> Result<(), CliError> {
-    let path = format!("/queue/destinations/{}/resume", escape(name));
-    let response: wire::Empty = context.client()?.call(Method::POST, &path)?;
+    let response = context.client()?.call(&op::ResumeQueueDestination { name: name.to_owned() })?;
     context.output.done(&response, &format!("{name} is no longer slowed down"))
 }

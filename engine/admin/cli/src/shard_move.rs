@@ -1,9 +1,10 @@
 //! `estafette cluster migrate` and `rebalance`: move accounts between shards.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, bytes, optional, print_json, timestamp};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use serde::Serialize;
 use std::time::Duration;
 
@@ -44,8 +45,7 @@ fn phase(migration: &wire::Migration) -> String {
 }
 
 pub(super) fn abort(context: &Context, client: &mut Client, account: &str) -> Result<(), CliError> {
-    let aborted: wire::AbortedMigration =
-        client.delete(&format!("/cluster/migrations/{}", escape(account)))?;
+    let aborted = client.call(&op::AbortMigration { account: account.to_owned() })?;
     context.output.done(&aborted, &format!("{account} stays in shard {}", aborted.shard))
 }
 
@@ -56,21 +56,21 @@ pub(super) fn start(
     body: wire::NewMigration,
     no_wait: bool,
 ) -> Result<(), CliError> {
-    let started: wire::StartedMigration = client.post("/cluster/migrations", &body)?;
+    let started = client.send(&op::StartMigration {}, &body)?;
     let (account, from, to) = (&body.account, started.from, started.to);
     if no_wait {
         return context.output.done(&started, &format!("{account} is migrating from shard {from} to {to}"));
     }
-    let path = format!("/accounts/{}", escape(account));
-    let id = client.get::<wire::AccountInfo>(&path)?.id;
+    let show = op::ShowAccount { account: account.clone() };
+    let id = client.call(&show)?.account.id;
     loop {
-        let status: wire::ClusterStatus = client.get("/cluster")?;
+        let status = client.call(&op::ShowCluster {})?;
         if !status.migrations.iter().any(|migration| migration.account == id) {
             break;
         }
         std::thread::sleep(POLL_INTERVAL);
     }
-    let current = client.get::<wire::AccountInfo>(&path)?.shard;
+    let current = client.call(&show)?.account.shard;
     let shard = &optional(current);
     let sentence = if current == Some(to) {
         format!("{account} has migrated to shard {to}")
@@ -85,7 +85,7 @@ pub(super) fn rebalance(
     client: &mut Client,
     body: wire::RebalanceRequest,
 ) -> Result<(), CliError> {
-    let plan: wire::RebalancePlan = client.post("/cluster/rebalance", &body)?;
+    let plan = client.send(&op::RebalanceShards {}, &body)?;
     if context.output.is_json() {
         return print_json(&plan);
     }

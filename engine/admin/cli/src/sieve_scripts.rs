@@ -1,13 +1,13 @@
 //! `estafette account sieve-script`: the named Sieve scripts of an account.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, bytes, print_json, yes_no};
 use crate::user_rules::read;
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 
 type Scripts = wire::Page<wire::SieveScriptInfo>;
@@ -47,26 +47,20 @@ pub struct ScriptArgument {
 const SCRIPTS: [Column<wire::SieveScriptInfo>; 3] =
     [("NAME", |v| v.name.clone()), ("ACTIVE", |v| yes_no(v.active)), ("SIZE", |v| bytes(v.size))];
 
-impl ScriptArgument {
-    fn path(&self) -> String {
-        format!("{}/sieve-scripts/{}", self.account.path(), escape(&self.name))
-    }
-}
-
 fn set_active(
     client: &mut Client,
-    account: &AccountArgument,
+    account: AccountArgument,
     name: Option<String>,
 ) -> Result<Scripts, CliError> {
-    client.put(&format!("{}/sieve/active", account.path()), &wire::ActiveSieveScript { name })
+    client.send(&op::ActivateSieveScript { account: account.account }, &wire::ActiveSieveScript { name })
 }
 
 impl SieveScriptCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: Scripts = match self {
-            Self::List(account) => client.get(&format!("{}/sieve-scripts", account.path()))?,
-            Self::Get(script) => {
-                let script: wire::SieveScript = client.get(&script.path())?;
+        let all = match self {
+            Self::List(one) => client.call(&op::ListSieveScripts { account: one.account })?,
+            Self::Get(ScriptArgument { account, name }) => {
+                let script = client.call(&op::ShowSieveScript { account: account.account, name })?;
                 if context.output.is_json() {
                     return print_json(&script);
                 }
@@ -76,14 +70,16 @@ impl SieveScriptCommand {
                     .lines()
                     .try_for_each(|line| context.output.line(line));
             }
-            Self::Put { script, file, activate } => {
-                let all: Scripts =
-                    client.send(Method::PUT, &script.path(), "application/sieve", read(&file)?.into())?;
-                if activate { set_active(client, &script.account, Some(script.name))? } else { all }
+            Self::Put { script: ScriptArgument { account, name }, file, activate } => {
+                let store = op::StoreSieveScript { account: account.account.clone(), name: name.clone() };
+                let all = client.upload(&store, read(&file)?.into())?;
+                if activate { set_active(client, account, Some(name))? } else { all }
             }
-            Self::Activate(script) => set_active(client, &script.account, Some(script.name))?,
-            Self::Deactivate(account) => set_active(client, &account, None)?,
-            Self::Delete(script) => client.delete(&script.path())?,
+            Self::Activate(script) => set_active(client, script.account, Some(script.name))?,
+            Self::Deactivate(account) => set_active(client, account, None)?,
+            Self::Delete(ScriptArgument { account, name }) => {
+                client.call(&op::DeleteSieveScript { account: account.account, name })?
+            }
         };
         context.output.list(&all.items, &SCRIPTS)
     }

@@ -1,10 +1,11 @@
 //! `estafette token`, `estafette linked-account`, and the sign-in history of `estafette session`.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::output::{Column, joined, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin, units};
 use clap::Subcommand;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 #[derive(Debug, Subcommand)]
@@ -130,17 +131,17 @@ impl TokenCommand {
                     domain,
                     current_password: None,
                 };
-                let created: wire::CreatedApiToken = api.post("/api-tokens", &body)?;
+                let created = api.send(&op::CreateApiToken {}, &body)?;
                 context
                     .output
                     .done(&created, &format!("token {} created: {}", created.token.id, created.secret))
             }
             TokenCommand::List { account } => {
-                let path = with_query("/api-tokens", &wire::ApiTokenQuery { account })?;
-                context.output.list(&api.get::<wire::Page<wire::ApiToken>>(&path)?.items, &TOKENS)
+                let page = api.query(&op::ListApiTokens {}, &wire::ApiTokenQuery { account })?;
+                context.output.list(&page.items, &TOKENS)
             }
             TokenCommand::Revoke { id } => {
-                let done: wire::Empty = api.delete(&format!("/api-tokens/{}", escape(&id)))?;
+                let done = api.call(&op::RevokeApiToken { id: id.clone() })?;
                 context.output.done(&done, &format!("token {id} revoked"))
             }
         }
@@ -150,23 +151,22 @@ impl TokenCommand {
 impl LinkedAccountCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut api = context.client()?;
-        let path = |account: &str, rest: &str| format!("/accounts/{}/{rest}", escape(account));
         let password = || password_from_stdin(true).map(Option::unwrap_or_default);
-        let links: wire::LinkedAccounts = match self {
-            LinkedAccountCommand::List { account } => api.get(&path(&account, "links"))?,
+        let links = match self {
+            LinkedAccountCommand::List { account } => api.call(&op::ListLinkedAccounts { account })?,
             LinkedAccountCommand::Add { account, other, code } => {
                 let body = wire::NewLink { username: other, password: password()?, code };
-                api.post(&path(&account, "links"), &body)?
+                api.send(&op::LinkAccount { account }, &body)?
             }
             LinkedAccountCommand::Remove { account, other } => {
-                api.delete(&path(&account, &format!("links/{}", escape(&other))))?
+                api.call(&op::UnlinkAccount { account, other })?
             }
             LinkedAccountCommand::SharedSignIn { account, remove: true } => {
-                api.delete(&path(&account, "shared-sign-in"))?
+                api.call(&op::RemoveSharedSignIn { account })?
             }
             LinkedAccountCommand::SharedSignIn { account, remove: false } => {
                 let body = wire::NewSharedSignIn { password: password()?, current_password: None };
-                api.put(&path(&account, "shared-sign-in"), &body)?
+                api.send(&op::SetSharedSignIn { account }, &body)?
             }
         };
         context.output.fields(&links, &LINKS)
@@ -174,7 +174,7 @@ impl LinkedAccountCommand {
 }
 
 pub(super) fn history(context: &Context, mut api: Client, account: &str) -> Result<(), CliError> {
-    let page: wire::Page<wire::SignInEntry> = api.get(&format!("/accounts/{}/sign-ins", escape(account)))?;
+    let page = api.call(&op::ListSignIns { account: account.to_owned() })?;
     context.output.list(&page.items, &SIGN_INS)
 }
 
@@ -184,10 +184,12 @@ pub(super) fn single_session(
     account: &str,
     single: Option<bool>,
 ) -> Result<(), CliError> {
-    let path = format!("/accounts/{}/sign-in-settings", escape(account));
-    let settings: wire::SignInSettings = match single {
-        Some(single_session) => api.put(&path, &wire::SignInSettings { single_session })?,
-        None => api.get(&path)?,
+    let account = account.to_owned();
+    let settings = match single {
+        Some(single_session) => {
+            api.send(&op::SetSignInSettings { account }, &wire::SignInSettings { single_session })?
+        }
+        None => api.call(&op::ShowSignInSettings { account })?,
     };
     context
         .output

@@ -1,11 +1,11 @@
 //! `estafette domain dkim` and `estafette srs`: the keys that authenticate outgoing mail.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -114,32 +114,24 @@ const SRS: [Column<wire::Srs>; 3] = [
     ("secrets", |v| v.secrets.to_string()),
 ];
 
-impl Name {
-    fn path(&self, rest: &str) -> String {
-        format!("/domains/{}/dkim{rest}", escape(&self.domain))
-    }
-}
-
-impl Key {
-    fn path(&self, rest: &str) -> String {
-        self.name.path(&format!("/keys/{}{rest}", escape(&self.selector)))
-    }
-}
-
 impl DkimCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let keys: wire::Page<wire::DkimKey> = match self {
-            DkimCommand::List(name) => client.get(&name.path(""))?,
-            DkimCommand::Check(name) => client.call(Method::POST, &name.path("/check"))?,
-            DkimCommand::Rotate { name, algorithm, selector } => {
-                client.post(&name.path("/rotate"), &wire::DkimRotation { algorithm, selector })?
+        let keys = match self {
+            DkimCommand::List(Name { domain }) => client.call(&op::ListDkimKeys { domain })?,
+            DkimCommand::Check(Name { domain }) => client.call(&op::CheckDkimKeys { domain })?,
+            DkimCommand::Rotate { name: Name { domain }, algorithm, selector } => {
+                client.send(&op::RotateDkimKey { domain }, &wire::DkimRotation { algorithm, selector })?
             }
-            DkimCommand::Import { name, file, selector, activate } => {
+            DkimCommand::Import { name: Name { domain }, file, selector, activate } => {
                 let body = wire::DkimImport { selector, private_key: read(&file)?, activate };
-                client.post(&name.path("/import"), &body)?
+                client.send(&op::ImportDkimKey { domain }, &body)?
             }
-            DkimCommand::Activate(key) => client.call(Method::POST, &key.path("/activate"))?,
-            DkimCommand::Remove(key) => client.delete(&key.path(""))?,
+            DkimCommand::Activate(Key { name, selector }) => {
+                client.call(&op::ActivateDkimKey { domain: name.domain, selector })?
+            }
+            DkimCommand::Remove(Key { name, selector }) => {
+                client.call(&op::RemoveDkimKey { domain: name.domain, selector })?
+            }
         };
         context.output.list(&keys.items, &KEYS)?;
         if context.output.is_json() {
@@ -168,20 +160,20 @@ fn advice(state: wire::DkimState) -> &'static str {
 impl SrsCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let srs: wire::Srs = match self {
-            SrsCommand::Show => client.get("/srs")?,
+        let srs = match self {
+            SrsCommand::Show => client.call(&op::ShowSrs {})?,
             SrsCommand::Change { enable, disable, domain } => {
                 let domain = domain.map(|name| (!name.is_empty()).then_some(name));
                 let enabled = (enable || disable).then_some(enable);
-                client.patch("/srs", &wire::SrsUpdate { enabled, domain })?
+                client.send(&op::ChangeSrs {}, &wire::SrsUpdate { enabled, domain })?
             }
             SrsCommand::Import { file } => {
                 let text = read(&file)?;
                 let secrets = text.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
-                client.post("/srs/secrets", &wire::NewSrsSecrets { secrets: Some(secrets) })?
+                client.send(&op::AddSrsSecrets {}, &wire::NewSrsSecrets { secrets: Some(secrets) })?
             }
-            SrsCommand::Rotate => client.post("/srs/secrets", &wire::NewSrsSecrets::default())?,
-            SrsCommand::Prune => client.delete("/srs/secrets/old")?,
+            SrsCommand::Rotate => client.send(&op::AddSrsSecrets {}, &wire::NewSrsSecrets::default())?,
+            SrsCommand::Prune => client.call(&op::RemoveOldSrsSecrets {})?,
         };
         context.output.fields(&srs, &SRS)
     }

@@ -1,10 +1,10 @@
 //! `estafette stats`: shows the daily counters of the message log.
 
-use crate::client::with_query;
 use crate::output::{Column, bytes, print_json};
 use crate::trace::{print_unreachable, time_ms};
 use crate::{CliError, Context};
 use clap::Args;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, Grouping};
 
 #[derive(Args, Debug)]
@@ -47,10 +47,10 @@ impl StatsArguments {
             ..Default::default()
         };
         let mut client = context.client()?;
-        let mut found: wire::Statistics = client.get(&with_query("/statistics", &query)?)?;
+        let mut found = client.query(&op::ShowStatistics {}, &query)?;
         while let Some(next) = found.next.take() {
             query.after = Some(next);
-            let page: wire::Statistics = client.get(&with_query("/statistics", &query)?)?;
+            let page = client.query(&op::ShowStatistics {}, &query)?;
             found.items.extend(page.items);
             found.next = page.next;
         }

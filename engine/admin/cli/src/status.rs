@@ -3,6 +3,7 @@
 use crate::output::{Column, bytes, joined, optional, print_json, timestamp, yes_no};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 const FIELDS: [Column<wire::NodeStatus>; 19] = [
     ("host", |v| v.hostname.clone()),
@@ -87,9 +88,9 @@ struct WithChecks<'a> {
 
 pub(super) fn run(context: &Context) -> Result<(), CliError> {
     let mut client = context.client()?;
-    let status: wire::NodeStatus = client.get("/status")?;
+    let status = client.call(&op::ShowStatus {})?;
     // Supervisors restart a node by this command's exit status, so the checks must not influence it.
-    let checks: Result<wire::HealthChecks, CliError> = client.get(crate::health::PATH);
+    let checks = client.call(&op::ListHealthChecks {});
     if context.output.is_json() {
         print_json(&WithChecks { status: &status, checks: checks.ok().map(|checks| checks.items) })?;
     } else {

@@ -1,11 +1,10 @@
 //! `estafette store`: maintains the store of one node.
 
-use crate::client::with_query;
 use crate::output::bytes;
 use crate::{CliError, Context};
 use clap::Subcommand;
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum StoreCommand {
@@ -22,10 +21,10 @@ pub enum StoreCommand {
 impl StoreCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         if let StoreCommand::Dump { account } = self {
-            let path = with_query("/store/dump", &wire::DumpQuery { account })?;
-            return context.client()?.download(&path, &mut std::io::stdout()).map(drop);
+            let query = wire::DumpQuery { account };
+            return context.client()?.download(&op::DumpAccount {}, &query, &mut std::io::stdout()).map(drop);
         }
-        let done: wire::StoreCompaction = context.client()?.call(Method::POST, "/store/compact")?;
+        let done = context.client()?.call(&op::CompactStore {})?;
         let [before, after] = [done.bytes_before, done.bytes_after].map(bytes);
         let sentence =
             format!("the store went from {before} to {after}; messages deleted: {}", done.deleted_messages);

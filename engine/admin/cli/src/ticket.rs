@@ -1,9 +1,9 @@
 //! `estafette ticket`: reads and answers support tickets.
 
-use crate::client::escape;
 use crate::output::{Column, optional, timestamp, yes_no};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, TicketAction};
 
 #[derive(Debug, Subcommand)]
@@ -100,25 +100,25 @@ impl TicketCommand {
         };
         let (Reply { number, text }, action) = match self {
             TicketCommand::List { domain, account, search } => {
-                let path = match (domain, account) {
-                    (Some(domain), _) => format!("/domains/{}/tickets", escape(&domain)),
-                    (_, Some(account)) => format!("/accounts/{}/tickets", escape(&account)),
-                    _ => "/tickets".to_owned(),
+                let query = wire::ListQuery { search, ..Default::default() };
+                let all = match (domain, account) {
+                    (Some(domain), _) => client.list(&op::ListDomainTickets { domain }, query)?,
+                    (_, Some(account)) => client.list(&op::ListAccountTickets { account }, query)?,
+                    _ => client.list(&op::ListEscalatedTickets {}, query)?,
                 };
-                let all = client.list(&path, wire::ListQuery { search, ..Default::default() })?;
                 return context.output.list(&all, &COLUMNS);
             }
-            TicketCommand::Show { number } => return print(client.get(&format!("/tickets/{number}"))?),
+            TicketCommand::Show { number } => return print(client.call(&op::ShowTicket { number })?),
             TicketCommand::Open { account, subject, text, category } => {
-                let path = format!("/accounts/{}/tickets", escape(&account));
-                return print(client.post(&path, &wire::NewTicket { subject, category, text })?);
+                let body = wire::NewTicket { subject, category, text };
+                return print(client.send(&op::OpenTicket { account }, &body)?);
             }
             TicketCommand::Settings { url, address } => {
-                let mut settings: wire::SupportSettings = client.get("/support")?;
+                let mut settings = client.call(&op::ShowSupportSettings {})?;
                 if url.is_some() || address.is_some() {
                     settings.url = url.or(settings.url).filter(|url| !url.is_empty());
                     settings.address = address.or(settings.address).filter(|address| !address.is_empty());
-                    settings = client.put("/support", &settings)?;
+                    settings = client.send(&op::SetSupportSettings {}, &settings)?;
                 }
                 return context.output.fields(&settings, &SETTINGS);
             }
@@ -128,6 +128,6 @@ impl TicketCommand {
             TicketCommand::Escalate(reply) => (reply, Some(TicketAction::Escalate)),
         };
         let comment = wire::NewTicketComment { text: text.unwrap_or_default(), action };
-        print(client.post(&format!("/tickets/{number}/comments"), &comment)?)
+        print(client.send(&op::CommentOnTicket { number }, &comment)?)
     }
 }

@@ -1,10 +1,10 @@
 //! `estafette trace`: searches the message log, and shows what happened to each message.
 
-use crate::client::with_query;
 use crate::filter::{print_advice, print_stage};
 use crate::output::{bytes, joined, print_json, timestamp};
 use crate::{CliError, Context};
 use clap::Args;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, MessageOrigin};
 use std::fmt::Write as _;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -127,7 +127,7 @@ impl TraceArguments {
         let mut all = wire::TracePage::default();
         loop {
             query.limit = Some(limit.saturating_sub(all.items.len()));
-            let page: wire::TracePage = client.get(&with_query("/traces", &query)?)?;
+            let page = client.query(&op::ListTraces {}, &query)?;
             all.items.extend(page.items);
             all.unreachable_shards.extend(page.unreachable_shards);
             query.from = page.next;

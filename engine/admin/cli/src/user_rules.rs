@@ -1,12 +1,12 @@
 //! `estafette account bcc`, `auto-reply`, `sieve` and `file`: the delivery rules of an account.
 
 use crate::account::AccountArgument;
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, bytes, optional, print_json, timestamp, yes_no};
 use crate::{CliError, Context, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::path::{Path, PathBuf};
 use time::format_description::well_known::Rfc3339;
 use time::{Date, OffsetDateTime, macros::format_description};
@@ -161,29 +161,29 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, CliError> {
 
 impl Bcc {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let address = escape(&self.address);
-        let path = format!("/accounts/{address}/addresses/{address}/bcc");
+        let set = op::SetBcc { account: self.address.clone(), address: self.address.clone() };
         let who = if self.none { "nobody".to_owned() } else { self.to.join(", ") };
-        let account: wire::AccountDetails = client.put(&path, &wire::Bcc { to: self.to })?;
+        let account = client.send(&set, &wire::Bcc { to: self.to })?;
         context.output.done(&account, &format!("mail for {} is copied to {who}", self.address))
     }
 }
 
 impl AutoReplyCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: wire::Page<wire::AutoReply> = match self {
-            AutoReplyCommand::List(account) => client.get(&format!("{}/auto-replies", account.path()))?,
+        let all = match self {
+            AutoReplyCommand::List(one) => client.call(&op::ListAutoReplies { account: one.account })?,
             AutoReplyCommand::Set(auto_reply) if auto_reply.preview => {
-                let path = format!("{}/auto-reply-preview", auto_reply.account.path());
-                return context.output.fields(&client.post(&path, &auto_reply.body()?)?, &PREVIEW);
+                let account = auto_reply.account.account.clone();
+                let preview = client.send(&op::PreviewAutoReply { account }, &auto_reply.body()?)?;
+                return context.output.fields(&preview, &PREVIEW);
             }
             AutoReplyCommand::Set(auto_reply) => {
-                let path = format!("{}/auto-replies/{}", auto_reply.account.path(), escape(&auto_reply.name));
-                client.put(&path, &auto_reply.body()?)?
+                let account = auto_reply.account.account.clone();
+                let name = auto_reply.name.clone();
+                client.send(&op::SetAutoReply { account, name }, &auto_reply.body()?)?
             }
             AutoReplyCommand::Remove { account, name } => {
-                let path = format!("{}/auto-replies/{}", account.path(), escape(&name));
-                client.delete(&path)?
+                client.call(&op::RemoveAutoReply { account: account.account, name })?
             }
         };
         context.output.list(&all.items, &AUTO_REPLIES)
@@ -217,18 +217,17 @@ impl AutoReply {
 
 impl Sieve {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let path = format!("{}/sieve", self.account.path());
+        let account = self.account.account.clone();
         let name = &self.account.account;
         if self.none {
-            let script: wire::SieveScript = client.delete(&path)?;
+            let script = client.call(&op::RemoveSieve { account })?;
             return context.output.done(&script, &format!("Sieve script of {name} removed"));
         }
         if let Some(file) = &self.script {
-            let script: wire::SieveScript =
-                client.send(Method::PUT, &path, "application/sieve", read(file)?.into())?;
+            let script = client.upload(&op::SetSieve { account }, read(file)?.into())?;
             return context.output.done(&script, &format!("Sieve script of {name} installed"));
         }
-        let script: wire::SieveScript = client.get(&path)?;
+        let script = client.call(&op::ShowSieve { account })?;
         if context.output.is_json() {
             return print_json(&script);
         }
@@ -238,17 +237,16 @@ impl Sieve {
 
 impl FileCommand {
     pub(super) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
-        let all: wire::Page<wire::Attachment> = match self {
-            FileCommand::List(account) => client.get(&format!("{}/files", account.path()))?,
+        let all = match self {
+            FileCommand::List(one) => client.call(&op::ListFiles { account: one.account })?,
             FileCommand::Add { account, file, media_type } => {
                 let name =
                     file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-                let path = format!("{}/files/{}", account.path(), escape(&name));
-                client.send(Method::PUT, &path, &media_type, read(&file)?.into())?
+                let put = op::PutFile { account: account.account, name };
+                client.upload_as(&put, &media_type, read(&file)?.into())?
             }
             FileCommand::Remove { account, name } => {
-                let path = format!("{}/files/{}", account.path(), escape(&name));
-                client.delete(&path)?
+                client.call(&op::DeleteFile { account: account.account, name })?
             }
         };
         context.output.list(&all.items, &FILES)

@@ -1,11 +1,11 @@
 //! `estafette webhook`: manages the endpoints to which events are sent.
 
-use crate::client::escape;
 use crate::lists::ListOptions;
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
@@ -124,19 +124,18 @@ fn show_secret(context: &Context, made: &wire::WebhookSecret) -> Result<(), CliE
 impl WebhookCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let path = |id: &str| format!("/webhooks/{}", escape(id));
         let enabled = |value| wire::WebhookUpdate { enabled: Some(value), ..Default::default() };
         let (id, update, verb) = match self {
             WebhookCommand::Create { url, reseller, settings: Settings { description, event } } => {
                 let body = wire::NewWebhook { url, description, events: Some(event), reseller };
-                return show_secret(context, &client.post("/webhooks", &body)?);
+                return show_secret(context, &client.send(&op::CreateWebhook {}, &body)?);
             }
             WebhookCommand::List(options) => {
-                let webhooks = client.list("/webhooks", options.query(None))?;
+                let webhooks = client.list(&op::ListWebhooks {}, options.query(None))?;
                 return context.output.list(&webhooks, &COLUMNS);
             }
             WebhookCommand::Show { id } => {
-                let webhook: wire::Webhook = client.get(&path(&id))?;
+                let webhook = client.call(&op::ShowWebhook { id })?;
                 context.output.fields(&webhook, &FIELDS)?;
                 return context
                     .output
@@ -144,11 +143,10 @@ impl WebhookCommand {
             }
             WebhookCommand::Rotate { id, overlap, now } => {
                 let body = wire::WebhookRotation { overlap_ms: if now { Some(0) } else { overlap } };
-                return show_secret(context, &client.post(&format!("{}/secret", path(&id)), &body)?);
+                return show_secret(context, &client.send(&op::RotateWebhookSecret { id }, &body)?);
             }
             WebhookCommand::Test { id } => {
-                let result: wire::WebhookTest =
-                    client.call(hyper::Method::POST, &format!("{}/test", path(&id)))?;
+                let result = client.call(&op::TestWebhook { id })?;
                 return match &result.error {
                     None => context.output.done(&result, "the receiver accepted the test event"),
                     Some(error) => Err(CliError::Refused {
@@ -158,7 +156,7 @@ impl WebhookCommand {
                 };
             }
             WebhookCommand::Delete { id } => {
-                let response: wire::Empty = client.delete(&path(&id))?;
+                let response = client.call(&op::DeleteWebhook { id: id.clone() })?;
                 return context.output.done(&response, &format!("webhook {id} deleted"));
             }
             WebhookCommand::Change { id, url, all_events, settings: Settings { description, event } } => {
@@ -168,7 +166,7 @@ impl WebhookCommand {
             WebhookCommand::Pause { id } => (id, enabled(false), "paused"),
             WebhookCommand::Resume { id } => (id, enabled(true), "resumed"),
         };
-        let webhook: wire::Webhook = client.patch(&path(&id), &update)?;
+        let webhook = client.send(&op::ChangeWebhook { id: id.clone() }, &update)?;
         context.output.done(&webhook, &format!("webhook {id} {verb}; its state is {}", webhook.state))
     }
 }

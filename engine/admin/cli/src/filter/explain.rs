@@ -1,10 +1,9 @@
 //! `estafette filter explain`: shows the verdict on a message and the result of each stage.
 
-use crate::client::with_query;
 use crate::{CliError, Context, paths};
 use clap::Args;
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 
 /// The arguments of `estafette filter explain`.
@@ -33,9 +32,8 @@ impl ExplainArguments {
     ) -> Result<(), CliError> {
         let message = paths::read(&self.file)?;
         let query = wire::ExplainQuery { domain: self.domain.clone(), without: self.without.join(",") };
-        let path = with_query("/filter/explain", &query)?;
         let explanation = match context.client() {
-            Ok(mut client) => client.send(Method::POST, &path, "message/rfc822", message.into()),
+            Ok(mut client) => client.upload_with_query(&op::ExplainMessage {}, &query, message.into()),
             Err(error) if self.domain.is_some() => Err(error),
             Err(_) => scan_offline(&message),
         }?;

@@ -8,10 +8,9 @@ mod status;
 pub use explain::ExplainArguments;
 pub(crate) use explain::{print_advice, print_stage};
 
-use crate::client::escape;
 use crate::{CliError, Context};
 use clap::Subcommand;
-use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 /// The subcommands of `estafette filter` that need a running server.
 #[derive(Debug, Subcommand)]
@@ -50,10 +49,10 @@ impl FilterCommand {
 }
 
 fn reset(context: &Context, account: Option<String>) -> Result<(), CliError> {
-    let (owner, what) = match account {
-        Some(account) => (format!("/accounts/{}", escape(&account)), account),
-        None => (String::new(), "the shared Bayes classifier".to_owned()),
+    let mut client = context.client()?;
+    let (response, what) = match account {
+        Some(account) => (client.call(&op::ResetAccountTraining { account: account.clone() })?, account),
+        None => (client.call(&op::ResetClusterTraining {})?, "the shared Bayes classifier".to_owned()),
     };
-    let response: wire::Empty = context.client()?.delete(&format!("{owner}/filter/training"))?;
     context.output.done(&response, &format!("the training data of {what} was deleted"))
 }

@@ -1,10 +1,10 @@
 //! `estafette filter policy`: shows or changes a filter policy.
 
-use crate::client::escape;
 use crate::output::{Column, joined, optional};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 #[derive(Args, Debug)]
 pub struct PolicyArguments {
@@ -140,14 +140,6 @@ fn setting<T>(
 }
 
 impl PolicyArguments {
-    fn path(&self) -> String {
-        match (&self.domain, &self.account) {
-            (Some(domain), _) => format!("/domains/{}/filter", escape(domain)),
-            (_, Some(account)) => format!("/accounts/{}/filter", escape(account)),
-            _ => "/filter".to_owned(),
-        }
-    }
-
     fn into_update(self) -> Result<wire::FilterPolicyUpdate, CliError> {
         let action = |text: &str| wire::SpamMode::ALL.into_iter().find(|action| action.as_str() == text);
         let number = |text: &str| text.parse::<f64>().ok();
@@ -203,11 +195,18 @@ impl PolicyArguments {
 
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let (path, checks, update) = (self.path(), self.checks, self.into_update()?);
-        let policy: wire::FilterPolicy = if update == wire::FilterPolicyUpdate::default() {
-            client.get(&path)?
-        } else {
-            client.patch(&path, &update)?
+        let domain = self.domain.clone();
+        let account = self.account.clone();
+        let checks = self.checks;
+        let update = self.into_update()?;
+        let is_change = update != wire::FilterPolicyUpdate::default();
+        let policy = match (domain, account) {
+            (Some(domain), _) if is_change => client.send(&op::ChangeDomainFilter { domain }, &update)?,
+            (Some(domain), _) => client.call(&op::ShowDomainFilter { domain })?,
+            (_, Some(account)) if is_change => client.send(&op::ChangeAccountFilter { account }, &update)?,
+            (_, Some(account)) => client.call(&op::ShowAccountFilter { account })?,
+            _ if is_change => client.send(&op::ChangeFilter {}, &update)?,
+            _ => client.call(&op::ShowFilter {})?,
         };
         if checks {
             return context.output.list(&policy.checks, &CHECKS);

@@ -1,11 +1,10 @@
 //! `estafette filter quarantine`: lists, shows, releases and deletes quarantined messages.
 
-use crate::client::{escape, with_query};
 use crate::output::{Column, bytes, joined, optional, timestamp};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
-use hyper::Method;
+use estafette_api_types::operations as op;
 
 #[derive(Debug, Subcommand)]
 pub enum QuarantineCommand {
@@ -82,49 +81,45 @@ const PREVIEW: [Column<wire::QuarantinePreview>; 8] = [
     ("links to", |v| joined(&v.link_hosts)),
 ];
 
-impl MessageName {
-    fn path(&self) -> String {
-        format!("/accounts/{}/quarantine/{}", escape(&self.account), self.id)
-    }
-}
-
 impl QuarantineCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let (mut client, output) = (context.client()?, context.output);
         match self {
             QuarantineCommand::List { account, domain, search, reverse } => {
-                let path = match domain {
-                    Some(domain) => format!("/domains/{}/quarantine", escape(&domain)),
-                    None => format!("/accounts/{}/quarantine", escape(&account.unwrap_or_default())),
-                };
                 let order = reverse.then_some(wire::Order::Asc);
                 let query =
-                    wire::ListQuery { search: search.unwrap_or_default(), order, ..Default::default() };
-                output.list(&client.list(&path, query)?, &COLUMNS)
+                    wire::QuarantineQuery { search: search.unwrap_or_default(), order, ..Default::default() };
+                let all = match domain {
+                    Some(domain) => client.list(&op::ListDomainQuarantine { domain }, query)?,
+                    None => {
+                        let account = account.unwrap_or_default();
+                        client.list(&op::ListQuarantinedMessages { account }, query)?
+                    }
+                };
+                output.list(&all, &COLUMNS)
             }
             QuarantineCommand::Count { domain } => {
-                let path = format!("/domains/{}/quarantine/accounts", escape(&domain));
-                output.list(&client.list(&path, wire::ListQuery::default())?, &COUNTS)
+                let query = wire::QuarantineCountQuery::default();
+                output.list(&client.list(&op::CountDomainQuarantine { domain }, query)?, &COUNTS)
             }
-            QuarantineCommand::Show(message) => {
-                let preview: wire::QuarantinePreview = client.get(&message.path())?;
+            QuarantineCommand::Show(MessageName { account, id }) => {
+                let preview = client.call(&op::PreviewQuarantinedMessage { account, id })?;
                 output.fields(&preview, &PREVIEW)?;
                 [""].into_iter().chain(preview.text.lines()).try_for_each(|line| output.line(line))
             }
-            QuarantineCommand::Release { message, allow } => {
-                let path = with_query(&format!("{}/release", message.path()), &wire::ReleaseQuery { allow })?;
-                let response: wire::ListedSender = client.call(Method::POST, &path)?;
+            QuarantineCommand::Release { message: MessageName { account, id }, allow } => {
+                let query = wire::ReleaseQuery { allow };
+                let response = client.query(&op::ReleaseQuarantinedMessage { account, id }, &query)?;
                 let listed = response.sender.as_ref().map(|sender| format!(", and {sender} allowlisted"));
                 output
                     .done(&response, &format!("message released to the inbox{}", listed.unwrap_or_default()))
             }
-            QuarantineCommand::Block(message) => {
-                let path = format!("{}/block", message.path());
-                let response: wire::ListedSender = client.call(Method::POST, &path)?;
+            QuarantineCommand::Block(MessageName { account, id }) => {
+                let response = client.call(&op::BlockQuarantinedSender { account, id })?;
                 output.done(&response, &format!("{} denylisted", optional(response.sender.as_ref())))
             }
-            QuarantineCommand::Delete(message) => {
-                let response: wire::Empty = client.delete(&message.path())?;
+            QuarantineCommand::Delete(MessageName { account, id }) => {
+                let response = client.call(&op::DeleteQuarantinedMessage { account, id })?;
                 output.done(&response, "message deleted")
             }
         }

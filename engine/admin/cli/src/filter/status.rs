@@ -3,6 +3,7 @@
 use crate::output::{Column, joined, optional, timestamp};
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 
 const COLUMNS: [Column<wire::FilterSources>; 5] = [
     ("NODE", |v| v.node.to_string()),
@@ -18,7 +19,7 @@ fn serial(update: &wire::FilterUpdateStatus) -> String {
 }
 
 pub(super) fn run(context: &Context) -> Result<(), CliError> {
-    let status: wire::FilterStatus = context.client()?.get("/filter/status")?;
+    let status = context.client()?.call(&op::ShowFilterStatus {})?;
     context.output.list(&status.items, &COLUMNS)?;
     if status.unreachable_nodes.is_empty() {
         return Ok(());

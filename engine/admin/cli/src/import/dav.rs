@@ -4,12 +4,11 @@
 //! The server reads the files. This module finds them, and sends those of each collection as a tar archive.
 //! Symbolic links in a folder are never followed, because they could lead to another user's data.
 
-use crate::client::{Client, escape, with_query};
 use crate::output::Column;
 use crate::{CliError, Context, password_from_stdin};
 use clap::Args;
+use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, DavKind, DavOmission};
-use hyper::Method;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -104,7 +103,6 @@ impl ServerArguments {
             let message = "with --master, name the account by its address, or give --login";
             return Err(CliError::argument("--account", message));
         }
-        let path = format!("/accounts/{}/dav-import/server", escape(&self.account));
         let request = wire::NewDavImport {
             url: self.url,
             login: self.login.unwrap_or(self.account),
@@ -113,7 +111,7 @@ impl ServerArguments {
             keep_deleted: self.keep_deleted,
             dry_run: self.dry_run,
         };
-        let done: wire::DavImport = context.client()?.post(&path, &request)?;
+        let done = context.client()?.send(&op::ImportDavServer { account: self.account }, &request)?;
         report(context, &done, self.dry_run)?;
         require_whole(&done)
     }
@@ -164,6 +162,9 @@ fn append(archive: &mut tar::Builder<Vec<u8>>, name: &str, content: &[u8]) -> io
     header.set_size(content.len() as u64);
     archive.append_data(&mut header, name, content)
 }
+
+/// Sends one archive to the server, and returns what it has imported.
+type Upload<'a> = dyn FnMut(Vec<u8>) -> Result<wire::DavImport, CliError> + 'a;
 
 impl Files {
     fn skip(&mut self, path: &Path, code: DavOmission, reason: impl ToString) {
@@ -250,7 +251,7 @@ impl Files {
     }
 
     /// Sends a collection, in as few archives as the size limit allows.
-    fn send(&mut self, client: &mut Client, path: &str, collection: &Collection) -> Result<(), CliError> {
+    fn send(&mut self, upload: &mut Upload<'_>, collection: &Collection) -> Result<(), CliError> {
         let begin = || -> io::Result<tar::Builder<Vec<u8>>> {
             let mut archive = tar::Builder::new(Vec::new());
             for (name, content) in &collection.descriptions {
@@ -272,22 +273,16 @@ impl Files {
                 }
             };
             if bytes + content.len() as u64 + ENTRY_MAX_BYTES > ARCHIVE_MAX_BYTES {
-                self.post(client, path, std::mem::replace(&mut archive, begin()?))?;
+                self.post(upload, std::mem::replace(&mut archive, begin()?))?;
             }
             append(&mut archive, &name_of(file), &content)?;
             bytes = archive.get_ref().len() as u64;
         }
-        self.post(client, path, archive)
+        self.post(upload, archive)
     }
 
-    fn post(
-        &mut self,
-        client: &mut Client,
-        path: &str,
-        archive: tar::Builder<Vec<u8>>,
-    ) -> Result<(), CliError> {
-        let part: wire::DavImport =
-            client.send(Method::POST, path, "application/octet-stream", archive.into_inner()?.into())?;
+    fn post(&mut self, upload: &mut Upload<'_>, archive: tar::Builder<Vec<u8>>) -> Result<(), CliError> {
+        let part = upload(archive.into_inner()?)?;
         for one in part.collections {
             match self.done.collections.iter_mut().find(|known| known.name == one.name) {
                 Some(known) => {
@@ -331,8 +326,8 @@ impl FileArguments {
             loose.files.extend(collections.drain(..).flat_map(|one| one.files));
         }
         collections.extend((!loose.files.is_empty()).then_some(Collection { name: self.into, ..loose }));
-        let (mut client, path) =
-            (context.client()?, format!("/accounts/{}/dav-import/file", escape(&self.account)));
+        let mut client = context.client()?;
+        let operation = op::ImportDavFile { account: self.account.clone() };
         let sent = collections.iter().try_for_each(|collection| {
             let query = wire::DavFileQuery {
                 kind,
@@ -340,7 +335,8 @@ impl FileArguments {
                 archive: true,
                 dry_run: self.dry_run,
             };
-            import.send(&mut client, &with_query(&path, &query)?, collection)
+            let mut upload = |archive: Vec<u8>| client.upload_with_query(&operation, &query, archive.into());
+            import.send(&mut upload, collection)
         });
         if sent.is_ok() || !import.done.collections.is_empty() {
             report(context, &import.done, self.dry_run)?;

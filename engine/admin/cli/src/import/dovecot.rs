@@ -3,17 +3,17 @@
 //! The server remembers what it has, so only new files are opened. The names of one folder's files are
 //! in memory, and three batches. Nothing is expunged on the evidence of a listing that has failed.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailfile::dovecot::{ListedFile, Listing, UidlFormat, UidlistHeader, control_directory};
 use estafette_mailfile::import::{BATCH_BYTES, KEYWORDS_MAX, Limits, TRUNCATED, UNNAMED_KEYWORDS, obstacle};
 use estafette_mailfile::maildir::{self, Content};
 use estafette_mailfile::names::{Naming, special_name};
 use estafette_mailfile::tree::{Folder, Tree};
 use estafette_types::FolderNaming;
-use hyper::Method;
 use indicatif::ProgressBar;
 use serde::Serialize;
 use std::collections::HashSet;
@@ -218,8 +218,6 @@ struct Pass<'a> {
     arguments: &'a DovecotArguments,
     client: Client,
     limits: Limits,
-    /// The API path of the steps.
-    path: String,
     /// The source, the current folder and its pass.
     request: wire::MirrorRequest,
     summary: Summary,
@@ -242,10 +240,9 @@ impl DovecotArguments {
         let tree = tree.ok_or_else(|| CliError::Source { path: self.path.clone(), reason })?;
         let mut client = context.client()?;
         let limits = super::limits(&mut client)?;
-        let path = format!("/accounts/{}/messages/mirror", escape(&self.account));
         let (request, summary, bar) = (wire::MirrorRequest::default(), Summary::default(), super::bar());
         let maildir = &Maildir { root, control };
-        let mut pass = Pass { maildir, arguments: &self, client, limits, path, request, summary, bar };
+        let mut pass = Pass { maildir, arguments: &self, client, limits, request, summary, bar };
         let outcome = pass.copy_tree(&maildir.root, &tree);
         pass.bar.finish_and_clear();
         let Summary { added, flagged, expunged, renumbered, problems, notes } = &pass.summary;
@@ -268,7 +265,8 @@ impl Pass<'_> {
     fn step(&mut self, request: wire::MirrorRequest) -> Result<wire::MirrorResult, CliError> {
         let mut changed = 0;
         loop {
-            let done: wire::MirrorResult = self.client.post(&self.path, &request)?;
+            let done =
+                self.client.send(&op::MirrorStep { account: self.arguments.account.clone() }, &request)?;
             changed += done.changed;
             if !done.more {
                 return Ok(wire::MirrorResult { changed, ..done });
@@ -308,14 +306,14 @@ impl Pass<'_> {
         let prefix = prefix.as_deref().or(usual).unwrap_or_default();
         FolderNaming::new(separator, prefix)
             .map_err(|error| CliError::argument("--separator, --prefix", error))?;
-        let path = format!("/accounts/{}/folder-naming", escape(account));
         let wanted =
             wire::NewFolderNaming { separator: separator.to_string(), prefix: prefix.to_owned(), if_unused };
-        let before: wire::FolderNaming = self.client.get(&path)?;
+        let before = self.client.call(&op::ShowFolderNaming { account: account.clone() })?;
         if if_unused && before.separator == wanted.separator && before.prefix == wanted.prefix {
             return Ok(());
         }
-        let wire::FolderNaming { separator, prefix } = self.client.put(&path, &wanted)?;
+        let wire::FolderNaming { separator, prefix } =
+            self.client.send(&op::SetFolderNaming { account: account.clone() }, &wanted)?;
         let reason = format!(
             "IMAP clients and Sieve scripts get the folder separator '{separator}' and the prefix '{prefix}'; \
              if the old server has others, give --separator and --prefix"
@@ -467,7 +465,8 @@ impl Pass<'_> {
         with_uids: bool,
     ) -> Result<Vec<usize>, CliError> {
         let query = wire::MirrorBatchQuery { folder: self.request.folder.clone(), pass: self.request.pass };
-        let (path, mut deferred) = (with_query(&format!("{}/batch", self.path), &query)?, Vec::new());
+        let operation = op::MirrorBatch { account: self.arguments.account.clone() };
+        let mut deferred = Vec::new();
         self.bar.reset();
         self.bar.set_length(positions.len() as u64);
         self.bar.set_message(folder.mailbox.to_string());
@@ -480,8 +479,7 @@ impl Pass<'_> {
         while let Some(Batch { positions, body, problems }) = batches.blocking_recv() {
             self.summary.problems.extend(problems);
             if !positions.is_empty() {
-                let done: wire::MirrorResult =
-                    self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, body.into())?;
+                let done = self.client.upload_with_query(&operation, &query, body.into())?;
                 self.summary.added += u64::from(done.changed);
                 deferred.extend(done.pending.iter().filter_map(|at| positions.get(*at as usize)));
                 self.bar.inc(positions.len() as u64);

@@ -2,11 +2,12 @@
 
 use super::tables::read_text;
 use crate::account::AccountArgument;
-use crate::client::{Client, with_query};
+use crate::client::Client;
 use crate::output::{Column, optional, timestamp, yes_no};
 use crate::{CliError, Context, password_from_stdin};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -130,13 +131,8 @@ pub(crate) const FOLDERS: [Column<wire::FolderProgress>; 4] = [
     ("PROBLEM", |v| optional(v.error.as_ref())),
 ];
 
-fn job_path(account: &AccountArgument) -> String {
-    format!("{}/imap-import", account.path())
-}
-
 fn jobs(client: &mut Client, domain: Option<String>) -> Result<Vec<wire::ImapImport>, CliError> {
-    let path = with_query("/imap-imports", &wire::ImapImportQuery { domain })?;
-    Ok(client.get::<wire::Page<_>>(&path)?.items)
+    Ok(client.query(&op::ListImapImports {}, &wire::ImapImportQuery { domain })?.items)
 }
 
 /// Prints jobs with their notes.
@@ -153,13 +149,17 @@ fn show(context: &Context, jobs: &[wire::ImapImport]) -> Result<(), CliError> {
 impl JobCommand {
     fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let paused = |paused| wire::ImapImportUpdate { paused };
-        let job: wire::ImapImport = match self {
+        let job = match self {
             JobCommand::List { domain } => return context.output.list(&jobs(client, domain)?, &JOBS),
-            JobCommand::Show(account) => client.get(&job_path(&account))?,
-            JobCommand::Pause(account) => client.patch(&job_path(&account), &paused(true))?,
-            JobCommand::Resume(account) => client.patch(&job_path(&account), &paused(false))?,
-            JobCommand::Cancel(account) => {
-                let done: wire::Empty = client.delete(&job_path(&account))?;
+            JobCommand::Show(one) => client.call(&op::ShowImapImport { account: one.account })?,
+            JobCommand::Pause(one) => {
+                client.send(&op::PauseImapImport { account: one.account }, &paused(true))?
+            }
+            JobCommand::Resume(one) => {
+                client.send(&op::PauseImapImport { account: one.account }, &paused(false))?
+            }
+            JobCommand::Cancel(one) => {
+                let done = client.call(&op::CancelImapImport { account: one.account })?;
                 return context.output.done(&done, "the job was removed");
             }
         };
@@ -194,7 +194,7 @@ impl ImapArguments {
             folders: self.folders.rules(),
             test: self.test,
         };
-        let rows = client.post::<wire::Page<wire::ImapImportStart>>("/imap-imports", &request)?.items;
+        let rows = client.send(&op::StartImapImports {}, &request)?.items;
         let (mut failed, all) = (rows.iter().filter(|row| row.error.is_some()).count(), rows.len());
         if self.wait && failed == 0 {
             let ended = wait(&mut client, rows)?;
@@ -217,9 +217,9 @@ impl ImapArguments {
 fn wait(client: &mut Client, rows: Vec<wire::ImapImportStart>) -> Result<Vec<wire::ImapImport>, CliError> {
     let (bar, mut ended) = (super::bar(), Vec::new());
     for row in rows {
-        let path = job_path(&AccountArgument { account: row.account });
+        let show = op::ShowImapImport { account: row.account };
         ended.push(loop {
-            let job: wire::ImapImport = client.get(&path)?;
+            let job = client.call(&show)?;
             if matches!(job.state, wire::ImapImportState::Done | wire::ImapImportState::Failed) {
                 break job;
             }

@@ -26,6 +26,7 @@ use super::client::Client;
 use super::{CliError, Context};
 use clap::{Args, Subcommand, ValueEnum};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailfile::import::{self, Event, Format, Limits, Source, SourceError, Stopped};
 use estafette_mailfile::mbox::Quoting;
 use estafette_mailfile::names::Naming;
@@ -186,7 +187,7 @@ fn read(source: Source, limits: Limits, events: &mpsc::Sender<Event>) -> Result<
 }
 
 fn limits(client: &mut Client) -> Result<Limits, CliError> {
-    let limits: wire::Limits = client.get("/limits")?;
+    let limits = client.call(&op::ShowLimits {})?;
     let size = |bytes| usize::try_from(bytes).unwrap_or(usize::MAX);
     Ok(Limits {
         message_bytes: size(limits.message_max_bytes),

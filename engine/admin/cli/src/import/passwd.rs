@@ -6,14 +6,12 @@
 //! mail. A name without a domain may be a stranger's there, so it becomes a login name only on request.
 
 use super::tables::{Session, TableArguments, problem, read_text};
-use crate::client::escape;
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailfile::dovecot::PasswdEntry;
 use estafette_types::Address;
-use hyper::Method;
-use serde::de::IgnoredAny;
 use std::collections::HashSet;
 use wire::PasswordImportOutcome::{Kept, Set, Unchanged};
 
@@ -54,9 +52,9 @@ fn create(
         role: None,
         onboarding: None,
     };
-    let alias = session.find::<wire::AliasInfo>("aliases", address)?;
+    let alias = session.find(&op::ShowAlias { alias: address.to_owned() })?;
     let Some(alias) = alias.filter(|alias| !alias.options.deliver_locally) else {
-        return session.change(Method::POST, "/accounts", &account).map(|()| "create the account");
+        return session.change(&op::CreateAccount {}, &account).map(|()| "create the account");
     };
     let is_untouched = alias.default
         && alias.options == wire::AliasOptions::default()
@@ -65,24 +63,24 @@ fn create(
     if !is_untouched {
         return Err(problem("an alias has this address; let it deliver locally, or delete it"));
     }
-    let path = format!("/aliases/{}", escape(address));
+    let change_alias = op::ChangeAlias { alias: address.to_owned() };
     let locally = |is_on| wire::AliasUpdate { deliver_locally: Some(is_on), ..wire::AliasUpdate::default() };
-    session.change(Method::PATCH, &path, &locally(true))?;
-    if let Err(error) = session.change(Method::POST, "/accounts", &account) {
-        return session.change(Method::PATCH, &path, &locally(false)).and(Err(error));
+    session.change(&change_alias, &locally(true))?;
+    if let Err(error) = session.change(&op::CreateAccount {}, &account) {
+        return session.change(&change_alias, &locally(false)).and(Err(error));
     }
-    session.change(Method::DELETE, &path, &wire::Empty {})?;
+    session.change_without_body(&op::DeleteAlias { alias: address.to_owned() })?;
     Ok("create the account in place of the default alias")
 }
 
-/// Takes back the mark of the generated administrator at `path`, who now has a mailbox on the old server.
-fn await_move(session: &mut Session, path: &str) -> Result<Option<&'static str>, CliError> {
-    let path = format!("{path}/migration");
-    let row: wire::AccountMigration = session.client.get(&path)?;
+/// Takes back the mark of the generated administrator, who now has a mailbox on the old server.
+fn await_move(session: &mut Session, address: &str) -> Result<Option<&'static str>, CliError> {
+    let row = session.client.call(&op::ShowAccountMigration { account: address.to_owned() })?;
     if row.copied || row.phase != wire::MigrationPhase::Moved {
         return Ok(None);
     }
-    session.change(Method::PATCH, &path, &wire::AccountMigrationUpdate { moved: false })?;
+    let update = wire::AccountMigrationUpdate { moved: false };
+    session.change(&op::MarkAccountMigration { account: address.to_owned() }, &update)?;
     Ok(Some("leave its mail on the old server until its move"))
 }
 
@@ -112,15 +110,14 @@ impl PasswdArguments {
         let address = self.table.address(entry.user)?;
         let domain = session.require_domain(address.domain.as_str())?;
         let (address, mut actions, mut problems) = (address.to_string(), Vec::new(), Vec::new());
-        let path = format!("/accounts/{}", escape(&address));
-        let account = session.find::<wire::AccountDetails>("accounts", &address)?.map(|found| found.account);
+        let account = session.find(&op::ShowAccount { account: address.clone() })?.map(|found| found.account);
         let is_new = account.is_none();
         let is_generated = account.is_some_and(|account| {
             account.username == domain.administrator && account.created_ms == domain.created_ms
         });
         if is_generated
             && !self.replace
-            && !matches!(self.put_hash(session, &path, entry, true), Ok(Unchanged))
+            && !matches!(self.put_hash(session, &address, entry, true), Ok(Unchanged))
         {
             return Err(problem(ADMINISTRATOR));
         }
@@ -128,24 +125,24 @@ impl PasswdArguments {
             actions.push(create(session, &domain, &address, entry)?);
         }
         if is_generated && self.replace && domain.state != wire::DomainState::Live {
-            actions.extend(await_move(session, &path)?);
+            actions.extend(await_move(session, &address)?);
         }
         // This comes before the password, so that the account is never open.
         if entry.is_disabled {
             let update = wire::AccountUpdate { disabled: Some(true), ..wire::AccountUpdate::default() };
-            session.change(Method::PATCH, &path, &update)?;
+            session.change(&op::ChangeAccount { account: address.clone() }, &update)?;
             actions.push("disable it");
         }
         if self.bare_logins && !entry.user.contains('@') {
-            let path = format!("{path}/login-names/{}", escape(entry.user));
-            match session.change(Method::PUT, &path, &wire::Empty {}) {
+            let add = op::AddLoginName { account: address.clone(), name: entry.user.to_owned() };
+            match session.change_without_body(&add) {
                 Err(CliError::Refused { message, .. }) => {
                     problems.push(format!("the user must log in as {address}: {message}"));
                 }
                 other => other?,
             }
         }
-        match self.password(session, &path, entry, is_new) {
+        match self.password(session, &address, entry, is_new) {
             Err(CliError::Refused { message, .. }) if is_new => {
                 problems.push(format!("the account is created without a password: {message}"));
             }
@@ -162,7 +159,7 @@ impl PasswdArguments {
     fn password(
         &self,
         session: &mut Session,
-        path: &str,
+        address: &str,
         entry: &PasswdEntry<'_>,
         is_new: bool,
     ) -> Result<&'static str, CliError> {
@@ -176,9 +173,9 @@ impl PasswdArguments {
         }
         let outcome = if is_new && self.table.dry_run {
             let check = wire::ImportCheck { hash: Some(self.hash(entry)), script: None };
-            session.client.post::<IgnoredAny>("/import-checks", &check).map(|_| Set)
+            session.client.send(&op::CheckImport {}, &check).map(|_| Set)
         } else {
-            self.put_hash(session, path, entry, self.table.dry_run)
+            self.put_hash(session, address, entry, self.table.dry_run)
         };
         Ok(match outcome? {
             Set => "set the password",
@@ -197,12 +194,11 @@ impl PasswdArguments {
     fn put_hash(
         &self,
         session: &mut Session,
-        path: &str,
+        address: &str,
         entry: &PasswdEntry<'_>,
         dry_run: bool,
     ) -> Result<wire::PasswordImportOutcome, CliError> {
         let request = wire::PasswordImport { hash: self.hash(entry), replace: self.replace, dry_run };
-        let imported = session.client.put(&format!("{path}/password/hash"), &request);
-        imported.map(|wire::ImportedPassword { outcome }| outcome)
+        Ok(session.client.send(&op::ImportPassword { account: address.to_owned() }, &request)?.outcome)
     }
 }

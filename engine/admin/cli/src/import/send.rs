@@ -1,12 +1,12 @@
 //! Sends import batches and summarizes the results.
 
-use crate::client::{Client, escape, with_query};
+use crate::client::Client;
 use crate::{CliError, Context};
 use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_mailfile::import::{Batch, Part};
 use estafette_mailfile::names::SpecialMailboxes;
 use estafette_types::MailboxName;
-use hyper::Method;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -81,8 +81,7 @@ fn encode(parts: &[Part]) -> Vec<u8> {
 /// Sends batches to one account.
 pub(super) struct Sender<'a> {
     client: &'a mut Client,
-    /// The API path of the account.
-    path: String,
+    account: &'a str,
     special: SpecialMailboxes,
     pub(super) summary: Summary,
 }
@@ -92,20 +91,19 @@ impl<'a> Sender<'a> {
     /// whatever the user has called it, and likewise for the other attributes.
     pub(super) fn new(
         client: &'a mut Client,
-        account: &str,
+        account: &'a str,
         follow_special_use: bool,
     ) -> Result<Sender<'a>, CliError> {
-        let path = format!("/accounts/{}", escape(account));
-        let list: wire::MailboxList = client.get(&format!("{path}/mailboxes"))?;
+        let list = client.call(&op::ListMailboxes { account: account.to_owned() })?;
         let mailboxes = list.items.into_iter().filter(|_| follow_special_use);
         let special = SpecialMailboxes::new(mailboxes.map(|mailbox| (mailbox.name, mailbox.special_use)));
-        Ok(Sender { client, path, special, summary: Summary::default() })
+        Ok(Sender { client, account, special, summary: Summary::default() })
     }
 
     /// Creates a mailbox, unless it exists.
     pub(super) fn create(&mut self, mailbox: &MailboxName, subscribe: bool) -> Result<(), CliError> {
         let request = wire::NewMailbox { name: self.special.target(mailbox).to_string(), subscribe };
-        match self.client.post::<wire::CreatedMailbox>(&format!("{}/mailboxes", self.path), &request) {
+        match self.client.send(&op::CreateMailbox { account: self.account.to_owned() }, &request) {
             Ok(_) => Ok(()),
             Err(error) => Err(self.stop(format!("the mailbox {}", request.name), error)),
         }
@@ -152,9 +150,8 @@ impl<'a> Sender<'a> {
 
     fn post(&mut self, mailbox: &MailboxName, parts: &[Part]) -> Result<(), CliError> {
         let query = wire::BatchQuery { mailbox: self.special.target(mailbox).to_string() };
-        let path = with_query(&format!("{}/messages/batch", self.path), &query)?;
-        let response: wire::ImportedBatch =
-            self.client.send(Method::POST, &path, wire::batch::MEDIA_TYPE, encode(parts).into())?;
+        let operation = op::ImportBatch { account: self.account.to_owned() };
+        let response = self.client.upload_with_query(&operation, &query, encode(parts).into())?;
         let of_mailbox = self.summary.mailboxes.entry(query.mailbox).or_insert(0);
         for item in response.items {
             if item.duplicate {

@@ -4,7 +4,7 @@
 
 use crate::CliError;
 use crate::client::Client;
-use estafette_api_types as wire;
+use estafette_api_types::operations as op;
 use estafette_sieve::Script;
 use estafette_types::{FolderNaming, MailboxName, SEPARATOR};
 use std::collections::HashSet;
@@ -16,10 +16,10 @@ pub(super) struct Folders {
 }
 
 impl Folders {
-    /// Reads the folders of the account with this API path.
+    /// Reads the folders of an account.
     pub(super) fn read(client: &mut Client, account: &str) -> Result<Folders, CliError> {
-        let naming: wire::FolderNaming = client.get(&format!("{account}/folder-naming"))?;
-        let list: wire::MailboxList = client.get(&format!("{account}/mailboxes"))?;
+        let naming = client.call(&op::ShowFolderNaming { account: account.to_owned() })?;
+        let list = client.call(&op::ListMailboxes { account: account.to_owned() })?;
         let separator = naming.separator.parse().unwrap_or(SEPARATOR);
         Ok(Folders {
             naming: FolderNaming::new(separator, &naming.prefix).unwrap_or_default(),

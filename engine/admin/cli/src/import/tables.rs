@@ -3,16 +3,16 @@
 //! Each entry is judged and reported by itself, so a bad one stops no other, and a file can be imported
 //! again after it has changed. Nothing is ever deleted, and no hash is printed.
 
-use crate::client::{Client, escape};
+use crate::client::Client;
 use crate::output::{Column, optional};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types as wire;
+use estafette_api_types::operations::{self as op, NoBody, NoQuery, Operation};
 use estafette_mailfile::postfix::{self, TableEntry};
 use estafette_types::Address;
-use hyper::Method;
 use serde::Serialize;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::DeserializeOwned;
 use std::collections::HashSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -88,31 +88,42 @@ impl Session {
         Ok(Session { client: context.client()?, dry_run, outcomes: Vec::new() })
     }
 
-    pub(super) fn find<T: DeserializeOwned>(
-        &mut self,
-        kind: &str,
-        name: &str,
-    ) -> Result<Option<T>, CliError> {
-        match self.client.get(&format!("/{kind}/{}", escape(name))) {
+    /// Reads an object, or returns `None` if it does not exist.
+    pub(super) fn find<O>(&mut self, operation: &O) -> Result<Option<O::Response>, CliError>
+    where
+        O: Operation<Query = NoQuery, Request = NoBody, Response: DeserializeOwned>,
+    {
+        match self.client.call(operation) {
             Err(CliError::Refused { code, .. }) if code.starts_with("unknown-") => Ok(None),
             found => found.map(Some),
         }
     }
 
+    fn find_domain(&mut self, name: &str) -> Result<Option<wire::DomainInfo>, CliError> {
+        Ok(self.find(&op::ShowDomain { domain: name.to_owned() })?.map(|details| details.domain))
+    }
+
     pub(super) fn require_domain(&mut self, name: &str) -> Result<wire::DomainInfo, CliError> {
-        let found = self.find::<wire::DomainDetails>("domains", name)?.map(|details| details.domain);
+        let found = self.find_domain(name)?;
         found.ok_or_else(|| problem(format!("the domain {name} does not exist; create it first")))
     }
 
-    pub(super) fn change(
-        &mut self,
-        method: Method,
-        path: &str,
-        body: &impl Serialize,
-    ) -> Result<(), CliError> {
+    pub(super) fn change<O>(&mut self, operation: &O, body: &O::Request) -> Result<(), CliError>
+    where
+        O: Operation<Query = NoQuery, Request: Serialize, Response: DeserializeOwned>,
+    {
         if !self.dry_run {
-            let body = serde_json::to_vec(body).map_err(problem)?;
-            self.client.send::<IgnoredAny>(method, path, "application/json", body.into())?;
+            self.client.send(operation, body)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn change_without_body<O>(&mut self, operation: &O) -> Result<(), CliError>
+    where
+        O: Operation<Query = NoQuery, Request = NoBody, Response: DeserializeOwned>,
+    {
+        if !self.dry_run {
+            self.client.call(operation)?;
         }
         Ok(())
     }
@@ -198,7 +209,7 @@ impl TableArguments {
 
     fn address_entry(&self, session: &mut Session, entry: &TableEntry<'_>) -> Result<String, CliError> {
         let is_word = !entry.key.contains('@') && entry.key.contains('.');
-        if is_word && (self.domain.is_none() || session.find::<IgnoredAny>("domains", entry.key)?.is_some()) {
+        if is_word && (self.domain.is_none() || session.find_domain(entry.key)?.is_some()) {
             return session.require_domain(entry.key).map(|_| "nothing: the domain exists".to_owned());
         }
         let key = self.address(entry.key)?;
@@ -209,50 +220,52 @@ impl TableArguments {
         let count = to.len();
         to.retain(|to| !to.eq_ignore_ascii_case(&address));
         let (keep_copy, list) = (to.len() < count, to.join(", "));
-        if session.find::<IgnoredAny>("accounts", &address)?.is_some() {
+        if session.find(&op::ShowAccount { account: address.clone() })?.is_some() {
             if to.is_empty() {
                 return Ok("nothing: the account exists".to_owned());
             }
-            let path = format!("/accounts/{}/forward", escape(&address));
-            session.change(Method::PUT, &path, &wire::Forward { to, keep_copy, enabled: true })?;
+            let forward = wire::Forward { to, keep_copy, enabled: true };
+            session.change(&op::SetForward { account: address }, &forward)?;
             return Ok(format!("forward to {list}{}", if keep_copy { ", and keep a copy" } else { "" }));
         }
         if keep_copy || to.is_empty() {
             return Err(problem("the entry needs an account with this address; import the accounts first"));
         }
-        if session.find::<IgnoredAny>("aliases", &address)?.is_some() {
+        if session.find(&op::ShowAlias { alias: address.clone() })?.is_some() {
             let update = wire::AliasUpdate { destinations: Some(to), ..wire::AliasUpdate::default() };
-            session.change(Method::PATCH, &format!("/aliases/{}", escape(&address)), &update)?;
+            session.change(&op::ChangeAlias { alias: address }, &update)?;
             return Ok(format!("set the alias to {list}"));
         }
         let (options, allowed_senders) = (wire::AliasOptions::default(), Vec::new());
         let alias = wire::NewAlias { address, destinations: to, options, allowed_senders };
-        session.change(Method::POST, "/aliases", &alias)?;
+        session.change(&op::CreateAlias {}, &alias)?;
         Ok(format!("create an alias to {list}"))
     }
 
     fn domain_entry(&self, session: &mut Session, domain: &str, to: &[&str]) -> Result<String, CliError> {
         let [to] = to else { return Err(problem("a catch-all has one destination; make an alias of them")) };
         if let Some(target) = to.strip_prefix('@') {
-            let name = |found: Option<wire::DomainDetails>| found.map(|details| details.domain.name);
-            session.require_domain(target)?;
-            let wanted = name(session.find("domains", target)?);
-            match name(session.find("domains", domain)?) {
+            let wanted = session.require_domain(target)?.name;
+            match session.find_domain(domain)? {
                 None => {}
-                found if found == wanted => return Ok("nothing: the domain alias exists".to_owned()),
+                Some(found) if found.name == wanted => {
+                    return Ok("nothing: the domain alias exists".to_owned());
+                }
                 Some(_) => return Err(problem("the name belongs to another domain")),
             }
-            let path = format!("/domains/{}/aliases/{}", escape(target), escape(domain));
-            session.change(Method::PUT, &path, &wire::Empty {})?;
+            session.change_without_body(&op::AddDomainAlias {
+                domain: target.to_owned(),
+                alias: domain.to_owned(),
+            })?;
             return Ok(format!("make it a domain alias of {target}"));
         }
         session.require_domain(domain)?;
         let to = self.address(to)?;
-        if session.find::<IgnoredAny>("domains", to.domain.as_str())?.is_none() {
+        if session.find_domain(to.domain.as_str())?.is_none() {
             return Err(problem("a catch-all must be an account or an alias here; make an alias for it"));
         }
-        let (path, to) = (format!("/domains/{}/catch-all", escape(domain)), to.to_string());
-        session.change(Method::PUT, &path, &wire::CatchAll { to: to.clone() })?;
+        let catch_all = wire::CatchAll { to: to.to_string() };
+        session.change(&op::SetCatchAll { domain: domain.to_owned() }, &catch_all)?;
         Ok(format!("set the catch-all to {to}"))
     }
 }
@@ -281,9 +294,8 @@ impl SieveArguments {
 
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let scripts = self.scripts().map_err(|source| CliError::File { path: self.path.clone(), source })?;
-        let (account, mut session) =
-            (format!("/accounts/{}", escape(&self.account)), Session::open(context, self.dry_run)?);
-        let folders = super::sieve_folders::Folders::read(&mut session.client, &account)?;
+        let mut session = Session::open(context, self.dry_run)?;
+        let folders = super::sieve_folders::Folders::read(&mut session.client, &self.account)?;
         for (path, is_active) in scripts {
             let name =
                 path.file_stem().unwrap_or_default().to_string_lossy().trim_start_matches('.').to_owned();
@@ -292,19 +304,15 @@ impl SieveArguments {
                 let warning = folders.warning(&script).map(|text| format!(" (warning: {text})"));
                 if self.dry_run {
                     let check = wire::ImportCheck { hash: None, script: Some(script) };
-                    session.client.post::<IgnoredAny>("/import-checks", &check)?;
+                    session.client.send(&op::CheckImport {}, &check)?;
                 } else {
-                    let path = format!("{account}/sieve-scripts/{}", escape(&name));
-                    session.client.send::<IgnoredAny>(
-                        Method::PUT,
-                        &path,
-                        "application/sieve",
-                        script.into(),
-                    )?;
+                    let operation =
+                        op::StoreSieveScript { account: self.account.clone(), name: name.clone() };
+                    session.client.upload(&operation, script.into())?;
                 }
                 if is_active {
                     let active = wire::ActiveSieveScript { name: Some(name.clone()) };
-                    session.change(Method::PUT, &format!("{account}/sieve/active"), &active)?;
+                    session.change(&op::ActivateSieveScript { account: self.account.clone() }, &active)?;
                 }
                 let action = if is_active { "store and activate" } else { "store" };
                 Ok::<_, CliError>(format!("{action}{}", warning.unwrap_or_default()))
