@@ -300,7 +300,7 @@ impl RuleCommand {
             Self::Set { account, file } => {
                 let body: wire::RulesUpdate = serde_json::from_slice(&read(&file)?)
                     .map_err(|error| CliError::argument("the file", error))?;
-                let rules = client.send(&op::ReplaceRules { account: account.account }, &body)?;
+                let rules = client.send(&op::ReplaceRules { account: account.account.clone() }, &body)?;
                 let is_unused = rules.script.is_some() && rules.active_script.as_deref() != Some("rules");
                 let note = if is_unused { ", but the script `rules` is not the active one" } else { "" };
                 context.output.done(&rules, &format!("rules of {} saved{note}", account.account))
