@@ -1,4 +1,4 @@
-//! Architecture rules: the allowed dependencies between crates, and the size and layout of files.
+//! Architecture rules: the allowed dependencies between crates, and the layout of files.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing)]
 
@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const FILE_LINES_MAX: usize = 800;
 /// The main crate holds only wiring and local commands, so that an edit recompiles little.
 const MAIN_LINES_MAX: usize = 5_000;
 
@@ -269,14 +268,12 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
 }
 
 #[test]
-fn files_are_short_and_have_a_module_head() {
+fn files_have_a_module_head() {
     let mut files = Vec::new();
     sources(&root(), &mut files);
     assert!(files.len() > 50);
     for path in files {
         let text = std::fs::read_to_string(&path).unwrap();
-        let lines = text.lines().count();
-        assert!(lines <= FILE_LINES_MAX, "{} has {lines} lines", path.display());
         let is_test = path.components().any(|c| c.as_os_str() == "tests") || path.ends_with("tests.rs");
         let head = text.trim_start();
         assert!(

@@ -426,7 +426,6 @@ fn advice(suggestion: Option<&str>) -> String {
 
 impl Refusal {
     /// A stable error code for API clients, such as `unknown-account`.
-    #[allow(clippy::too_many_lines, reason = "one arm for each refusal")]
     pub fn code(&self) -> &'static str {
         match self {
             Refusal::UnknownPlan => "unknown-plan",

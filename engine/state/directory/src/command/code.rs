@@ -11,7 +11,6 @@ impl Change {
     }
 
     /// A stable action name for the audit log, such as `account.create`.
-    #[allow(clippy::too_many_lines, reason = "one arm for each command")]
     pub fn code(&self) -> &'static str {
         match self {
             Change::Certificate(change) => change.code(),
