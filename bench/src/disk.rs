@@ -34,7 +34,8 @@ impl Disk {
     /// Finds the device of a directory. `None` if the kernel has no counters for it.
     pub(crate) fn of(folder: &Path) -> Result<Option<Disk>, BenchError> {
         let device = fs::metadata(folder)?.dev();
-        let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
+        let major = rustix::fs::major(device);
+        let minor = rustix::fs::minor(device);
         let Ok(node) = fs::canonicalize(format!("/sys/dev/block/{major}:{minor}")) else { return Ok(None) };
         // Flushes are counted for whole disks alone.
         let whole = if node.join("partition").exists() { node.parent().unwrap_or(&node) } else { &node };

@@ -99,7 +99,8 @@ impl Lists {
         let [small, large] = [self.small, self.large].map(|accounts| format!("{accounts} accounts (ms)"));
         let mut table = text::table(&["request", "caller", &small, &large, "ratio"], 2..5);
         for &(path, is_administrator) in REQUESTS {
-            let (mut times, started) = ([Vec::new(), Vec::new()], Instant::now());
+            let mut times = [Vec::new(), Vec::new()];
+            let started = Instant::now();
             for turn in 0..WARM_UP + self.requests {
                 if turn >= 2 * WARM_UP && started.elapsed() > KIND_TIME_MAX {
                     break;
@@ -128,7 +129,8 @@ impl Lists {
         let server = Estafette::start(&self.program, &folder, 0, "auto", "[dkim]\nsign = false\n")?;
         let socket = folder.join("data/control.sock");
         Client::local(&socket).post("/plans", &json!({"name": "open"}))?;
-        let (domains, began) = (accounts as usize / DOMAIN_ACCOUNTS, Instant::now());
+        let domains = accounts as usize / DOMAIN_ACCOUNTS;
+        let began = Instant::now();
         std::thread::scope(|scope| {
             let socket = &socket;
             let start = |first| scope.spawn(move || fill(socket, (first..domains).step_by(FILLERS)));

@@ -102,7 +102,8 @@ mod tests {
     #[test]
     fn damage_to_a_copy_leaves_the_folder_whole() {
         let dir = tempfile::tempdir().unwrap();
-        let (data, trial) = (dir.path().join("data"), dir.path().join("trial"));
+        let data = dir.path().join("data");
+        let trial = dir.path().join("trial");
         let database = data.join(DATABASE);
         fs::create_dir_all(&database).unwrap();
         for name in ["1.log", "2.sst", "3.blob", "CURRENT"] {

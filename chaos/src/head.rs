@@ -35,7 +35,8 @@ impl Head {
 impl fmt::Display for Head {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let or_unknown = |text: &Option<String>| text.clone().unwrap_or_else(|| "unknown".to_owned());
-        let (date, commit) = (or_unknown(&self.date), or_unknown(&self.commit));
+        let date = or_unknown(&self.date);
+        let commit = or_unknown(&self.commit);
         write!(f, "{date}, commit {commit}; {}", self.machine)
     }
 }

@@ -188,7 +188,8 @@ impl Plan {
 
     /// Starts the process without waiting for it to serve.
     pub(crate) fn spawn(&self) -> Result<Process, ChaosError> {
-        let (config, log) = (self.configure()?, self.file("log"));
+        let config = self.configure()?;
+        let log = self.file("log");
         let output = std::fs::File::create(&log).map_err(ChaosError::file(&log))?;
         let also = output.try_clone().map_err(ChaosError::file(&log))?;
         let _ = std::fs::remove_file(self.file("ready"));

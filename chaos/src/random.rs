@@ -54,7 +54,8 @@ mod tests {
 
     #[test]
     fn equal_seeds_give_equal_numbers_within_their_range() {
-        let (mut one, mut two) = (Random::new(7), Random::new(7));
+        let mut one = Random::new(7);
+        let mut two = Random::new(7);
         for _ in 0..1000 {
             let number = one.within(5..9);
             assert_eq!(number, two.within(5..9));

@@ -94,7 +94,8 @@ impl Report {
 
     fn of_cluster(&self, f: &mut fmt::Formatter<'_>, cluster: &ClusterReport) -> fmt::Result {
         write!(f, "{cluster}")?;
-        let (reported, compared) = (self.reported, self.compared);
+        let reported = self.reported;
+        let compared = self.compared;
         writeln!(
             f,
             "{} rounds in {}, seed {}; {} acknowledged, {} put off, {} unanswered, {} removed, {} flags stored, \

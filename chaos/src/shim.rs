@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 /// # Errors
 /// [`ChaosError::Program`] if gcc is missing, and [`ChaosError::Compiler`] if it fails.
 pub(crate) fn compile(folder: &Path, name: &str, text: &str) -> Result<PathBuf, ChaosError> {
-    let (source, library) = (folder.join(name).with_extension("c"), folder.join(name).with_extension("so"));
+    let source = folder.join(name).with_extension("c");
+    let library = folder.join(name).with_extension("so");
     if library.exists() {
         return Ok(library);
     }

@@ -98,17 +98,22 @@ fn main() {
 }
 
 async fn run(group: &estafette_raft::Group, callers: u64, seconds: Duration, bytes: usize) {
-    let (cpu_before, started, entries) = (cpu(), Instant::now(), group.status().last.unwrap());
+    let cpu_before = cpu();
+    let started = Instant::now();
+    let entries = group.status().last.unwrap();
     if callers == 0 {
         tokio::time::sleep(seconds).await;
         println!("idle: {:.3} % of one core", (cpu() - cpu_before) / started.elapsed().as_secs_f64() * 100.0);
         return;
     }
-    let (done, worst) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
+    let done = Arc::new(AtomicU64::new(0));
+    let worst = Arc::new(AtomicU64::new(0));
     let until = started + seconds;
     let tasks: Vec<_> = (0..callers)
         .map(|caller| {
-            let (group, done, worst) = (group.clone(), Arc::clone(&done), Arc::clone(&worst));
+            let group = group.clone();
+            let done = Arc::clone(&done);
+            let worst = Arc::clone(&worst);
             let salt = u64::from(std::process::id()) << 44 | callers << 36 | caller << 28;
             tokio::spawn(async move {
                 for number in 0.. {
@@ -127,7 +132,8 @@ async fn run(group: &estafette_raft::Group, callers: u64, seconds: Duration, byt
         task.await.unwrap();
     }
     let done = done.load(Ordering::Relaxed) as f64;
-    let (took, cpu) = (started.elapsed().as_secs_f64(), cpu() - cpu_before);
+    let took = started.elapsed().as_secs_f64();
+    let cpu = cpu() - cpu_before;
     let entries = (group.status().last.unwrap() - entries) as f64;
     println!(
         "{callers} callers: {:.0}/s, {:.0} us each, worst {} ms, {:.1} commands an entry, {:.1} us CPU each",

@@ -269,7 +269,8 @@ where
     A: Fn() -> F,
     F: Future<Output = Result<Bytes, Error>>,
 {
-    let (mut backoff, mut unknown) = (BACKOFF, false);
+    let mut backoff = BACKOFF;
+    let mut unknown = false;
     loop {
         let error = match timeout_at(wait.outcome, attempt()).await {
             Ok(Ok(response)) => return Ok(response),
@@ -324,7 +325,8 @@ mod tests {
         retry: Retry,
     ) -> (Result<Bytes, Error>, usize, u128) {
         let script: Mutex<VecDeque<_>> = Mutex::new(script.iter().cloned().collect());
-        let (since, count) = (Instant::now(), Mutex::new(0));
+        let since = Instant::now();
+        let count = Mutex::new(0);
         let attempt = || {
             *count.lock() += 1;
             let step = script.lock().pop_front().unwrap_or(Err(then.clone()));

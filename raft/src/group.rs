@@ -116,7 +116,8 @@ impl Group {
     /// After [`Error::Interrupted`] or a fatal error, the outcome is unknown.
     #[crate::boxed]
     pub async fn propose_until(&self, proposal: Proposal, until: Until) -> Result<Bytes, Error> {
-        let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
+        let bytes = proposal.command.len();
+        let limit = self.0.limits.command_bytes_max;
         if bytes > limit {
             return Err(Error::TooLarge { bytes, limit });
         }
@@ -267,7 +268,8 @@ impl Group {
             // has already applied everything that it acknowledged.
             return if self.fault().is_some() { Ok(()) } else { self.ready().await };
         }
-        let (group, within) = (self.id(), self.0.limits.read_index_timeout);
+        let group = self.id();
+        let within = self.0.limits.read_index_timeout;
         let until = Instant::now() + within;
         let request = self.0.read_index.get(|| self.read_index_from_leader(until));
         let index =
@@ -417,7 +419,8 @@ impl Group {
     /// stopped.
     #[crate::boxed]
     pub async fn snapshot(&self) -> Result<(), Error> {
-        let (folder, group) = (self.0.snapshots.clone(), self.id());
+        let folder = self.0.snapshots.clone();
+        let group = self.id();
         let rows = self.rows().await?;
         let shared = Arc::clone(&self.0.shared);
         let (path, _) = self.blocking(move || snapshot::write_exclusive(&shared, &folder, &rows)).await?;

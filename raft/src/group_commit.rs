@@ -146,13 +146,15 @@ mod tests {
 
     #[tokio::test]
     async fn enough_proposals_end_the_wait() {
-        let (group_commit, queue) = (Arc::new(GroupCommit::default()), Arc::new(AtomicUsize::new(1)));
+        let group_commit = Arc::new(GroupCommit::default());
+        let queue = Arc::new(AtomicUsize::new(1));
         let count = {
             let queue = Arc::clone(&queue);
             move || queue.load(Ordering::Relaxed)
         };
         let callers = {
-            let (group_commit, queue) = (Arc::clone(&group_commit), Arc::clone(&queue));
+            let group_commit = Arc::clone(&group_commit);
+            let queue = Arc::clone(&queue);
             tokio::spawn(async move {
                 for _ in 0..3 {
                     tokio::task::yield_now().await;

@@ -435,7 +435,8 @@ impl RaftLogStorage<Types> for LogStore {
         let entries: Vec<Entry> = entries.into_iter().collect();
         self.shared.enforce(invariants::all_consecutive(self.last, &entries))?;
         let mut batch = Batch::new();
-        let (mut count, mut bytes) = (0_u64, 0_u64);
+        let mut count = 0_u64;
+        let mut bytes = 0_u64;
         {
             let mut state = self.shared.state.lock();
             for entry in entries {
@@ -482,7 +483,8 @@ impl RaftLogStorage<Types> for LogStore {
         if from >= end {
             return Ok(());
         }
-        let (last, applied) = (last_log_id.map_or(0, |id| id.index), *self.shared.readable.borrow());
+        let last = last_log_id.map_or(0, |id| id.index);
+        let applied = *self.shared.readable.borrow();
         self.shared.enforce(invariants::truncation_keeps_applied(last, applied))?;
         while at < end {
             let entries =

@@ -60,7 +60,8 @@ impl LogCache {
         let place = |index: u64| {
             usize::try_from(index.saturating_sub(first)).unwrap_or(usize::MAX).min(self.entries.len())
         };
-        let (from, until) = (place(range.start), place(range.end));
+        let from = place(range.start);
+        let until = place(range.end);
         self.entries.range(from..until.max(from)).map(CachedEntry::entry).collect()
     }
 

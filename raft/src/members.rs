@@ -168,7 +168,8 @@ impl Group {
 
     /// Returns the other voters that are caught up, ordered by increasing lag.
     pub(crate) fn successors(&self) -> Vec<NodeId> {
-        let (status, own) = (self.status(), self.0.client.id);
+        let status = self.status();
+        let own = self.0.client.id;
         let others = status.members.iter().filter(|member| member.is_voter && member.node != own);
         let close = others.filter(|member| status.is_caught_up(member.node));
         let mut successors: Vec<_> =

@@ -431,7 +431,8 @@ impl Node {
 /// Initializes a new group if `bootstrap` is set, and starts an election if this node is the
 /// only voter.
 pub(crate) async fn lead(group: &Group, bootstrap: bool) -> Result<(), Error> {
-    let (raft, id) = (&group.0.raft, group.0.client.id.0);
+    let raft = &group.0.raft;
+    let id = group.0.client.id.0;
     let stopped = |fatal: Fatal<Types>| group.stopped(fatal);
     if !raft.is_initialized().await.map_err(stopped)? {
         if !bootstrap || group.0.shared.fence.is_closed() {

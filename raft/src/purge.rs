@@ -30,7 +30,8 @@ impl Node {
             return Ok(());
         };
         // The files are listed first, so that none belongs to a group that is opened later.
-        let (files, groups) = (snapshot_files(&folder), self.groups());
+        let files = snapshot_files(&folder);
+        let groups = self.groups();
         let open: BTreeSet<String> = groups.iter().map(|group| group.id().to_string()).collect();
         files.iter().filter(|(group, _)| !open.contains(group)).try_for_each(|(_, file)| remove(file))?;
         join_all(groups.iter().map(Group::purge_in_time)).await.into_iter().collect()
@@ -77,14 +78,16 @@ impl Group {
 
     /// Returns false if a file is being written or installed.
     async fn remove_snapshots(&self) -> Result<bool, Error> {
-        let (shared, folder) = (Arc::clone(&self.0.shared), self.0.snapshots.clone());
+        let shared = Arc::clone(&self.0.shared);
+        let folder = self.0.snapshots.clone();
         // An installation runs on the task of the state machine too, so none can begin meanwhile.
         let removal = self.with_state(move |_| -> Result<bool, Error> {
             let turn = shared.snapshot_lock.try_lock();
             if turn.is_none() || snapshot::is_installing(&shared.store, shared.group)? {
                 return Ok(false);
             }
-            let (files, own) = (snapshot_files(&folder), shared.group.to_string());
+            let files = snapshot_files(&folder);
+            let own = shared.group.to_string();
             files.iter().filter(|(group, _)| *group == own).try_for_each(|(_, file)| remove(file))?;
             Ok(true)
         });

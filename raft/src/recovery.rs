@@ -61,7 +61,8 @@ fn commit(store: &Store, batch: Batch, marks: Vec<Mark>) -> Result<(), Error> {
 pub fn replicas(store: &Store) -> Result<Vec<Replica>, Error> {
     let mut replicas = Vec::new();
     for group in known_groups(store)? {
-        let (last, applied) = (LogBounds::read(store, group)?.last, applied(store, group)?);
+        let last = LogBounds::read(store, group)?.last;
+        let applied = applied(store, group)?;
         let is_installing = store.read(Family::RaftMeta, &keys::meta(group, Meta::Installing))?.is_some()
             || applied.log_id.map(|id| id.index) > last.map(|id| id.index);
         if last.is_some() || is_installing {
@@ -134,7 +135,8 @@ pub fn replace(
 /// # Errors
 /// If the store fails.
 pub fn start_log(store: &Store, group: GroupId, id: NodeId, time_ms: u64) -> Result<(), Error> {
-    let (last, mut batch) = (codec::log_id(1, id.0, 1), Batch::new());
+    let last = codec::log_id(1, id.0, 1);
+    let mut batch = Batch::new();
     let members = Membership::new_with_defaults(vec![BTreeSet::from([id.0])], []);
     let applied =
         Applied { log_id: Some(last), membership: StoredMembership::new(Some(last), members), time_ms };
@@ -152,7 +154,8 @@ pub fn start_log(store: &Store, group: GroupId, id: NodeId, time_ms: u64) -> Res
 /// If the store fails, or a log is corrupt.
 pub fn make_sole_member(store: &Store, id: NodeId) -> Result<(), Error> {
     crate::erase::finish_all(store)?;
-    let (mut batch, mut marks) = (Batch::new(), Vec::new());
+    let mut batch = Batch::new();
+    let mut marks = Vec::new();
     batch.put(Family::RaftMeta, keys::NODE, codec::encode_node(id.0));
     batch.delete_range(Family::RaftMeta, keys::generations());
     for group in known_groups(store)? {

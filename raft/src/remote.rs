@@ -65,7 +65,8 @@ impl RemoteGroup {
     /// As for [`crate::Group::propose`].
     #[crate::boxed]
     pub async fn propose(&self, proposal: Proposal) -> Result<Bytes, Error> {
-        let (bytes, limit) = (proposal.command.len(), self.0.limits.command_bytes_max);
+        let bytes = proposal.command.len();
+        let limit = self.0.limits.command_bytes_max;
         if bytes > limit {
             return Err(Error::TooLarge { bytes, limit });
         }

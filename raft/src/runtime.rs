@@ -104,7 +104,8 @@ impl AsyncRuntime for Runtime {
 
     /// Aligns the deadline. In openraft, only a group's tick task sleeps until a time well ahead.
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
-        let (here, now) = (TokioInstant::now(), Instant::now());
+        let here = TokioInstant::now();
+        let now = Instant::now();
         let ahead = if deadline > here { deadline - here } else { Duration::ZERO };
         match adjusted(FIRST.get().copied(), now, ahead) {
             Some(at) => tokio::time::sleep_until(at),
@@ -152,7 +153,8 @@ mod tests {
 
     #[test]
     fn a_tick_is_aligned_to_its_slot() {
-        let (first, period) = (Instant::now(), Duration::from_millis(250));
+        let first = Instant::now();
+        let period = Duration::from_millis(250);
         let at = |ms| first + Duration::from_millis(ms);
         for (slot, due, tick) in
             [(0, 1, 250), (0, 250, 250), (0, 251, 500), (3, 1, 75), (3, 76, 325), (13, 80, 325)]

@@ -285,7 +285,8 @@ impl Reader {
         if number == END {
             return Ok(None);
         }
-        let (mut key, mut value) = ([0; 4], [0; 4]);
+        let mut key = [0; 4];
+        let mut value = [0; 4];
         self.file.read_exact(&mut key)?;
         self.file.read_exact(&mut value)?;
         let key = exactly(&mut self.file, u32::from_be_bytes(key), MAX_FIELD_BYTES)?;
@@ -364,7 +365,8 @@ pub(crate) fn replace_references(
     let (found, counted) = sync_channel(IN_FLIGHT_MAX);
     let complete = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let (walk, complete) = (&references.walk, &complete);
+        let walk = &references.walk;
+        let complete = &complete;
         let walking = scope.spawn(move || {
             // Sending fails only if the counting side has failed, and that side reports its own
             // error.
@@ -473,7 +475,8 @@ mod tests {
 
     #[tokio::test]
     async fn an_installed_snapshot_is_the_same_state() {
-        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
         let (path, sum) = made(from.path()).await;
         let store = counter::store(to.path());
         // Add one row that the snapshot lacks and one outside its ranges.
@@ -499,7 +502,8 @@ mod tests {
 
     #[tokio::test]
     async fn an_interrupted_installation_is_repeated() {
-        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
         let (path, sum) = made(from.path()).await;
         let store = counter::store(to.path());
         let last = Reader::open(&path, GROUP).unwrap().applied.log_id.unwrap();

@@ -73,10 +73,12 @@ async fn a_blob_is_not_sent_back_to_its_proposer() {
     let folder = tempfile::tempdir().unwrap();
     let (net, members) = cluster(folder.path(), 3).await;
     let first = leader(&members).await;
-    let (by, other) = (&members[(first + 1) % 3], &members[(first + 2) % 3]);
+    let by = &members[(first + 1) % 3];
+    let other = &members[(first + 2) % 3];
     let leader_at = members[first].id;
     let before = [net.sent(by.id, leader_at), net.sent(leader_at, other.id), net.sent(leader_at, by.id)];
-    let (small, large) = (noise(7, 100_000), noise(8, 3_000_000));
+    let small = noise(7, 100_000);
+    let large = noise(8, 3_000_000);
     by.group.propose(with_blob(1, &small)).await.unwrap();
     by.group.propose(with_blob(2, &large)).await.unwrap();
     for member in &members {
@@ -88,7 +90,8 @@ async fn a_blob_is_not_sent_back_to_its_proposer() {
     assert!(net.sent(leader_at, other.id) - before[1] > 3_100_000);
     // The proposal takes 200 ms and the entry another 200 ms. The call is cancelled in between.
     *net.late_ms.lock().unwrap() = vec![200];
-    let (given_up, last) = (noise(9, 90_000), members[first].group.status().last);
+    let given_up = noise(9, 90_000);
+    let last = members[first].group.status().last;
     tokio::select! {
         biased;
         () = until("the leader has it", || members[first].group.status().last > last) => {}
@@ -116,7 +119,8 @@ async fn the_group_survives_the_loss_of_its_leader() {
         members[usize::try_from(id % 3).unwrap()].group.propose(command(id)).await.unwrap();
     }
     let gone = members.remove(leader(&members).await);
-    let (id, folder) = (gone.id, gone.stop().await);
+    let id = gone.id;
+    let folder = gone.stop().await;
     for id in 50..100 {
         members[usize::try_from(id % 2).unwrap()].group.propose(command(id)).await.unwrap();
     }
@@ -193,7 +197,8 @@ async fn a_lagging_node_gets_a_snapshot_after_a_purge() {
     let (net, mut members) = cluster_with(folder.path(), 3, change).await;
     let at = (leader(&members).await + 1) % 3;
     let late = members.remove(at);
-    let (id, late_folder) = (late.id, late.stop().await);
+    let id = late.id;
+    let late_folder = late.stop().await;
     for id in 0..200 {
         members[0].group.propose(with_blob(id, format!("body {id}").as_bytes())).await.unwrap();
     }
@@ -263,7 +268,8 @@ async fn cancel_snapshot_transfers() {
     let (net, mut members) = cluster_with(folder.path(), 3, change).await;
     let at = (leader(&members).await + 1) % 3;
     let late = members.remove(at);
-    let (id, late_folder) = (late.id, late.stop().await);
+    let id = late.id;
+    let late_folder = late.stop().await;
     for id in 0..200 {
         members[0].group.propose(command(id)).await.unwrap();
     }
@@ -293,7 +299,8 @@ async fn reordered_batches_are_appended_in_order() {
     propose_all(&members[leader_at].group, 0..100).await;
     // Stop one follower, so that it must catch up in many batches.
     let late = members.remove((leader_at + 1) % 3);
-    let (id, late_folder) = (late.id, late.stop().await);
+    let id = late.id;
+    let late_folder = late.stop().await;
     let leader_at = leader(&members).await;
     for id in 100..140 {
         let blob = noise(u8::try_from(id).unwrap(), 100_000);
@@ -349,7 +356,8 @@ async fn leadership_moves_only_to_another_voter() {
     let folder = tempfile::tempdir().unwrap();
     let (_net, members) = cluster(folder.path(), 3).await;
     let leading = &members[leader(&members).await];
-    let (group, term) = (&leading.group, leading.group.status().term);
+    let group = &leading.group;
+    let term = leading.group.status().term;
     group.reconfigure(Reconfiguration::AddLearner(NodeId(4))).await.unwrap();
     for (node, is_accepted) in [(leading.id, true), (4, false), (5, false)] {
         let result = group.reconfigure(Reconfiguration::TransferLeadership(NodeId(node))).await;
@@ -500,7 +508,8 @@ async fn an_absent_blob_is_recorded_as_missing_on_each_replica_that_lacks_it() {
     let folder = tempfile::tempdir().unwrap();
     let (_net, members) = cluster(folder.path(), 3).await;
     // One node already has the first blob, as if for another group.
-    let (here, nowhere) = (&b"on the first"[..], &b"on none of them"[..]);
+    let here = &b"on the first"[..];
+    let nowhere = &b"on none of them"[..];
     let hash = |bytes: &[u8]| BlobHash::of(&[Bytes::copy_from_slice(bytes)]);
     let mut batch = Batch::new();
     batch.put_blob(hash(here), &[Bytes::from_static(b"on the first")]);

@@ -48,7 +48,8 @@ async fn finish(members: Vec<Member>, is_applied: bool) {
 #[tokio::test]
 async fn only_the_failing_commands_of_an_entry_are_set_aside() {
     let folder = tempfile::tempdir().unwrap();
-    let (machine, settings) = (Counter::new(7), failing(counter::settings(folder.path())));
+    let machine = Counter::new(7);
+    let settings = failing(counter::settings(folder.path()));
     let seen = Arc::clone(&machine.seen);
     let (store, node, group) = one_of(counter::store(folder.path()), settings, machine).await;
     group.propose(command(0)).await.unwrap();

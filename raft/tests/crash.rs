@@ -195,7 +195,8 @@ fn rows(store: &estafette_storage::Store) -> BTreeMap<Vec<u8>, Vec<u8>> {
 /// Replaying one log on two stores yields identical state.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_same_log_makes_the_same_state() {
-    let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let first = tempfile::tempdir().unwrap();
+    let second = tempfile::tempdir().unwrap();
     let (store, node, group) = one(first.path(), settings(first.path())).await;
     propose_all(&group, 0..300).await;
     propose_all(&group, 200..400).await;

@@ -88,7 +88,8 @@ async fn a_full_disk_rejects_queued_deliveries_but_not_deletions() {
     let (store, node, group) = one_of(store(&disk.data()), settings, machine).await;
     let held = queued(&group, command(HELD));
     hold.begun().await;
-    let (delivery, removal) = (queued(&group, with_blob(1, b"mail")), queued(&group, command(2)));
+    let delivery = queued(&group, with_blob(1, b"mail"));
+    let removal = queued(&group, command(2));
     disk.fill(Some(270));
     // The store caches the free space briefly.
     until("the store is full", || store.health() == Health::Full).await;
@@ -110,13 +111,17 @@ async fn no_group_stops_when_the_disk_fills_up() {
     let Some(disk) = Disk::mount("564m") else { return };
     let (store, node, group) = one(&disk.data()).await;
     let stop = Arc::new(AtomicBool::new(false));
-    let (told_count, refused_count) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
+    let told_count = Arc::new(AtomicU64::new(0));
+    let refused_count = Arc::new(AtomicU64::new(0));
     let mut deliverers = Vec::new();
     for number in 0..8_u64 {
-        let (group, stop) = (group.clone(), Arc::clone(&stop));
-        let (told_count, refused_count) = (Arc::clone(&told_count), Arc::clone(&refused_count));
+        let group = group.clone();
+        let stop = Arc::clone(&stop);
+        let told_count = Arc::clone(&told_count);
+        let refused_count = Arc::clone(&refused_count);
         deliverers.push(tokio::spawn(async move {
-            let (mut told, mut refused) = (Vec::new(), Vec::new());
+            let mut told = Vec::new();
+            let mut refused = Vec::new();
             for id in (number << 32).. {
                 if stop.load(Ordering::SeqCst) {
                     break;
@@ -156,7 +161,8 @@ async fn no_group_stops_when_the_disk_fills_up() {
         .unwrap();
     }
     stop.store(true, Ordering::SeqCst);
-    let (mut told, mut refused) = (Vec::new(), Vec::new());
+    let mut told = Vec::new();
+    let mut refused = Vec::new();
     for deliverer in deliverers {
         let (more_told, more_refused) = deliverer.await.unwrap();
         told.extend(more_told);

@@ -223,7 +223,8 @@ async fn entries_are_bounded_by_count_and_bytes() {
 async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
-    (settings.batch_delay_ms, settings.entries_unanswered) = (0, 3);
+    settings.batch_delay_ms = 0;
+    settings.entries_unanswered = 3;
     let (machine, mut hold) = Counter::with_hold(7);
     let (store, node, group) = one_of(store(folder.path()), settings, machine).await;
     let before = group.status().last.unwrap();
@@ -255,7 +256,9 @@ async fn entries_are_appended_while_one_is_applied_up_to_the_limit() {
 async fn the_minimal_settings_work() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path());
-    (settings.batch_delay_ms, settings.max_entry_commands, settings.queue) = (0, 1, 1);
+    settings.batch_delay_ms = 0;
+    settings.max_entry_commands = 1;
+    settings.queue = 1;
     let (store, node, group) = one(folder.path(), settings).await;
     propose_all(&group, 0..100).await;
     assert!((0..100).all(|id| count(&store, 7, id) == 1));
@@ -275,7 +278,8 @@ async fn looping_callers_share_entries() {
     let last = Arc::new(AtomicU64::new(0));
     let callers: Vec<_> = (0..CALLERS)
         .map(|_| {
-            let (group, last) = (group.clone(), Arc::clone(&last));
+            let group = group.clone();
+            let last = Arc::clone(&last);
             tokio::spawn(async move {
                 loop {
                     let id = last.fetch_add(1, Ordering::Relaxed);

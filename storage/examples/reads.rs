@@ -47,7 +47,8 @@ fn main() {
                 hint::black_box(store.blob_with_len(*hash, len as u64).all().unwrap());
             }
         };
-        let (first, later) = (each(count, read), each(count, read));
+        let first = each(count, read);
+        let later = each(count, read);
         let pieces: Vec<[Bytes; 1]> = (0..count).map(|number| [text(number, len)]).collect();
         let hash = each(count, || {
             pieces.iter().for_each(|piece| {

@@ -91,7 +91,8 @@ impl Store {
     /// # Errors
     /// [`Error::Full`] or [`Error::Io`] if the disk does not take the blob.
     pub fn cache_blob(&self, hash: BlobHash, bytes: &[u8], capacity: u64) -> Result<(), Error> {
-        let (cache, len) = (self.database().blob_cache(), bytes.len() as u64);
+        let cache = self.database().blob_cache();
+        let len = bytes.len() as u64;
         let checksums = bytes.chunks(CHUNK_BYTES).map(crc32fast::hash).collect();
         let failed = |error| Error::io(self.dir(), error);
         let mut files = cache.files.lock();

@@ -386,7 +386,8 @@ impl Committer {
         let replaced = self.fill(commits, &mut out)?;
         let bytes = out.size_in_bytes();
         self.lower_marks(&next)?;
-        let (start, keys) = (Instant::now(), commits.iter().flat_map(|commit| commit.batch.keys()));
+        let start = Instant::now();
+        let keys = commits.iter().flat_map(|commit| commit.batch.keys());
         self.shared.journal.record(keys, || self.shared.sync(out))?;
         replaced.iter().for_each(|hash| self.shared.database.verification().repaired(hash));
         self.metrics.record(start.elapsed(), commits.len(), bytes);
@@ -431,7 +432,8 @@ impl Committer {
 
     /// Returns the blobs that were corrupt, and that the batch stores anew.
     fn fill(&self, commits: &[Commit], out: &mut WriteBatch) -> Result<Vec<BlobHash>, Error> {
-        let (database, mut replaced) = (&self.shared.database, Vec::new());
+        let database = &self.shared.database;
+        let mut replaced = Vec::new();
         let mut written: HashMap<BlobHash, BlobState> = HashMap::new();
         for new in commits.iter().flat_map(|commit| &commit.batch.blobs) {
             let hash = new.hash();

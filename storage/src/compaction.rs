@@ -83,7 +83,9 @@ pub(crate) struct BlobCompactor {
 impl BlobCompactor {
     /// Deletions before this start are unknown, so assume that there is garbage anywhere.
     pub(crate) fn new() -> BlobCompactor {
-        let (locations, next, ended) = (Vec::new(), Instant::now(), Arc::default());
+        let locations = Vec::new();
+        let next = Instant::now();
+        let ended = Arc::default();
         BlobCompactor {
             removed_bytes: DROP_GARBAGE_BYTES,
             counted_bytes: 0,
@@ -129,7 +131,8 @@ impl BlobCompactor {
         }
         if self.thread.take().is_some_and(|thread| !thread.join().unwrap_or(false)) {
             // The job did not complete, so cover the whole key space next time.
-            (self.removed_bytes, self.everywhere) = (self.removed_bytes.max(DROP_GARBAGE_BYTES), true);
+            self.removed_bytes = self.removed_bytes.max(DROP_GARBAGE_BYTES);
+            self.everywhere = true;
         }
         self.next = Instant::now() + POLL_INTERVAL;
         let scarce = shared.space.is_scarce();
@@ -155,7 +158,8 @@ impl BlobCompactor {
             return;
         };
         self.next = Instant::now() + JOB_INTERVAL;
-        let (database, ended) = (Arc::clone(&shared.database), Arc::clone(&self.ended));
+        let database = Arc::clone(&shared.database);
+        let ended = Arc::clone(&self.ended);
         let work = move || {
             let is_complete = job.run(&database, &ended);
             if is_complete && with_rows {
@@ -169,7 +173,8 @@ impl BlobCompactor {
     /// Returns the key ranges with deletions, and resets the tracking.
     fn take_ranges(&mut self, files: &BlobFiles) -> Vec<Range<Vec<u8>>> {
         let locations = std::mem::take(&mut self.locations);
-        (self.removed_bytes, self.counted_bytes) = (0, 0);
+        self.removed_bytes = 0;
+        self.counted_bytes = 0;
         if std::mem::take(&mut self.everywhere) {
             files.parts()
         } else {
@@ -207,7 +212,8 @@ impl Store {
     /// [`Error::Full`] if space is scarce, [`Error::Failed`] if a write has failed, or
     /// [`Error::NotWiped`] after a stop.
     pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
-        let (database, space) = (self.database(), self.space());
+        let database = self.database();
+        let space = self.space();
         space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
         self.flush()?;
         // With no share, the job only rewrites the SST files, which also hold the smallest blobs.

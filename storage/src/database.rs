@@ -163,7 +163,8 @@ impl Database {
         if all {
             options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
         }
-        let (start, end) = (Some(&range.start), Some(&range.end).filter(|end| !end.is_empty()));
+        let start = Some(&range.start);
+        let end = Some(&range.end).filter(|end| !end.is_empty());
         self.db().compact_range_cf_opt(self.handle(family), start, end, &options);
     }
 
@@ -197,7 +198,8 @@ impl Database {
     /// Enables RocksDB's blob garbage collection for the oldest `share` of the blob files, or
     /// disables it for `None`.
     pub(crate) fn set_blob_gc(&self, share: Option<f64>) -> Result<(), rocksdb::Error> {
-        let (relocating, share) = (share.is_some().to_string(), share.unwrap_or(0.0).to_string());
+        let relocating = share.is_some().to_string();
+        let share = share.unwrap_or(0.0).to_string();
         let options = [
             ("enable_blob_garbage_collection", relocating.as_str()),
             ("blob_garbage_collection_age_cutoff", share.as_str()),

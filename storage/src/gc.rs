@@ -67,7 +67,8 @@ pub(crate) fn round(
     owned: &HashSet<BlobHash>,
     out: &mut WriteBatch,
 ) -> Result<Done, Error> {
-    let (mut done, mut emptied) = (Collected::default(), Vec::new());
+    let mut done = Collected::default();
+    let mut emptied = Vec::new();
     let range = vec![CANDIDATE]..Key::new().u8(CANDIDATE).u64(until_ms.saturating_add(1)).build();
     let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(range));
     rows.seek_to_first();

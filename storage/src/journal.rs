@@ -124,8 +124,8 @@ impl Journal {
 
 /// Returns `None` if the changes have no upper bound.
 fn changes_in(segments: &[Arc<[u8]>], family: Family, range: &Range<Vec<u8>>) -> Option<Vec<Range<Vec<u8>>>> {
-    let (start, is_below_end) =
-        (range.start.as_slice(), |key: &[u8]| range.end.is_empty() || *key < *range.end);
+    let start = range.start.as_slice();
+    let is_below_end = |key: &[u8]| range.end.is_empty() || *key < *range.end;
     let mut sorted = BTreeSet::new();
     let written = segments.iter().flat_map(|segment| entries(segment));
     for (_, key, end) in written.filter(|(found, key, _)| *found == family && is_below_end(key)) {
@@ -138,7 +138,8 @@ fn changes_in(segments: &[Arc<[u8]>], family: Family, range: &Range<Vec<u8>>) ->
             None => (key >= start).then_some((key, None)),
         });
     }
-    let (joined, mut changes) = (sorted.len().div_ceil(CHANGES_MAX), Vec::<Range<Vec<u8>>>::new());
+    let joined = sorted.len().div_ceil(CHANGES_MAX);
+    let mut changes = Vec::<Range<Vec<u8>>>::new();
     for (number, (key, end)) in sorted.into_iter().enumerate() {
         let end = end.map_or_else(|| [key, &[0]].concat(), <[u8]>::to_vec);
         match changes.last_mut().filter(|last| *key <= *last.end || !number.is_multiple_of(joined)) {
@@ -191,9 +192,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let store =
             Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let (since, range) = (store.journal_position().unwrap(), vec![2]..vec![9]);
+        let since = store.journal_position().unwrap();
+        let range = vec![2]..vec![9];
         let changes = |since| store.changes(Some(since), Family::Row, &range);
-        let (mut tx, mut applied, mut committed) = (store.transaction(), Batch::new(), Batch::new());
+        let mut tx = store.transaction();
+        let mut applied = Batch::new();
+        let mut committed = Batch::new();
         tx.delete_range(Family::Row, vec![1]..vec![3]);
         tx.put(Family::Row, [4], []);
         tx.put(Family::Queue, [5], []);

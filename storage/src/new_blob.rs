@@ -388,7 +388,8 @@ fn cut(pieces: &[Bytes], range: Range<u64>) -> Vec<Bytes> {
     let mut out = Vec::new();
     for piece in pieces {
         let within = |at: u64| blob::offset(at.saturating_sub(start)).min(piece.len());
-        let (from, to) = (within(range.start), within(range.end));
+        let from = within(range.start);
+        let to = within(range.end);
         if from < to {
             out.push(piece.slice(from..to));
         }

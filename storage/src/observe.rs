@@ -62,7 +62,8 @@ impl Store {
     /// Returns the memory of the memtables and the block cache in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> u64 {
-        let (database, db) = (self.database(), self.database().db());
+        let database = self.database();
+        let db = self.database().db();
         let memtables =
             Family::ALL.map(|family| db.property_int_value_cf(database.handle(family), MEMTABLE_BYTES));
         memtables

@@ -113,7 +113,8 @@ impl Pinned {
         count_rows(1);
         database.counters().rows_read.increment(1);
         let found = PinnedRow::try_new(Arc::clone(database), |database| {
-            let (db, handle) = (database.db(), database.handle(family));
+            let db = database.db();
+            let handle = database.handle(family);
             let slice = db.get_pinned_cf_opt(handle, key, options.unwrap_or(database.cached()));
             slice.map_err(|e| NoRow::Error(database.read_error(family, e)))?.ok_or(NoRow::Missing)
         });

@@ -151,7 +151,8 @@ impl Folder<'_> {
     /// Deletes `cut/`. It is renamed first, because RocksDB may reuse the log numbers and nothing
     /// may be restored afterwards.
     fn discard(&self) -> Result<(), Error> {
-        let (aside, worthless) = (self.aside(), self.dir.join("cut.old"));
+        let aside = self.aside();
+        let worthless = self.dir.join("cut.old");
         if aside.exists() {
             remove_all(&worthless)?;
             fs::rename(&aside, &worthless).map_err(|e| Error::io(&aside, e))?;

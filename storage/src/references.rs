@@ -97,7 +97,8 @@ fn sort(
     sorted: &[u8],
     references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
 ) -> Result<u64, Error> {
-    let (mut out, mut number) = (WriteBatch::default(), 0_u64);
+    let mut out = WriteBatch::default();
+    let mut number = 0_u64;
     for reference in references {
         let (hash, len) = reference?;
         let key = Key::new().bytes(sorted).bytes(&hash.0).u64(len);

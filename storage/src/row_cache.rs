@@ -64,7 +64,8 @@ impl RowCache {
         }
         let mut rows = self.0.lock();
         for part in &mut rows.parts {
-            (part.young, part.old) = (Kept::default(), Kept::default());
+            part.young = Kept::default();
+            part.old = Kept::default();
         }
         rows.young_bytes = 0;
     }
@@ -220,7 +221,8 @@ mod tests {
         #[test]
         fn cached_reads_match_the_store(steps in proptest::collection::vec(step(), 1..200)) {
             let dir = tempfile::tempdir().unwrap();
-            let (store, row_cache) = (store(&dir), row_cache());
+            let store = store(&dir);
+            let row_cache = row_cache();
             let mut tx = store.transaction_with_cache(&row_cache);
             let mut savepoint = tx.savepoint();
             for (number, step) in steps.into_iter().enumerate() {
@@ -253,7 +255,8 @@ mod tests {
     #[test]
     fn reads_fill_the_cache_and_writes_do_not() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, row_cache) = (store(&dir), row_cache());
+        let store = store(&dir);
+        let row_cache = row_cache();
         let mut tx = store.transaction_with_cache(&row_cache);
         tx.put(FAMILY, [10], "a");
         tx.put(FAMILY, [11], "b");
@@ -279,7 +282,8 @@ mod tests {
     #[test]
     fn a_row_in_use_outlives_those_that_are_read_once() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, row_cache) = (store(&dir), row_cache());
+        let store = store(&dir);
+        let row_cache = row_cache();
         let mut tx = store.transaction();
         (10..30).for_each(|key| tx.put(FAMILY, [key], [0; 40]));
         store.apply(tx).unwrap();

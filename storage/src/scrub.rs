@@ -176,7 +176,8 @@ impl Scrub {
             rows.status()?;
             return Ok(None);
         };
-        let (mut known, mut referrers) = (Some(BlobState::Nothing), Referrers::default());
+        let mut known = Some(BlobState::Nothing);
+        let mut referrers = Referrers::default();
         while let Some((key, value)) = rows.item().filter(|(key, _)| key.starts_with(&hash.0)) {
             match key.get(hash.0.len()..).filter(|rest| !rest.is_empty()) {
                 None => known = BlobState::decode(&hash, value),

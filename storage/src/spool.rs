@@ -114,7 +114,8 @@ impl SpoolWriter {
         }
         let original = chunk.original()?;
         self.grow(original.len())?;
-        (self.chunk, self.value) = (original.into(), Some(chunk.value));
+        self.chunk = original.into();
+        self.value = Some(chunk.value);
         if self.chunk.len() == CHUNK_BYTES { self.write_chunk() } else { Ok(()) }
     }
 
@@ -170,7 +171,8 @@ impl SpoolWriter {
 
     fn try_write_chunk(&mut self) -> Result<(), Error> {
         let value = self.take_value();
-        let (shared, number) = (&self.owner.shared, self.owner.chunks());
+        let shared = &self.owner.shared;
+        let number = self.owner.chunks();
         shared.check()?;
         if shared.space.is_low() {
             return Err(shared.space.full());
@@ -178,7 +180,8 @@ impl SpoolWriter {
         // Count the chunk first, so that cleanup deletes it whether or not the write succeeded.
         self.owner.reserve_chunk()?;
         let mut out = WriteBatch::with_capacity_bytes(value.len() + AROUND_BYTES);
-        let (database, location) = (&shared.database, &self.owner.location);
+        let database = &shared.database;
+        let location = &self.owner.location;
         if number == 0 {
             out.put_cf(database.internal(), internal_key(IN_FLIGHT, location), blob::encode_u64(now_ms()));
         }
@@ -244,7 +247,8 @@ impl Owner {
 
     /// Counts one more chunk against the spool's size limit.
     fn reserve_chunk(&self) -> Result<(), Error> {
-        let (one, most) = (bytes_of(1), self.shared.spool_max_bytes);
+        let one = bytes_of(1);
+        let most = self.shared.spool_max_bytes;
         let before = self.shared.spool_bytes.fetch_add(one, Ordering::Relaxed);
         if before.saturating_add(one) > most {
             self.shared.spool_bytes.fetch_sub(one, Ordering::Relaxed);
@@ -279,7 +283,8 @@ impl Owner {
 
     /// Returns whether no commit has taken the spooled chunks yet.
     pub(crate) fn is_uncommitted(&self) -> bool {
-        let (database, key) = (&self.shared.database, internal_key(IN_FLIGHT, &self.location));
+        let database = &self.shared.database;
+        let key = internal_key(IN_FLIGHT, &self.location);
         matches!(database.db().get_pinned_cf(database.internal(), key), Ok(Some(_)))
     }
 

@@ -148,7 +148,8 @@ impl Store {
             versions: Versions::new(),
             metrics: SyncMetrics::register(),
         };
-        let (mut thread, mut manual) = (None, None);
+        let mut thread = None;
+        let mut manual = None;
         match settings.commit_mode {
             CommitMode::Manual => manual = Some(committer),
             CommitMode::Thread => {
@@ -156,7 +157,9 @@ impl Store {
                 thread = Some(named.spawn(move || committer.run()).map_err(|e| Error::io(dir, e))?);
             }
         }
-        let (thread, committer, dir) = (Mutex::new(thread), Mutex::new(manual), dir.to_owned());
+        let thread = Mutex::new(thread);
+        let committer = Mutex::new(manual);
+        let dir = dir.to_owned();
         Ok(Store(Arc::new(Inner { shared, dir, settings, behind: opened.behind, thread, committer })))
     }
 

@@ -203,7 +203,8 @@ impl Blob {
 
     /// Reads a range of one chunk, through the cache of unpacked chunks.
     fn read_within(&self, number: u64, range: &Range<usize>) -> Result<Bytes, Error> {
-        let (cache, name) = (self.database.unpacked(), (self.hash, self.len, number));
+        let cache = self.database.unpacked();
+        let name = (self.hash, self.len, number);
         let len = chunk_len(self.len, number);
         let is_kept = self.len <= KEPT_MAX_BYTES || range.end < len;
         let cached = if is_kept { cache.get(&name) } else { cache.remove(&name).map(|(_, span)| span) };

@@ -344,7 +344,8 @@ impl Check<'_> {
         scopes.sort_unstable();
         scopes.dedup();
         for scope in scopes {
-            let (stored, counted) = (number(&named.references, scope), number(counted, scope));
+            let stored = number(&named.references, scope);
+            let counted = number(counted, scope);
             if stored != counted {
                 self.problem(Problem::WrongCount { hash, scope, stored, counted });
             }
@@ -424,7 +425,9 @@ impl Check<'_> {
     fn chunks_of(&mut self, location: &Location, blob: Option<(BlobHash, u64)>) -> Result<(), String> {
         let len = blob.map(|(_, len)| len);
         let mut hasher = blake3::Hasher::new();
-        let (mut count, mut bytes, mut fault) = (0_u32, 0_u64, None);
+        let mut count = 0_u32;
+        let mut bytes = 0_u64;
+        let mut fault = None;
         while let Some((key, value)) = self.chunks.item().filter(|(key, _)| key.starts_with(&location.0)) {
             if key != blob::chunk_key(location, count).as_slice() {
                 fault.get_or_insert(format!("chunk {count} is missing"));

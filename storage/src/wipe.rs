@@ -48,7 +48,8 @@ impl Store {
     /// # Errors
     /// [`Error::NotWiped`] if data may remain, and the errors of [`Store::compact_all`].
     pub fn wipe(&self, grace: Duration, stop: &AtomicBool) -> Result<(), Error> {
-        let (start, until_ms) = (Instant::now(), now_ms());
+        let start = Instant::now();
+        let until_ms = now_ms();
         // An older snapshot, such as that of a backup, may still lead a reader to these blobs.
         self.wait_for_snapshots(stop)?;
         wait(stop, "the node is stopping", || start.elapsed() >= grace)?;
@@ -97,9 +98,11 @@ impl Store {
     /// Makes RocksDB replace its MANIFEST. It does so only at a size limit, so this adds and drops SST
     /// files with a long key until the limit is reached.
     pub(crate) fn renew_manifest(&self, stop: &AtomicBool) -> Result<(), Error> {
-        let (database, path) = (self.database(), self.dir().join("db/CURRENT"));
+        let database = self.database();
+        let path = self.dir().join("db/CURRENT");
         let current = || std::fs::read(&path).map_err(|error| Error::io(&path, error));
-        let (old, filler) = (current()?, vec![u8::MAX; FILLER_BYTES]);
+        let old = current()?;
+        let filler = vec![u8::MAX; FILLER_BYTES];
         for _ in (0..FILLERS_MAX).take_while(|_| !stop.load(Ordering::Relaxed)) {
             let mut batch = WriteBatch::default();
             batch.delete_cf(database.internal(), &filler);
@@ -127,7 +130,8 @@ mod tests {
             let files = std::fs::read_dir(dir.path().join("db")).unwrap().map(|file| file.unwrap().path());
             files.flat_map(std::fs::read).filter(|bytes| memchr::memmem::find(bytes, KEY).is_some()).count()
         };
-        let (mut put, mut delete) = (Batch::new(), Batch::new());
+        let mut put = Batch::new();
+        let mut delete = Batch::new();
         put.put(Family::Row, KEY, []);
         delete.delete(Family::Row, KEY);
         store.apply_batch(put).unwrap();

@@ -29,7 +29,8 @@ fn mark(last_index: u64) -> Mark {
 
 /// Sets up the failpoints and opens an empty store in a temporary directory.
 fn opened() -> (FailScenario<'static>, tempfile::TempDir, Store) {
-    let (scenario, dir) = (FailScenario::setup(), tempfile::tempdir().unwrap());
+    let scenario = FailScenario::setup();
+    let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path(), settings()).unwrap();
     (scenario, dir, store)
 }

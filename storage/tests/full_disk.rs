@@ -57,7 +57,8 @@ impl Disk {
     /// releases meanwhile is left to it.
     fn fill(&self, left: u64) {
         let file = File::create(self.0.path().join("filler")).unwrap();
-        let (free_before, mut filled) = (self.free(), 0);
+        let free_before = self.free();
+        let mut filled = 0;
         loop {
             let bytes = self.free().min(free_before - filled).saturating_sub(left) / 4096 * 4096;
             if bytes == 0 {

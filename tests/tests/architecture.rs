@@ -376,7 +376,8 @@ const RETIRED_WORDS: &str = "condemned courtesy disbelief doorman doorway errand
 
 /// Splits text into lower-case words, also inside `snake_case` and `CamelCase` names.
 fn words(text: &str) -> BTreeSet<String> {
-    let (mut spaced, mut previous) = (String::new(), ' ');
+    let mut spaced = String::new();
+    let mut previous = ' ';
     for c in text.chars() {
         if c.is_ascii_uppercase() && previous.is_ascii_lowercase() {
             spaced.push(' ');

@@ -121,7 +121,9 @@ async fn kill(account: &Account, freeze: bool, nodes: &mut Nodes) -> Result<Kill
     nodes.kill(victim);
     nodes.launch(victim).await?;
     let ms = |time: Duration| time.as_secs_f64() * 1000.0;
-    let (gap_ms, gap_before_ms, acknowledged) = (ms(gap), ms(gap_before), delivered.len());
+    let gap_ms = ms(gap);
+    let gap_before_ms = ms(gap_before);
+    let acknowledged = delivered.len();
     Ok(Kill { node: victim + 1, shard: account.shard, gap_ms, gap_before_ms, acknowledged, failed })
 }
 
@@ -129,7 +131,8 @@ impl fmt::Display for Failover {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // With so few samples, the p99 equals the maximum.
         let told = |gap: Times| {
-            let (p50, longest) = (number(gap.p50_ms), number(gap.max_ms));
+            let p50 = number(gap.p50_ms);
+            let longest = number(gap.max_ms);
             format!("p50 {p50} ms, longest of {} kills {longest} ms", gap.count)
         };
         let gap = self.gap.map_or("-".to_owned(), told);

@@ -53,7 +53,10 @@ pub(super) async fn measure(
     alone: &Nodes,
     three: &Nodes,
 ) -> Result<Latency, BenchError> {
-    let (mut syncs, mut syncs_at_once, mut of_alone, mut of_three) = (vec![], vec![], vec![], vec![]);
+    let mut syncs = vec![];
+    let mut syncs_at_once = vec![];
+    let mut of_alone = vec![];
+    let mut of_three = vec![];
     for _ in 0..TURNS {
         syncs.extend(sync_times(&folder.join("sync"), MESSAGE_BYTES, SYNCS)?);
         syncs_at_once.extend(at_once(folder, three.running().count())?);

@@ -75,10 +75,12 @@ pub(super) async fn measure(
     three: &Nodes,
 ) -> Result<Vec<Throughput>, BenchError> {
     let first = order.sessions.first().copied().unwrap_or(1);
-    let (alone, three) = (Loaded::warm(alone, first).await?, Loaded::warm(three, first).await?);
+    let alone = Loaded::warm(alone, first).await?;
+    let three = Loaded::warm(three, first).await?;
     let mut measured = Vec::new();
     for sessions in order.sessions.iter().copied() {
-        let (mut of_alone, mut of_three) = (Vec::new(), Vec::new());
+        let mut of_alone = Vec::new();
+        let mut of_three = Vec::new();
         for round in 0..order.rounds.max(1) {
             // Alternate the order in each round.
             if round % 2 == 0 {
@@ -108,7 +110,8 @@ impl Loaded<'_> {
     async fn warm(nodes: &Nodes, sessions: usize) -> Result<Loaded<'_>, BenchError> {
         let mut side = Loaded { nodes, idle: Vec::new() };
         side.load(sessions, WARM_SECONDS).await?;
-        let (before, began) = (nodes.cpu_seconds(), Instant::now());
+        let before = nodes.cpu_seconds();
+        let began = Instant::now();
         tokio::time::sleep(IDLE).await;
         let took = began.elapsed().as_secs_f64();
         let used = nodes.cpu_seconds().into_iter().zip(before);
@@ -126,7 +129,8 @@ impl Loaded<'_> {
             // CPU time is measured per node here, and cluster nodes are never completely idle.
             meter: Meter::default(),
         };
-        let (before, began) = (self.nodes.cpu_seconds(), Instant::now());
+        let before = self.nodes.cpu_seconds();
+        let began = Instant::now();
         let load = Ingest::of(mail, sessions).run_over(&self.nodes.targets()?).await?;
         tokio::time::sleep(REST).await;
         let took = began.elapsed().as_secs_f64();

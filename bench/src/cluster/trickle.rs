@@ -64,7 +64,8 @@ pub(super) struct Trickle {
 
 impl Trickle {
     pub(super) fn start(flow: Flow) -> Trickle {
-        let (stop, seen) = (Arc::<AtomicBool>::default(), Arc::<Mutex<Seen>>::default());
+        let stop = Arc::<AtomicBool>::default();
+        let seen = Arc::<Mutex<Seen>>::default();
         let mut clients = JoinSet::new();
         for number in 0..flow.clients {
             clients.spawn(client(flow.clone(), number, Arc::clone(&stop), Arc::clone(&seen)));

@@ -144,7 +144,8 @@ fn pieces(delivered: &[Delivered], since: Instant) -> Vec<Option<Times>> {
 async fn fill(gib: f64, nodes: &Nodes, bar: &ProgressBar) -> Result<(u64, u64), BenchError> {
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a number of bytes")]
     let total = (gib.max(0.0) * f64::from(1 << 30)) as usize;
-    let (mut bytes, mut messages) = (0, 0);
+    let mut bytes = 0;
+    let mut messages = 0;
     for (size, percent) in SIZES {
         bar.set_message(format!("wipe: fill with messages of {}", ByteSize(size as u64)));
         let mail = Mail {
@@ -175,7 +176,8 @@ async fn give_up(victim: Number, returning: &Returning, nodes: &mut Nodes) -> Re
 
 /// Waits until the rejoined node votes in every group under its new ID.
 async fn until_it_votes(victim: Number, old: u64, nodes: &Nodes, wait: Duration) -> Result<(), BenchError> {
-    let (end, stay) = (Instant::now() + wait, nodes.others(victim));
+    let end = Instant::now() + wait;
+    let stay = nodes.others(victim);
     loop {
         let status = nodes.status_of(&stay).await.unwrap_or_default();
         let new = nodes.id(&status, victim).filter(|new| *new != old);

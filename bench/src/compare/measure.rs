@@ -51,7 +51,9 @@ impl Compare {
                 let from = if size == SMALL_BYTES { 0 } else { READERS };
                 let recipients: Vec<String> = recipients.iter().skip(from).take(READERS).cloned().collect();
                 let span = Span::operations(messages.max(1) * recipients.len());
-                let (protocol, target, meter) = (Protocol::Lmtp, Target::plain(lmtp), Meter::default());
+                let protocol = Protocol::Lmtp;
+                let target = Target::plain(lmtp);
+                let meter = Meter::default();
                 let load = Ingest::of(Mail { protocol, target, recipients, size, span, meter }, READERS);
                 if let Err(error) = load.run().await {
                     report.failures.push(Failure::new(round, *kind, "fill", &error));
@@ -75,7 +77,9 @@ impl Compare {
             Work::Storm { shape } => {
                 let Some(address) = address_of(server, Protocol::Lmtp) else { return Ok(None) };
                 let mail = peer.mail(Protocol::Lmtp, address, SMALL_BYTES, peer.meter.clone());
-                let (senders, few, many) = (STORM_SESSIONS, STORM_FEW, STORM_RECIPIENTS);
+                let senders = STORM_SESSIONS;
+                let few = STORM_FEW;
+                let many = STORM_RECIPIENTS;
                 let storm = Storm { shape, mail, senders, few, many };
                 Ok(Some(Figures::of(&storm.run().await?)))
             }
@@ -114,8 +118,10 @@ impl Compare {
             (self.idle_before, self.idle_sessions)
         };
         let logins = peer.server.logins();
-        let (settle_seconds, meter) = (kind.idle_settle_seconds(), peer.meter.clone());
-        let (steps, shown) = (IDLE_STEPS, false);
+        let settle_seconds = kind.idle_settle_seconds();
+        let meter = peer.meter.clone();
+        let steps = IDLE_STEPS;
+        let shown = false;
         let load = Idle { target, logins, before, sessions, steps, settle_seconds, meter, shown };
         let idle = load.run().await?;
         Ok(Some(Figures { session_kib: Some(idle.session_kib), ..Figures::default() }))
@@ -130,7 +136,8 @@ impl Peer<'_> {
 
     /// A load of deliveries.
     fn mail(&self, protocol: Protocol, address: &str, size: usize, meter: Meter) -> Mail {
-        let (target, recipients) = (Target::plain(address), self.recipients());
+        let target = Target::plain(address);
+        let recipients = self.recipients();
         Mail { protocol, target, recipients, size, span: self.span, meter }
     }
 

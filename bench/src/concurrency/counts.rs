@@ -125,7 +125,8 @@ fn connections(node: &Node) -> Result<usize, BenchError> {
     }
     let held = |line: &&str| {
         let mut fields = line.split_whitespace().skip(1);
-        let (local, state) = (fields.next().unwrap_or_default(), fields.nth(1).unwrap_or_default());
+        let local = fields.next().unwrap_or_default();
+        let state = fields.nth(1).unwrap_or_default();
         ours.iter().any(|address| local == address) && !NOBODYS.contains(&state)
     };
     let table = fs::read_to_string("/proc/net/tcp")?;

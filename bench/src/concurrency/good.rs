@@ -46,7 +46,8 @@ pub(super) async fn work(
     let began = Instant::now();
     let mut clients = JoinSet::new();
     for (number, account) in accounts.iter().cloned().enumerate() {
-        let (services, step) = (services.clone(), accounts.len());
+        let services = services.clone();
+        let step = accounts.len();
         clients.spawn(async move {
             let mut ended = Vec::new();
             for turn in (number..).step_by(step) {
@@ -67,7 +68,8 @@ pub(super) async fn work(
             ended
         });
     }
-    let (mut served, mut took) = (Served::default(), Vec::new());
+    let mut served = Served::default();
+    let mut took = Vec::new();
     while let Some(ended) = clients.join_next().await {
         for (long, outcome) in ended? {
             served.sessions += 1;
@@ -81,7 +83,9 @@ pub(super) async fn work(
     took.sort_unstable();
     let at = |share: usize| took.get(took.len().saturating_sub(1) * share / 100);
     let ms = |share| at(share).copied().unwrap_or_default().as_secs_f64() * 1_000.0;
-    (served.p50_ms, served.p99_ms, served.max_ms) = (ms(50), ms(99), ms(100));
+    served.p50_ms = ms(50);
+    served.p99_ms = ms(99);
+    served.max_ms = ms(100);
     Ok(served)
 }
 
@@ -98,7 +102,8 @@ pub(super) async fn fill(
     for (number, account) in accounts.iter().enumerate() {
         session(lmtp, "lmtp", number, account).await.map_err(failed)?;
     }
-    let (mut dice, mut messages) = (Dice::new(0), Messages::new(0));
+    let mut dice = Dice::new(0);
+    let mut messages = Messages::new(0);
     for _ in 0..fillings {
         let script = Author { dice: &mut dice, messages: &mut messages, account: large }.fill();
         say(&mut Wire::open(lmtp, 0).await?, script).await.map_err(failed)?;
@@ -112,7 +117,8 @@ async fn session(
     number: usize,
     account: &Account,
 ) -> Result<(), Unexpected> {
-    let (mut dice, mut messages) = (Dice::new(0), Messages::new(number));
+    let mut dice = Dice::new(0);
+    let mut messages = Messages::new(number);
     let script = Author { dice: &mut dice, messages: &mut messages, account }.good(service);
     say(&mut Wire::open(address, number).await?, script).await
 }

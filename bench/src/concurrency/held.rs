@@ -84,14 +84,17 @@ impl Held {
     /// Opens all sessions, and reopens those that the server closes.
     pub(super) async fn run(self, told: UnboundedSender<Event>) -> Result<(), BenchError> {
         let (connector, name) = Target::tls("127.0.0.1:0").connector(false)?;
-        let (job, tls) = (Arc::new(self), Tls { connector, name });
-        let (mut opening, mut holding) = (JoinSet::new(), JoinSet::new());
+        let job = Arc::new(self);
+        let tls = Tls { connector, name };
+        let mut opening = JoinSet::new();
+        let mut holding = JoinSet::new();
         let mut numbers = job.first..job.first + job.count;
         loop {
             while opening.len() < OPENED_AT_ONCE
                 && let Some(number) = numbers.next()
             {
-                let (job, tls) = (Arc::clone(&job), tls.clone());
+                let job = Arc::clone(&job);
+                let tls = tls.clone();
                 opening.spawn(async move { (number, job.open(number, &tls).await) });
             }
             let Some(opened) = opening.join_next().await else { break };
@@ -140,7 +143,8 @@ impl Held {
 
     /// Builds the script that brings a session into its state.
     fn script(&self, tls: &Tls) -> Result<Script, Unexpected> {
-        let (mut dice, mut messages) = (Dice::new(0), Messages::new(0));
+        let mut dice = Dice::new(0);
+        let mut messages = Messages::new(0);
         let mut author = Author { dice: &mut dice, messages: &mut messages, account: &self.account };
         Ok(match self.stage {
             Stage::Silent | Stage::Command => Script::new(),

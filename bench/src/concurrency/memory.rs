@@ -86,7 +86,8 @@ impl Memory {
 fn slope(readings: &[(f64, f64, f64)]) -> f64 {
     let count = readings.len().max(1) as f64;
     let mean = |of: fn(&(f64, f64, f64)) -> f64| readings.iter().map(of).sum::<f64>() / count;
-    let (time, kib) = (mean(|reading| reading.0), mean(|reading| reading.1));
+    let time = mean(|reading| reading.0);
+    let kib = mean(|reading| reading.1);
     let both: f64 = readings.iter().map(|reading| (reading.0 - time) * (reading.1 - kib)).sum();
     let own: f64 = readings.iter().map(|reading| (reading.0 - time).powi(2)).sum();
     both / own.max(1e-9)

@@ -276,7 +276,8 @@ mod tests {
     #[test]
     fn scripts_stop_where_they_should() {
         let account = Account { address: "a@b".to_owned(), user: "a".to_owned(), password: "p".to_owned() };
-        let (mut dice, mut messages) = (Dice::new(1), Messages::new(1));
+        let mut dice = Dice::new(1);
+        let mut messages = Messages::new(1);
         let mut author = Author { dice: &mut dice, messages: &mut messages, account: &account };
         for (service, last, answer) in [
             ("smtp", "STARTTLS", "220 "),

@@ -164,7 +164,8 @@ impl Soak {
             if lap == LAPS_MAX || !after.has_only_more_threads(&before) {
                 break (after, rested);
             }
-            (before.threads, lap) = (after.threads, lap + 1);
+            before.threads = after.threads;
+            lap += 1;
         };
         let tally = std::mem::take(&mut *shared.tally());
         let memory = memory.trend();
@@ -240,7 +241,8 @@ fn leaks(before: &Counts, after: &Counts) -> Vec<String> {
 }
 
 async fn client(shared: Arc<Shared>, number: usize, seed: u64, end: Instant) {
-    let (mut dice, mut messages) = (Dice::new(seed), Messages::new(number));
+    let mut dice = Dice::new(seed);
+    let mut messages = Messages::new(number);
     while Instant::now() < end {
         let (service, script) = choose(&shared, &mut dice, &mut messages);
         let Some((_, address)) = shared.services.iter().find(|(name, _)| *name == service) else { return };
@@ -258,7 +260,8 @@ fn choose(shared: &Shared, dice: &mut Dice, messages: &mut Messages) -> (&'stati
     let Some(account) = shared.accounts.get(dice.below(shared.accounts.len())) else {
         return (service, Script::new());
     };
-    let (fills, tidies) = (dice.below(FILL_ODDS) == 0, dice.below(TIDY_ODDS) == 0);
+    let fills = dice.below(FILL_ODDS) == 0;
+    let tidies = dice.below(TIDY_ODDS) == 0;
     let mut author = Author { dice, messages, account };
     match (fills, tidies) {
         (true, _) => ("lmtp", author.fill()),

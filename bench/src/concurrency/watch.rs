@@ -147,7 +147,8 @@ impl Watch {
         let began = Instant::now();
         let mut senders = JoinSet::new();
         for sender in 0..SENDERS {
-            let (accounts, rounds) = (accounts.clone(), self.rounds);
+            let accounts = accounts.clone();
+            let rounds = self.rounds;
             senders.spawn(async move {
                 let mut acknowledged = BTreeMap::new();
                 let mut messages = Messages::new(sender);
@@ -157,7 +158,8 @@ impl Watch {
                 for turn in (sender..accounts.len() * rounds).step_by(SENDERS) {
                     let due = began + pause * u32::try_from(turn).unwrap_or(u32::MAX);
                     tokio::time::sleep_until(due.into()).await;
-                    let (session, round) = (turn % accounts.len(), turn / accounts.len());
+                    let session = turn % accounts.len();
+                    let round = turn / accounts.len();
                     let to = accounts.get(session).map(|account| account.address.clone()).unwrap_or_default();
                     exchange(&mut wire, b"MAIL FROM:<sender@load.test>\r\n", "250 ").await?;
                     exchange(&mut wire, format!("RCPT TO:<{to}>\r\n").as_bytes(), "250 ").await?;
@@ -208,7 +210,9 @@ impl Watch {
         waits_us.sort_unstable();
         let at = |share: usize| waits_us.get(waits_us.len().saturating_sub(1) * share / 100);
         let ms = |share| at(share).copied().unwrap_or_default() as f64 / 1_000.0;
-        (result.told_p50_ms, result.told_p99_ms, result.told_max_ms) = (ms(50), ms(99), ms(100));
+        result.told_p50_ms = ms(50);
+        result.told_p99_ms = ms(99);
+        result.told_max_ms = ms(100);
         result.told = waits_us.len();
         result.within_a_second = result.told == result.delivered && result.told_max_ms <= 1_000.0;
     }
@@ -221,7 +225,8 @@ async fn exchange(wire: &mut Wire, command: &[u8], answer: &str) -> Result<(), U
 
 /// Waits until the worker started last has opened its sessions; how many were lost.
 async fn ready(events: &mut mpsc::UnboundedReceiver<Event>) -> Result<usize, BenchError> {
-    let (end, mut lost) = (tokio::time::Instant::now() + OPEN_MAX, 0);
+    let end = tokio::time::Instant::now() + OPEN_MAX;
+    let mut lost = 0;
     loop {
         match tokio::time::timeout_at(end, events.recv()).await {
             Ok(Some(Event::Ready)) => return Ok(lost),

@@ -35,14 +35,17 @@ impl Watched {
     /// Opens all sessions and reports their notifications.
     pub(super) async fn run(self, told: UnboundedSender<Event>) -> Result<(), BenchError> {
         let (connector, name) = Target::tls("127.0.0.1:0").connector(false)?;
-        let (job, tls) = (Arc::new(self), Tls { connector, name });
-        let (mut opening, mut watching) = (JoinSet::new(), JoinSet::new());
+        let job = Arc::new(self);
+        let tls = Tls { connector, name };
+        let mut opening = JoinSet::new();
+        let mut watching = JoinSet::new();
         let mut numbers = job.first..job.first + job.count;
         loop {
             while opening.len() < OPENED_AT_ONCE
                 && let Some(session) = numbers.next()
             {
-                let (job, tls) = (Arc::clone(&job), tls.clone());
+                let job = Arc::clone(&job);
+                let tls = tls.clone();
                 opening.spawn(async move { (session, job.open(session, &tls).await) });
             }
             match opening.join_next().await {

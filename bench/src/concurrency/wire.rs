@@ -185,7 +185,8 @@ async fn half_close(stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
         std::future::pending().await
     };
     let read = async {
-        let (began, mut room) = (Instant::now(), vec![0; 64 * 1024]);
+        let began = Instant::now();
+        let mut room = vec![0; 64 * 1024];
         while began.elapsed() < END_READ {
             let read = tokio::time::timeout(SILENCE_MAX, from.read(&mut room));
             if read.await.map_err(|_| io::ErrorKind::TimedOut)?? == 0 {

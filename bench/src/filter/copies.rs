@@ -132,7 +132,8 @@ fn chance(percent: usize, dice: &mut Dice) -> bool {
 
 /// Gives each word outside of tags to `edit`, which writes what stands in its place.
 fn edited(text: &str, is_page: bool, mut edit: impl FnMut(&str, &mut String)) -> String {
-    let (mut out, mut rest) = (String::with_capacity(text.len() * 2), text);
+    let mut out = String::with_capacity(text.len() * 2);
+    let mut rest = text;
     while !rest.is_empty() {
         let tag = if is_page && rest.starts_with('<') { rest.find('>').map(|end| end + 1) } else { None };
         let space = rest.find(|c: char| !c.is_whitespace()).unwrap_or(rest.len());
@@ -307,7 +308,8 @@ impl Draft {
         if !self.has_parts {
             return format!("{head}{part}").into_bytes();
         }
-        let (boundary, other) = (token(30, dice), token(20, dice));
+        let boundary = token(30, dice);
+        let other = token(20, dice);
         format!(
             "{head}Content-Type: multipart/alternative; boundary=\"{boundary}\"\r\n\r\n--{boundary}\r\n\
              Content-Type: text/plain\r\n\r\n{other}\r\n--{boundary}\r\n{part}\r\n--{boundary}--\r\n"
@@ -317,7 +319,8 @@ impl Draft {
 }
 
 fn quoted(text: &str, dice: &mut Dice) -> String {
-    let (mut out, mut column) = (String::new(), 0);
+    let mut out = String::new();
+    let mut column = 0;
     for byte in text.bytes() {
         if byte == b'\n' {
             out.push_str("\r\n");

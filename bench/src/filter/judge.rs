@@ -55,7 +55,10 @@ fn split(letters: &[Letter], seed: u64, times: &mut (Duration, Duration, usize, 
     let model = trained(learned.iter().copied());
     times.0 += cpu() - began;
     times.2 += learned.len();
-    let (mut good, mut spam, mut caught, mut alarms) = (Vec::new(), Vec::new(), 0, 0);
+    let mut good = Vec::new();
+    let mut spam = Vec::new();
+    let mut caught = 0;
+    let mut alarms = 0;
     let began = cpu();
     for letter in letters.iter().filter(|letter| !is_learned(letter)) {
         let judged = model.classify(&Sample::of(&Message::read(&letter.bytes, true)));

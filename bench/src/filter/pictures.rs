@@ -68,15 +68,18 @@ fn lines_of(text: &str) -> Vec<String> {
 fn has_ink(lines: &[String], x: u32, y: u32) -> bool {
     let line = lines.get((y / LETTER.1) as usize);
     let letter = line.and_then(|line| line.as_bytes().get((x / LETTER.0) as usize).copied()).unwrap_or(b' ');
-    let (x, y) = (x % LETTER.0, y % LETTER.1);
+    let x = x % LETTER.0;
+    let y = y % LETTER.1;
     let pattern = Dice::new(letter.into()).below(usize::MAX);
     letter != b' ' && x < INKED.0 && y < INKED.1 && pattern >> (y / DOT * INKED.0 + x / DOT) & 1 == 1
 }
 
 /// Builds a message with an image of `text` and a random subject.
 pub(super) fn drawn(text: &str, noise: &Noise, dice: &mut Dice) -> Option<Vec<u8>> {
-    let (lines, [left, top, right, bottom]) = (lines_of(text), noise.margins);
-    let (width, height) = (SIZE.0 + left + right, SIZE.1 + top + bottom);
+    let lines = lines_of(text);
+    let [left, top, right, bottom] = noise.margins;
+    let width = SIZE.0 + left + right;
+    let height = SIZE.1 + top + bottom;
     let picture = RgbImage::from_fn(width, height, |x, y| {
         let place = x.checked_sub(MARGIN + left).zip(y.checked_sub(MARGIN + top));
         Rgb(match place {

@@ -86,10 +86,12 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
     for (number, (message, _)) in (1u32..).zip(messages) {
         campaigns.add(number, Checksums::of(message));
     }
-    let (stock, mut dice) = (stock(messages), Dice::new(1));
+    let stock = stock(messages);
+    let mut dice = Dice::new(1);
     let spam: Vec<&Message<'_>> =
         messages.iter().filter(|(_, is_spam)| *is_spam).map(|(message, _)| message).collect();
-    let (mut rows, mut all) = (Vec::new(), Known::default());
+    let mut rows = Vec::new();
+    let mut all = Known::default();
     for (kind, does) in KINDS.into_iter().chain(HARDER) {
         let has_goal = !HARDER.contains(&(kind, does));
         let mut known = Known::default();
@@ -112,8 +114,11 @@ fn found(messages: &[(Message<'_>, bool)]) -> Vec<Row> {
 
 /// Measures image spam: detected noisy copies, and false matches between different images.
 fn pictured(messages: &[(Message<'_>, bool)]) -> [Row; 2] {
-    let (mut texts, mut pictures) = (Campaigns::default(), Campaigns::default());
-    let (mut known, mut alike, mut dice) = (Known::default(), 0, Dice::new(3));
+    let mut texts = Campaigns::default();
+    let mut pictures = Campaigns::default();
+    let mut known = Known::default();
+    let mut alike = 0;
+    let mut dice = Dice::new(3);
     let beginnings = messages.iter().filter(|(_, is_spam)| *is_spam).filter_map(|(message, _)| {
         let words = message.shown().flat_map(str::split_whitespace);
         let words: Vec<&str> = words.filter(|word| word.chars().all(char::is_alphabetic)).collect();
@@ -165,8 +170,13 @@ fn confused(messages: &[(Message<'_>, bool)]) -> [Row; 3] {
     for (number, (message, _)) in (1u32..).zip(messages.iter().filter(|(_, is_spam)| *is_spam)) {
         spam.add(number, Checksums::of(message));
     }
-    let (mut before, mut dice) = (Campaigns::default(), Dice::new(2));
-    let (mut by_chance, mut as_spam, mut alike, mut carried, mut apart) = (0, 0, 0, 0, 0);
+    let mut before = Campaigns::default();
+    let mut dice = Dice::new(2);
+    let mut by_chance = 0;
+    let mut as_spam = 0;
+    let mut alike = 0;
+    let mut carried = 0;
+    let mut apart = 0;
     for (number, (message, one)) in (1u32..).zip(&good) {
         let other = good.get(dice.below(good.len())).filter(|(_, other)| !std::ptr::eq(other, one));
         by_chance += usize::from(other.is_some_and(|(_, other)| is_copy(one, other.clone())));

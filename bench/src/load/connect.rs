@@ -71,7 +71,8 @@ impl Connect {
         let dialers = dialers.collect::<Result<Vec<_>, _>>()?;
         if let (ConnectKind::Login, Some(dialer)) = (self.kind, dialers.first()) {
             run::open(self.logins.len(), |worker| {
-                let (dialer, login) = (dialer.clone(), Login::of(&self.logins, worker));
+                let dialer = dialer.clone();
+                let login = Login::of(&self.logins, worker);
                 let protocol = self.protocol;
                 async move { log_in(&dialer, protocol, &login).await.map(|_| ()) }
             })

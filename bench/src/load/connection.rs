@@ -165,7 +165,9 @@ impl Connection {
     /// Gives back memory, before a long wait.
     pub(super) fn shrink(&mut self) {
         if self.waiting.is_empty() {
-            (self.input, self.waiting, self.line) = (Vec::new(), 0..0, 0..0);
+            self.input = Vec::new();
+            self.waiting = 0..0;
+            self.line = 0..0;
         }
         self.output = Vec::new();
     }

@@ -109,7 +109,8 @@ impl Idle {
         bar: &ProgressBar,
     ) -> Result<Vec<Connection>, BenchError> {
         run::open(sessions, |worker| {
-            let (dialer, login) = (dialer.clone(), Login::of(&self.logins, worker));
+            let dialer = dialer.clone();
+            let login = Login::of(&self.logins, worker);
             let bar = bar.clone();
             async move {
                 let mut connection = dialer.imap().await?;

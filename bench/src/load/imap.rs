@@ -30,7 +30,8 @@ impl Imap {
             Ok((connection, exists))
         });
         let opened = opened.await?;
-        let (profile, size) = (self.profile, self.size);
+        let profile = self.profile;
+        let size = self.size;
         let Clients { meter, span, .. } = self.readers.clients;
         run::run(&meter, span, opened, |worker, (mut connection, exists), turns| async move {
             let mut reader = Reader::new(worker, exists, size);

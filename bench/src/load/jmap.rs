@@ -41,7 +41,8 @@ pub(crate) struct Jmap {
 impl Jmap {
     /// Runs it and prints a table of the median times and of the rows read.
     pub(crate) async fn run(self) -> Result<(), BenchError> {
-        let (small, large) = (self.start("small", self.small).await?, self.start("large", self.large).await?);
+        let small = self.start("small", self.small).await?;
+        let large = self.start("large", self.large).await?;
         let mut subjects = [Subject::new(small)?, Subject::new(large)?];
         let mut table = text::table(&["request", "messages", "ms", "rows read"], 1..4);
         for (name, has_emails) in [("Email/query", false), ("with Email/get and Thread/get", true)] {

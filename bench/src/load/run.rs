@@ -130,7 +130,8 @@ async fn next<T: 'static>(
     tasks: &mut JoinSet<Result<T, BenchError>>,
     meanwhile: impl Fn(),
 ) -> Result<Option<T>, BenchError> {
-    let (mut seen, mut silence) = (READS.load(Ordering::Relaxed), 0);
+    let mut seen = READS.load(Ordering::Relaxed);
+    let mut silence = 0;
     loop {
         match tokio::time::timeout(LOOK, tasks.join_next()).await {
             Ok(None) => return Ok(None),

@@ -92,7 +92,8 @@ impl Search {
 
     async fn commands(&self) -> Result<(), BenchError> {
         let letters = self.corpus.as_deref().map(corpus::read).transpose()?.unwrap_or_default();
-        let (mut subjects, mut mail_bytes) = (Vec::new(), 0);
+        let mut subjects = Vec::new();
+        let mut mail_bytes = 0;
         for kind in std::iter::once(Kind::Estafette).chain(self.servers.iter().copied()) {
             let server = self.start(kind, "search", 1)?;
             mail_bytes = fill(&mut login(&*server).await?, &letters, self.messages).await?;
@@ -145,13 +146,15 @@ impl Search {
                 times.push(began.elapsed());
             }
         }
-        let (mut own, mut rows) = (None, Vec::new());
+        let mut own = None;
+        let mut rows = Vec::new();
         for (kind, response, first, times) in results {
             let ms = median(times);
             let (own_ms, own_response) = own.get_or_insert_with(|| (ms, response.clone()));
             let [first, ms, ratio] =
                 [first.as_secs_f64() * 1000.0, ms, ms / *own_ms].map(|figure| format!("{figure:.2}"));
-            let (found, result) = (uids(&response).len().to_string(), difference(own_response, &response));
+            let found = uids(&response).len().to_string();
+            let result = difference(own_response, &response);
             rows.push([command.to_owned(), kind.name().to_owned(), found, first, ms, ratio, result]);
         }
         Ok(rows)
@@ -188,7 +191,8 @@ impl Search {
         let start = |kind| self.start(kind, "delivery", DELIVERY_ACCOUNTS);
         let servers = [start(Kind::Estafette)?, start(Kind::EstafetteUnindexed)?];
         for _ in 0..DELIVERY_ROUNDS {
-            let (mut rates, mut backlog) = ([0.0; 2], Duration::ZERO);
+            let mut rates = [0.0; 2];
+            let mut backlog = Duration::ZERO;
             for (server, rate) in servers.iter().zip(&mut rates) {
                 let mail = Mail {
                     protocol: Protocol::Lmtp,
@@ -221,7 +225,8 @@ pub(super) async fn fill(
     letters: &[corpus::Letter],
     messages: usize,
 ) -> Result<usize, BenchError> {
-    let (bar, mut bytes) = (ProgressBar::new(messages as u64), 0);
+    let bar = ProgressBar::new(messages as u64);
+    let mut bytes = 0;
     for first in (0..messages).step_by(APPEND_MESSAGES) {
         let command = imap.command();
         command.extend_from_slice(b"a APPEND INBOX");
@@ -275,7 +280,8 @@ fn uids(response: &str) -> HashSet<&str> {
 
 /// Says how the response of another server differs from Estafette's.
 fn difference(own: &str, other: &str) -> String {
-    let (own_uids, other_uids) = (uids(own), uids(other));
+    let own_uids = uids(own);
+    let other_uids = uids(other);
     match (own_uids.difference(&other_uids).count(), other_uids.difference(&own_uids).count()) {
         _ if own == other => "same".to_owned(),
         (0, 0) => "other order".to_owned(),

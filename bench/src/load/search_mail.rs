@@ -41,12 +41,16 @@ fn word(dice: &mut Dice) -> String {
 
 fn generated(number: usize) -> String {
     let root = number - number % THREAD_MESSAGES;
-    let (mut dice, mut topic) = (Dice::new(number as u64), Dice::new(!(root as u64) >> 1));
+    let mut dice = Dice::new(number as u64);
+    let mut topic = Dice::new(!(root as u64) >> 1);
     let is_planted = number.is_multiple_of(PLANTED_SHARE);
     let (domain, tag) = if is_planted { (AUTHOR, SUBJECT) } else { ("load.test", "") };
     let subject = [(); 4].map(|()| word(&mut topic)).join(" ");
-    let (author, day, year) = (word(&mut dice), 1 + dice.below(28), 2000 + dice.below(26));
-    let (hour, minute) = (dice.below(24), dice.below(60));
+    let author = word(&mut dice);
+    let day = 1 + dice.below(28);
+    let year = 2000 + dice.below(26);
+    let hour = dice.below(24);
+    let minute = dice.below(60);
     let mut message = format!(
         "From: {author} <{author}@{domain}>\r\nTo: reader@load.test\r\nSubject: {subject} {tag}\r\n\
          Date: {day} Mar {year} {hour:02}:{minute:02}:00 +0000\r\nMessage-ID: <{number}@load.test>\r\n"

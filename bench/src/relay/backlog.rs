@@ -47,7 +47,8 @@ impl Backlog {
             free_port()?
         );
         let server = start_estafette(&self.program, &self.folder, &sink, false, &route)?;
-        let (client, meter) = (Client::of_estafette(&server), Meter { pids: server.pids(), disk: None });
+        let client = Client::of_estafette(&server);
+        let meter = Meter { pids: server.pids(), disk: None };
         client.relay(&sink, &Meter::default(), WARM_UP).await?;
         let header =
             ["backlog", "median delay (ms)", "longest delay (ms)", "relayed a second", "memory (MiB)"];
@@ -73,7 +74,8 @@ impl Backlog {
 async fn delays(client: &Client, sink: &Sink) -> Result<Option<Spread>, BenchError> {
     let mut delays = Vec::with_capacity(PROBES);
     for _ in 0..PROBES {
-        let (expected, began) = (sink.received()? + 1, Instant::now());
+        let expected = sink.received()? + 1;
+        let began = Instant::now();
         client.load(LIVE_DOMAIN, 1, 1).run().await?;
         sink.wait_for(expected).await?;
         delays.push(began.elapsed().as_secs_f64() * 1000.0);

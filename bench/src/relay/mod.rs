@@ -165,7 +165,8 @@ impl Client {
 
     /// Sends `count` messages, and waits until the sink has them.
     async fn relay(&self, sink: &Sink, meter: &Meter, count: usize) -> Result<Figures, BenchError> {
-        let (before, expected) = (meter.read_at_rest().await?, sink.received()? + count);
+        let before = meter.read_at_rest().await?;
+        let expected = sink.received()? + count;
         let began = Instant::now();
         let accepted = self.load(LIVE_DOMAIN, count, SESSIONS).run().await?;
         sink.wait_for(expected).await?;

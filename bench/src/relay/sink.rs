@@ -26,7 +26,8 @@ pub(super) struct Sink {
 impl Sink {
     /// Starts the sink. Its counters go to a file in `folder`.
     pub(super) fn start(folder: &Path) -> Result<Sink, BenchError> {
-        let (port, path) = (free_port()?, folder.join("sink.txt"));
+        let port = free_port()?;
+        let path = folder.join("sink.txt");
         let mut command = Command::new("smtp-sink");
         if rustix::process::geteuid().is_root() {
             command.args(["-u", "nobody"]);
@@ -51,14 +52,16 @@ impl Sink {
 
     /// Waits until `count` messages have been received in all.
     pub(super) async fn wait_for(&self, count: usize) -> Result<(), BenchError> {
-        let (mut seen, mut since) = (0, Instant::now());
+        let mut seen = 0;
+        let mut since = Instant::now();
         loop {
             let received = self.received()?;
             if received >= count {
                 return Ok(());
             }
             if received > seen {
-                (seen, since) = (received, Instant::now());
+                seen = received;
+                since = Instant::now();
             } else if since.elapsed().as_secs() >= STALL_SECONDS_MAX {
                 return Err(BenchError::Slow(STALL_SECONDS_MAX));
             }

@@ -230,8 +230,8 @@ impl Spread {
     pub(crate) fn of(figures: impl IntoIterator<Item = f64>) -> Option<Spread> {
         let mut figures: Vec<f64> = figures.into_iter().collect();
         figures.sort_by(f64::total_cmp);
-        let (lower, upper) =
-            (figures.get(figures.len().saturating_sub(1) / 2)?, figures.get(figures.len() / 2)?);
+        let lower = figures.get(figures.len().saturating_sub(1) / 2)?;
+        let upper = figures.get(figures.len() / 2)?;
         let median = f64::midpoint(*lower, *upper);
         Some(Spread { median, low: *figures.first()?, high: *figures.last()? })
     }

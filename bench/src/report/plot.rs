@@ -43,7 +43,8 @@ impl RatioPlot {
     /// Returns `None` if the row has no ratio, because one side was not measured.
     pub(super) fn of(row: &Row) -> Option<RatioPlot> {
         let times = row.times?;
-        let (parity, median) = (place(1.0), place(times.median));
+        let parity = place(1.0);
+        let median = place(times.median);
         Some(RatioPlot {
             label: number(times.median),
             colour: if times.median >= 1.0 { COLOURS[0] } else { COLOURS[2] },

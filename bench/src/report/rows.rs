@@ -127,7 +127,8 @@ const TWIN_SLACK: f64 = 0.25;
 
 /// All goals for Estafette, then the same figures of its epoll driver beside those with io_uring.
 pub(crate) fn rows(goals: &[Goal], measurements: &[Measurement]) -> Vec<Row> {
-    let (ours, twin) = (Kind::Estafette.name(), Kind::EstafetteEpoll.name());
+    let ours = Kind::Estafette.name();
+    let twin = Kind::EstafetteEpoll.name();
     let mut rows: Vec<Row> = goals.iter().map(|goal| row(goal, ours, measurements)).collect();
     if !measurements.iter().any(|one| one.server == twin) {
         return rows;

@@ -109,8 +109,10 @@ fn settings(
     flavour: Flavour,
 ) -> Result<String, BenchError> {
     let fsync = if flavour == Flavour::Synced { "always" } else { "optimized" };
-    let (folder, mail) = (folder.display(), mail.display());
-    let (chain, key) = (certificate.chain.display(), certificate.key.display());
+    let folder = folder.display();
+    let mail = mail.display();
+    let chain = certificate.chain.display();
+    let key = certificate.key.display();
     let mut text = format!(
         "base_dir = {folder}/run\nstate_dir = {folder}/state\nlog_path = {folder}/dovecot.log\n\
          protocols = imap pop3 lmtp\nlisten = 127.0.0.1\ndisable_plaintext_auth = no\n\

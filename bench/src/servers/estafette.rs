@@ -92,7 +92,8 @@ impl Plan {
 
     /// Starts it by the settings that were written, and waits until it serves. Blocks the thread.
     pub(crate) fn launch(&self) -> Result<Estafette, BenchError> {
-        let (ready_file, log) = (self.folder.join("ready.json"), self.folder.join("log.txt"));
+        let ready_file = self.folder.join("ready.json");
+        let log = self.folder.join("log.txt");
         if ready_file.exists() {
             std::fs::remove_file(&ready_file)?;
         }

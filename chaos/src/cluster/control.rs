@@ -320,7 +320,8 @@ mod tests {
                 .replace(r#""leader":7"#, r#""leader":4"#);
             Status::parse(&text.replace(r#""node":7,"voter":true"#, votes)).unwrap()
         };
-        let (voter, learner) = (of_shard(r#""node":7,"voter":true"#), of_shard(r#""node":7,"voter":false"#));
+        let voter = of_shard(r#""node":7,"voter":true"#);
+        let learner = of_shard(r#""node":7,"voter":false"#);
         assert_eq!((voter.has_share(2), voter.leader_of_learner(7)), (true, None));
         assert_eq!((learner.has_share(2), learner.leader_of_learner(7)), (false, Some(1)));
         assert!(!parse("0").has_share(2), "the control group is no share");

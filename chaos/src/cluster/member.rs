@@ -269,7 +269,8 @@ impl Member {
     /// Kills the node and removes its data directory.
     pub(crate) fn wipe(&mut self) -> Result<(), ChaosError> {
         self.life += 1;
-        (self.flipped, self.suspect) = (false, false);
+        self.flipped = false;
+        self.suspect = false;
         self.kill();
         folder::remove(&self.data())
     }

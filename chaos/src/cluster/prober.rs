@@ -164,7 +164,9 @@ impl Client {
     /// node shows it, the other session must show it too. The probe counts as failed in either
     /// case.
     async fn elsewhere(&mut self, mut session: Reading, id: MessageId) -> io::Result<bool> {
-        let (account, reported, asked) = (self.seen.account, self.reported, self.asked);
+        let account = self.seen.account;
+        let reported = self.reported;
+        let asked = self.asked;
         let mut there = self.open(reported).await?;
         if find(&mut there, id).await?.is_some() {
             session.imap.command("NOOP", |_| ()).await?;

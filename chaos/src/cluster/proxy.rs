@@ -105,7 +105,8 @@ impl Links {
         loop {
             let Ok((stream, SocketAddr::V4(peer))) = listener.accept().await else { continue };
             let from = net::number_of(*peer.ip());
-            let (there, back) = (self.link(from, to), self.link(to, from));
+            let there = self.link(from, to);
+            let back = self.link(to, from);
             let node = SocketAddrV4::new(net::own(to), MESH_PORT);
             tokio::spawn(carry(stream, net::behind(from), node, there, back));
         }
@@ -124,7 +125,8 @@ async fn carry(client: TcpStream, source: Ipv4Addr, node: SocketAddrV4, there: A
     let Ok(socket) = bound(SocketAddrV4::new(source, 0)) else { return };
     let Ok(Ok(server)) = timeout(CONNECT_WAIT, socket.connect(node.into())).await else { return };
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
-    let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
+    let (from_client, to_client) = client.into_split();
+    let (from_server, to_server) = server.into_split();
     let mut severed = there.severed.subscribe();
     tokio::select! {
         _ = async { tokio::join!(pump(from_client, to_server, there), pump(from_server, to_client, back)) } => {}

@@ -148,7 +148,9 @@ impl fmt::Display for ClusterReport {
             self.nodes, self.gap_p50_ms, self.gap_p99_ms, self.gap_max_ms, self.probes
         )?;
         if self.flipped > 0 {
-            let (flipped, damaged, repaired) = (self.flipped, self.bodies_damaged, self.bodies_repaired);
+            let flipped = self.flipped;
+            let damaged = self.bodies_damaged;
+            let repaired = self.bodies_repaired;
             let left = self.bodies_left;
             writeln!(
                 f,

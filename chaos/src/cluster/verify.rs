@@ -106,7 +106,8 @@ impl Verifier {
             };
             // Corruption stays latent until its block is read, which may happen only now.
             if findings.is_empty() && operator::replace_damaged(cluster, random).await? {
-                (settled, looks) = (settle(cluster, random).await?, 0);
+                settled = settle(cluster, random).await?;
+                looks = 0;
                 continue;
             }
             findings.extend(difference);

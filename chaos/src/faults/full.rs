@@ -89,7 +89,8 @@ impl Disk {
         &self,
         during: impl Future<Output = T>,
     ) -> Result<(T, Option<Instant>), ChaosError> {
-        let (mut during, mut had_room) = (std::pin::pin!(during), None);
+        let mut during = std::pin::pin!(during);
+        let mut had_room = None;
         loop {
             let done = tokio::time::timeout(LOOK_PAUSE, &mut during).await;
             let has_room = self.fill(LEFT_BYTES)? >= MIN_FREE_BYTES;
@@ -157,7 +158,8 @@ async fn filled(world: &mut World, disk: &Disk) -> Result<(), Stop> {
     let (watched, had_room) = disk.kept_full(watch(world, load)).await?;
     let Watched { marked, removed, codes } = watched;
     let was_full = had_room.is_none_or(|last| last + ROOM_LINGERS < marked);
-    let (taken, deferred) = (codes.get(&250).copied().unwrap_or(0), codes.get(&452).copied().unwrap_or(0));
+    let taken = codes.get(&250).copied().unwrap_or(0);
+    let deferred = codes.get(&452).copied().unwrap_or(0);
     // Reads must still work, and no mail may be missing.
     world.verify_to(&mut node, Depth::All).await?;
     if (was_full && taken > 0) || deferred == 0 {
@@ -211,7 +213,8 @@ async fn failed(node: &Node) -> Result<(), Stop> {
 
 /// Waits until the readiness endpoint reports that the node accepts mail.
 async fn ready(node: &Node) -> Result<(), Stop> {
-    let (page, address) = ("/health/ready", node.listener("http")?);
+    let page = "/health/ready";
+    let address = node.listener("http")?;
     let end = Instant::now() + BACK_WAIT;
     loop {
         let text = wire::page(&address, page).await;

@@ -90,7 +90,8 @@ fn files(folder: &Path) -> Result<Vec<File>, ChaosError> {
 fn lose(folder: &Path, synced: &Synced) -> Result<u64, ChaosError> {
     let mut lost = 0;
     for file in files(folder)? {
-        let (path, left) = (&file.path, synced.left(&file));
+        let path = &file.path;
+        let left = synced.left(&file);
         match left {
             Some(left) if left < file.size => {
                 let open = OpenOptions::new().write(true).open(path).map_err(ChaosError::file(path))?;
@@ -176,7 +177,8 @@ mod tests {
     #[test]
     fn a_loss_cuts_and_removes() {
         let dir = tempfile::tempdir().unwrap();
-        let (kept, made) = (dir.path().join("kept"), dir.path().join("made"));
+        let kept = dir.path().join("kept");
+        let made = dir.path().join("made");
         fs::write(&kept, b"0123456789").unwrap();
         let synced = Synced::before(dir.path()).unwrap();
         fs::write(&kept, b"0123456789and more").unwrap();

@@ -81,7 +81,8 @@ impl Flagger {
         if now == flags || unsure.filter(|other| other.account == account).any(|other| other.flags == now) {
             return Ok(());
         }
-        let (flags, now) = (flags.to_string(), now.to_string());
+        let flags = flags.to_string();
+        let now = now.to_string();
         self.history.unseen.push(Violation::FlagsUnseen { account, uid, reported, asked, flags, now });
         Ok(())
     }

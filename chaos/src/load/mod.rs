@@ -201,7 +201,8 @@ pub(crate) struct Tally {
 
 impl Tally {
     pub(crate) fn of(history: &History) -> Tally {
-        let (messages, erased) = (history.sent.len() as u64, history.erased.len() as u64);
+        let messages = history.sent.len() as u64;
+        let erased = history.erased.len() as u64;
         let stored = history.stored.iter().filter(|stored| stored.sure).count() as u64;
         let mut tally = Tally { messages, erased, stored, resynced: history.resynced, ..Tally::default() };
         for (_, reported) in history.sent.iter().flat_map(|sent| &sent.reported) {

@@ -91,7 +91,8 @@ pub(super) struct Resyncer {
 
 impl Resyncer {
     pub(super) fn new(target: Target, shared: Arc<Shared>, random: Random) -> Resyncer {
-        let (messages, emails) = (BTreeMap::new(), BTreeMap::new());
+        let messages = BTreeMap::new();
+        let emails = BTreeMap::new();
         Resyncer { target, shared, random, messages, emails, history: Resynced::default() }
     }
 
@@ -124,7 +125,9 @@ impl Resyncer {
             let (asked, endpoint) = self.target.numbered_door(&mut self.random)?;
             let mut session = Imap::open(&endpoint.imap, login, self.target.patience).await?;
             session.command("ENABLE QRESYNC", |_| ()).await?;
-            let (mut changed, mut vanished, mut lines) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+            let mut changed = BTreeSet::new();
+            let mut vanished = BTreeSet::new();
+            let mut lines = Vec::new();
             let command = format!("EXAMINE INBOX (QRESYNC ({} {}))", opened.uid_validity, old.modseq);
             session.command(&command, |answer| lines.push(answer.text)).await?;
             // A message that is expunged during the command gets no FETCH response. It vanishes
@@ -230,7 +233,8 @@ mod tests {
             modseq: 1,
             flags: flags.map(|(uid, bits)| (uid, Flags::from_bits(bits))).into(),
         };
-        let (old, new) = (listing([(1, 0), (2, 0), (3, 0)]), listing([(1, 0), (2, 1), (4, 0)]));
+        let old = listing([(1, 0), (2, 0), (3, 0)]);
+        let new = listing([(1, 0), (2, 1), (4, 0)]);
         let find =
             |changed, vanished| new.unreported(&old, &uids(changed).collect(), &uids(vanished).collect());
         assert_eq!([find("2,4", "3"), find("2", "3:4")], [None, None]);
@@ -243,7 +247,8 @@ mod tests {
             let keywords: BTreeMap<_, _> = emails.map(|(id, seen)| (id.to_string(), json!(seen))).into();
             Emails { state: Value::Null, ids: keywords.keys().cloned().collect(), keywords }
         };
-        let (old, new) = (listing([(1, false), (2, false)]), listing([(2, true), (3, false)]));
+        let old = listing([(1, false), (2, false)]);
+        let new = listing([(2, true), (3, false)]);
         let all = json!({"destroyed": [1], "updated": [2], "created": [3]});
         assert_eq!(new.unreported(&old, &all), None);
         for (name, id) in [("destroyed", "1"), ("updated", "2"), ("created", "3")] {

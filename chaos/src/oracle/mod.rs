@@ -177,7 +177,8 @@ impl Oracle {
                 }
                 if let Some(state) = found.state {
                     let known = mailbox.states.entry(found.uid).or_default();
-                    (known.flags, known.read) = (Some(state.flags), Some(state));
+                    known.flags = Some(state.flags);
+                    known.read = Some(state);
                 }
             }
             let modseq = reading.highest_modseq.unwrap_or(0);

@@ -7,7 +7,8 @@ use super::{Found, Reading, State};
 impl Bench<'_> {
     /// UIDs, UIDNEXT, UIDVALIDITY.
     pub(super) fn numbers(&mut self, reading: &Reading) {
-        let (account, now) = (self.account, reading.uid_validity);
+        let account = self.account;
+        let now = reading.uid_validity;
         if let Some(before) = self.known.uid_validity.filter(|before| *before != now) {
             self.breach(Violation::UidValidity { account, before, now });
         }
@@ -33,7 +34,8 @@ impl Bench<'_> {
 
     /// MODSEQ and flags.
     pub(super) fn states(&mut self, reading: &Reading) {
-        let (account, reported) = (self.account, self.known.told_modseq);
+        let account = self.account;
+        let reported = self.known.told_modseq;
         if let Some(now) = reading.highest_modseq.filter(|now| *now < reported) {
             self.breach(Violation::ModSeqFell { account, before: reported, now });
         }
@@ -45,12 +47,14 @@ impl Bench<'_> {
     }
 
     fn state(&mut self, uid: u32, now: State) {
-        let (account, before) = (self.account, self.known.read_modseq);
+        let account = self.account;
+        let before = self.known.read_modseq;
         let known = self.known.states.get(&uid);
         if let Some(flags) = known.and_then(|known| known.flags) {
             let may = known.is_some_and(|known| known.unsure.contains(&now.flags));
             if now.flags != flags && !may {
-                let (reported, now) = (flags.to_string(), now.flags.to_string());
+                let reported = flags.to_string();
+                let now = now.flags.to_string();
                 self.breach(Violation::FlagsLost { account, uid, reported, now });
             }
         }

@@ -231,7 +231,8 @@ fn what_was_removed_stays_away() {
 fn a_removal_without_an_answer_is_settled_once_it_is_gone() {
     let mut oracle = seen();
     oracle.record_erased(erased(5, 1, false));
-    let (there, gone) = (read(0, 6, vec![ours(5, 1)]), read(0, 6, vec![]));
+    let there = read(0, 6, vec![ours(5, 1)]);
+    let gone = read(0, 6, vec![]);
     assert_eq!(violations(&oracle, there.clone()), []);
     assert_eq!(violations(&oracle, gone.clone()), []);
     let mut after = oracle.clone();
@@ -261,7 +262,8 @@ fn stored(text: &str, sure: bool) -> [Stored; 1] {
 
 #[test]
 fn flags_are_as_they_were_told() {
-    let (seen, flagged) = (flags("\\Seen"), flags("\\Flagged \\Recent"));
+    let seen = flags("\\Seen");
+    let flagged = flags("\\Flagged \\Recent");
     assert_eq!(seen.to_string(), "\\Seen");
     let mut oracle = oracle();
     oracle.absorb(&[with_state(9, Flags::default(), 9)]);
@@ -302,7 +304,8 @@ fn modification_sequences_only_grow() {
 
 #[test]
 fn nodes_that_differ_are_named() {
-    let (one, other) = ([with_state(9, Flags::default(), 9)], [with_state(9, flags("\\Seen"), 9)]);
+    let one = [with_state(9, Flags::default(), 9)];
+    let other = [with_state(9, flags("\\Seen"), 9)];
     assert_eq!(differences((1, &one), (2, &one)), []);
     assert_eq!(differences((1, &one), (2, &other)).len(), 1);
     assert_eq!(differences((1, &one), (3, &[with_state(10, Flags::default(), 9)])).len(), 1);

@@ -116,7 +116,8 @@ impl Bench<'_> {
 
     /// Identifies a message and reports any violations in it.
     fn identify(&mut self, found: &Found) -> Option<MessageId> {
-        let (account, uid) = (self.account, found.uid);
+        let account = self.account;
+        let uid = found.uid;
         let erased = self.known.erased.get(&uid).copied();
         let before = self.known.uids.get(&uid).copied().or(erased.map(|(id, _)| id));
         if let Some((id, true)) = erased {

@@ -65,7 +65,8 @@ impl Ledger {
 
     /// Returns the totals and the violations.
     pub(super) fn verify(&self, bounces: &Bounces) -> (Totals, Vec<Finding>) {
-        let (mut totals, mut findings) = (Totals::default(), Vec::new());
+        let mut totals = Totals::default();
+        let mut findings = Vec::new();
         for (address, recipient) in &self.0 {
             let bounced = bounces.get(address).copied().unwrap_or(0);
             totals.acknowledged += u64::from(recipient.acknowledged);
@@ -95,7 +96,8 @@ mod tests {
 
     /// Returns the problem of an acknowledged recipient with these copies and bounces.
     fn problem(address: &str, copies: &[&[u8]], bounces: u64) -> Option<&'static str> {
-        let (mut ledger, recipients) = (Ledger::default(), [address.to_owned()]);
+        let mut ledger = Ledger::default();
+        let recipients = [address.to_owned()];
         ledger.submitting(&recipients, Digest::of(b"text"));
         ledger.acknowledged(&recipients);
         copies.iter().for_each(|copy| ledger.relayed(&recipients, Some(Digest::of(copy))));

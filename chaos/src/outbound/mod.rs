@@ -126,7 +126,8 @@ impl Outbound {
 
     /// Waits until the queue has drained, and verifies the history. `imap` is a node's address.
     pub(crate) async fn verify(&self, imap: &str) -> Result<Totals, Stop> {
-        let (mut fewest, mut since) = (usize::MAX, Instant::now());
+        let mut fewest = usize::MAX;
+        let mut since = Instant::now();
         loop {
             // A failed read leaves the rejected recipients open, so it is repeated.
             let bounces = bounces(imap).await.unwrap_or_default();
@@ -135,7 +136,8 @@ impl Outbound {
                 return Ok(totals);
             }
             if findings.len() < fewest {
-                (fewest, since) = (findings.len(), Instant::now());
+                fewest = findings.len();
+                since = Instant::now();
             } else if since.elapsed() > DRAIN_STALL_MAX {
                 findings.truncate(FINDINGS_MAX);
                 return Err(Stop::Found(findings));

@@ -87,7 +87,8 @@ pub(super) async fn read(
         state: Some(listed.state),
     };
     let found = listed.iter().map(found).collect();
-    let (uid_next, highest_modseq) = (Some(opened.uid_next), Some(opened.highest_modseq));
+    let uid_next = Some(opened.uid_next);
+    let highest_modseq = Some(opened.highest_modseq);
     let uid_validity = opened.uid_validity;
     Ok(Outcome::Read(Reading { account, uid_validity, uid_next, highest_modseq, found }))
 }

@@ -48,7 +48,9 @@ pub(crate) async fn read(endpoint: &MailEndpoint, logins: &[Login], wanted: &Wan
     let places = Arc::new(Semaphore::new(AT_ONCE));
     let mut readers = JoinSet::new();
     for (account, login) in logins.iter().cloned().enumerate() {
-        let (endpoint, places, wanted) = (endpoint.clone(), Arc::clone(&places), Arc::clone(wanted));
+        let endpoint = endpoint.clone();
+        let places = Arc::clone(&places);
+        let wanted = Arc::clone(wanted);
         readers.spawn(async move {
             let _place = places.acquire().await;
             let wanted = move |uid| wanted(account, uid);

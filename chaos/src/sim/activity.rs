@@ -95,7 +95,8 @@ impl Observer {
                 // A deposed leader may still report its old voters.
                 if status.term >= *term {
                     self.activity.lock().membership_changes += u64::from(*voters != status.voter_ids());
-                    (*term, *voters) = (status.term, status.voter_ids());
+                    *term = status.term;
+                    *voters = status.voter_ids();
                 }
             }
             tokio::time::sleep(SAMPLE_INTERVAL).await;

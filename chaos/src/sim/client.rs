@@ -84,7 +84,8 @@ impl Client {
                 77..80 => self.cancel(&live).await,
                 80..82 => self.open_account().await,
                 _ => {
-                    let (fresh, bodies) = (self.random.one_in(2), self.random.one_in(4));
+                    let fresh = self.random.one_in(2);
+                    let bodies = self.random.one_in(4);
                     read::read(&self.cluster, &live, account.account, fresh, bodies).await;
                 }
             }
@@ -165,7 +166,8 @@ impl Client {
     }
 
     fn new_message(bytes: &Bytes, hash: BlobHash) -> NewMessage {
-        let (flags, size) = (Flags::default(), bytes.len() as u64);
+        let flags = Flags::default();
+        let size = bytes.len() as u64;
         // Few distinct links, so that most messages join a thread and some cite two.
         let links = hash.0.iter().take(2).map(|byte| u64::from(byte % 64)).collect::<Vec<_>>().into();
         NewMessage { flags, internal_date_ms: None, size, blob: hash, links }

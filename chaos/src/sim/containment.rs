@@ -77,7 +77,8 @@ impl Scenario<'_> {
     }
 
     fn replicas(&self) -> Vec<(u64, Group)> {
-        let (nodes, group) = (self.cluster.all(), group_of(self.home.shard));
+        let nodes = self.cluster.all();
+        let group = group_of(self.home.shard);
         nodes.iter().filter_map(|live| Some((live.id, live.raft.group(group)?))).collect()
     }
 
@@ -92,7 +93,8 @@ impl Scenario<'_> {
         let follower = replicas.into_iter().find(|(_, group)| !group.is_leader());
         let Some(down) = follower.map(|(node, _)| node) else { return Ok(()) };
         self.cluster.crash(down, Loss::Power, &mut self.random);
-        let (mut client, home) = (self.client(EXCEPT + down), self.home);
+        let mut client = self.client(EXCEPT + down);
+        let home = self.home;
         let delivery = tokio::spawn(async move { client.deliver_one(home).await });
         let end = Instant::now() + convergence::TIMEOUT;
         while !delivery.is_finished() && Instant::now() < end {
@@ -124,9 +126,11 @@ impl Scenario<'_> {
         }
         let mut markers: Vec<u64> = self.replicas().into_iter().map(|(node, _)| ONLY + node).collect();
         markers.extend([ALL, HEALTHY + 1, HEALTHY + 2]);
-        let (mut deliveries, home) = (JoinSet::new(), self.home);
+        let mut deliveries = JoinSet::new();
+        let home = self.home;
         for marker in markers {
-            let (mut client, delay_ms) = (self.client(marker), self.random.within(0..FAULTS_MS));
+            let mut client = self.client(marker);
+            let delay_ms = self.random.within(0..FAULTS_MS);
             deliveries.spawn(async move {
                 sleep(Duration::from_millis(delay_ms)).await;
                 client.deliver_one(home).await

@@ -35,7 +35,8 @@ pub(super) async fn wait(cluster: &Cluster) -> Result<(), String> {
 /// The state of all groups on all nodes, for the text of a breach.
 pub(super) fn describe(cluster: &Cluster) -> String {
     let group = |status: estafette_raft::Status| {
-        let (leader, voters) = (status.leader, status.voter_ids());
+        let leader = status.leader;
+        let voters = status.voter_ids();
         format!("{} {leader:?} {voters:?} {:?}/{:?}", status.group, status.last, status.applied)
     };
     let node = |live: &Arc<Live>| {

@@ -73,7 +73,9 @@ pub(super) struct Disks {
 impl Disks {
     pub(super) fn new(journal: &Path) -> Disks {
         let journal = journal.to_owned();
-        let (synced, contents, at_crash) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let synced = BTreeMap::new();
+        let contents = BTreeMap::new();
+        let at_crash = BTreeMap::new();
         Disks {
             journal,
             reader: None,
@@ -186,7 +188,8 @@ impl Disks {
             content.clone_from(if random.one_in(2) { synced } else { written });
             return;
         }
-        let (synced, size) = (self.synced.get(&inode).copied().unwrap_or(0), content.len() as u64);
+        let synced = self.synced.get(&inode).copied().unwrap_or(0);
+        let size = content.len() as u64;
         if synced >= size {
             return;
         }
@@ -276,7 +279,8 @@ mod tests {
     #[test]
     fn a_power_loss_leaves_what_was_synced_and_perhaps_more() {
         let dir = tempfile::tempdir().unwrap();
-        let (from, journal) = (dir.path().join("from"), dir.path().join("journal"));
+        let from = dir.path().join("from");
+        let journal = dir.path().join("journal");
         fs::create_dir(&from).unwrap();
         let log = from.join("000001.log");
         fs::write(&log, b"0123456789").unwrap();
@@ -302,7 +306,8 @@ mod tests {
     #[test]
     fn a_file_that_is_deleted_after_the_listing_is_left_out() {
         let dir = tempfile::tempdir().unwrap();
-        let (obsolete, current) = (dir.path().join("000001.log"), dir.path().join("000002.log"));
+        let obsolete = dir.path().join("000001.log");
+        let current = dir.path().join("000002.log");
         fs::write(&obsolete, "old").unwrap();
         fs::write(&current, "new").unwrap();
         let found = read_listed(|| files(dir.path()).inspect(|_| drop(fs::remove_file(&obsolete)))).unwrap();
@@ -313,8 +318,10 @@ mod tests {
 
     #[test]
     fn a_copy_waits_for_a_flush() {
-        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (table, (started, has_started)) = (from.path().join("000001.sst"), std::sync::mpsc::channel());
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
+        let table = from.path().join("000001.sst");
+        let (started, has_started) = std::sync::mpsc::channel();
         let flush = std::thread::Builder::new().name("rocksdb:high".to_owned()).spawn(move || {
             started.send(()).unwrap();
             let begin = std::time::Instant::now();
@@ -332,7 +339,8 @@ mod tests {
     #[test]
     fn nothing_is_written_in_place_after_a_crash() {
         let dir = tempfile::tempdir().unwrap();
-        let (from, journal) = (dir.path().join("from"), dir.path().join("journal"));
+        let from = dir.path().join("from");
+        let journal = dir.path().join("journal");
         fs::create_dir(&from).unwrap();
         fs::write(&journal, "").unwrap();
         let mark = from.join(IN_PLACE);

@@ -224,7 +224,8 @@ impl History {
     /// Resynchronizes the clients' copy of an account. For a linearizable read, `fresh` is the latest
     /// change known before the read began.
     pub(super) fn read_changes(&mut self, view: &AccountView, listings: &[Listing], fresh: Option<u64>) {
-        let (at, last) = (view.at(), view.states().last);
+        let at = view.at();
+        let last = view.states().last;
         self.logged(at.account, last);
         if let Some(floor) = fresh.filter(|floor| last < *floor) {
             self.violation(Rule::Stale, format!("{at:?} is at change {last}; {floor} was known before"));

@@ -123,7 +123,8 @@ impl Sim {
         let planted = self.planted.clone();
         let head = Head::read(self.commit.as_deref());
         let report = Mutex::new(Report { head, first, last, planted, ..Report::default() });
-        let (next, failure) = (AtomicU64::new(first), Mutex::new(None));
+        let next = AtomicU64::new(first);
+        let failure = Mutex::new(None);
         let bar = self.bar(last - first + 1);
         std::thread::scope(|scope| {
             for _ in 0..self.jobs() {
@@ -199,7 +200,8 @@ impl Sim {
     fn once(&self, seed: u64, folder: &Path, library: &Path) -> Result<Outcome, ChaosError> {
         let own = folder.join(format!("seed-{seed}"));
         std::fs::create_dir_all(&own).map_err(ChaosError::file(&own))?;
-        let (clock, journal) = (own.join(CLOCK), own.join(JOURNAL));
+        let clock = own.join(CLOCK);
+        let journal = own.join(JOURNAL);
         std::fs::write(&clock, 0_i64.to_ne_bytes()).map_err(ChaosError::file(&clock))?;
         std::fs::write(&journal, "").map_err(ChaosError::file(&journal))?;
         let program = std::env::current_exe().map_err(ChaosError::system("current_exe"))?;
@@ -226,7 +228,8 @@ impl Sim {
 /// Waits for the end of a seed and reads its outcome.
 fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosError> {
     let failed = |what: String| ChaosError::Seed { seed, what };
-    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
     let words = std::thread::spawn(move || gather(stderr));
     let lines = std::thread::spawn(move || gather(stdout));
     let begin = Instant::now();
@@ -241,7 +244,8 @@ fn finish(mut child: Child, seed: u64, trace: bool) -> Result<Outcome, ChaosErro
             }
         }
     };
-    let (text, words) = (lines.join().unwrap_or_default(), words.join().unwrap_or_default());
+    let text = lines.join().unwrap_or_default();
+    let words = words.join().unwrap_or_default();
     let outcome = text.lines().find_map(|line| line.strip_prefix(OUTCOME));
     if trace {
         let reported = text.lines().filter(|line| !line.starts_with(OUTCOME));

@@ -122,7 +122,8 @@ impl Nemesis {
     }
 
     fn begin(&mut self, fault: Fault, node: u64) {
-        let (cluster, network) = (self.cluster.clone(), self.cluster.network().clone());
+        let cluster = self.cluster.clone();
+        let network = self.cluster.network().clone();
         let lasts = Duration::from_millis(self.random.within(LASTS_MS));
         let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != node).collect();
         let other = self.random.pick(&others).copied().unwrap_or(node);
@@ -145,7 +146,8 @@ impl Nemesis {
                 self.last(lasts, move |paused| live.iter().for_each(|live| live.set_running(!paused)));
             }
             Fault::SlowDisk => {
-                let (live, usual) = (cluster.live(node), cluster.plan().sync_us_max);
+                let live = cluster.live(node);
+                let usual = cluster.plan().sync_us_max;
                 self.last(lasts, move |slow| {
                     let us = if slow { SLOW_DISK_US } else { usual };
                     live.iter().for_each(|live| live.sync_us_max.store(us, Ordering::Relaxed));
@@ -163,7 +165,8 @@ impl Nemesis {
     /// Crashes nodes, and restarts them one by one after `lasts`.
     fn crash(&mut self, nodes: &[u64], loss: Loss, lasts: Duration) {
         nodes.iter().for_each(|node| self.cluster.crash(*node, loss, &mut self.random));
-        let (cluster, nodes) = (self.cluster.clone(), nodes.to_vec());
+        let cluster = self.cluster.clone();
+        let nodes = nodes.to_vec();
         let mut random = self.random.fork();
         self.lasting.spawn(async move {
             tokio::time::sleep(lasts).await;

@@ -71,7 +71,8 @@ impl Network {
 
     /// Attaches a node. While `running` is false, the node is paused and requests to it wait.
     pub(super) fn join(&self, endpoint: &Endpoint, node: &Arc<Node>) {
-        let (handlers, running) = (Arc::clone(&endpoint.handlers), endpoint.running.clone());
+        let handlers = Arc::clone(&endpoint.handlers);
+        let running = endpoint.running.clone();
         self.0.lock().nodes.insert(endpoint.id, Host { node: Arc::downgrade(node), handlers, running });
     }
 
@@ -235,8 +236,11 @@ impl estafette_node::Network for Endpoint {
         if !self.finds(to) {
             return Box::pin(async { Err(TransportError::NotSent) });
         }
-        let (network, from, to) = (self.network.clone(), self.id, to.0);
-        let (mut running, dead) = (self.running.clone(), self.dead.clone());
+        let network = self.network.clone();
+        let from = self.id;
+        let to = to.0;
+        let mut running = self.running.clone();
+        let dead = self.dead.clone();
         let lane = match lane {
             Channel::Urgent => 0,
             Channel::Entries => 1,

@@ -99,8 +99,10 @@ impl Live {
                 return Err(error.to_string());
             }
         };
-        let (raft, queue) = (Arc::clone(mail.peers().raft()), QueueClient::new(mail.shards().clone()));
-        let (folder, jobs) = (folder.to_owned(), Mutex::new(jobs));
+        let raft = Arc::clone(mail.peers().raft());
+        let queue = QueueClient::new(mail.shards().clone());
+        let folder = folder.to_owned();
+        let jobs = Mutex::new(jobs);
         Ok(Live { id, life, folder, store, raft, mail, queue, jobs, dead, running, sync_us_max })
     }
 
@@ -120,7 +122,8 @@ impl Live {
 
     /// Waits for the node's answer; `None` if it crashed, or took too long.
     pub(super) async fn ask<T>(&self, question: impl Future<Output = T>) -> Option<T> {
-        let (mut dead, mut running) = (self.dead.subscribe(), self.running.subscribe());
+        let mut dead = self.dead.subscribe();
+        let mut running = self.running.subscribe();
         let answered = async {
             running.wait_for(|running| *running).await.ok()?;
             let answer = question.await;
@@ -177,7 +180,8 @@ async fn start_services(
     store: Store,
     endpoint: Arc<Endpoint>,
 ) -> Result<(Arc<MailStore>, Jobs), estafette_controller::Error> {
-    let (id, settings) = (NodeId(endpoint.id), plan.raft_settings(&folder.join("snapshots")));
+    let id = NodeId(endpoint.id);
+    let settings = plan.raft_settings(&folder.join("snapshots"));
     let settings =
         estafette_raft::Settings { failing_markers: super::containment::markers(plan, id.0), ..settings };
     let raft = Arc::new(Node::connected(store.clone(), id, Arc::clone(&endpoint) as _, settings)?);

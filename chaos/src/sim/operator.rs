@@ -41,7 +41,8 @@ pub(super) async fn move_accounts(cluster: Cluster, mut random: Random, accounts
         if !propose(&cluster, live, Change::StartShardMove { account, to }).await {
             continue;
         }
-        let (directory, burst_end) = (live.mail.directory().clone(), Instant::now() + BURST);
+        let directory = live.mail.directory().clone();
+        let burst_end = Instant::now() + BURST;
         let is_done = move || Instant::now() > burst_end || directory.read().shard_move_of(account).is_none();
         let client = Client::new(cluster.clone(), random.fork(), vec![account], client_number);
         bursts.spawn(client.run(BURST_THINK_MS_MAX, is_done));

@@ -103,7 +103,8 @@ pub(super) async fn read(cluster: &Cluster, live: &Live, account: AccountId, fre
 /// The blob of a delivery that has just been acknowledged is on more than one node. Blob repair would
 /// hide a violation from the final checks.
 pub(super) fn check_replicated(cluster: &Cluster, hash: BlobHash) {
-    let (plan, nodes) = (cluster.plan(), cluster.all());
+    let plan = cluster.plan();
+    let nodes = cluster.all();
     // A new shard begins with one replica, and a node that is down cannot be inspected.
     let is_inspectable =
         plan.nodes > 1 && plan.shards_per_node == 0 && plan.node_event.is_none() && cluster.down().is_empty();

@@ -71,7 +71,8 @@ struct Scenario<'a> {
 impl Scenario<'_> {
     /// The nodes of the account's shard, with its leader last.
     fn replicas(&self) -> Result<[u64; 3], String> {
-        let (nodes, group) = (self.cluster.all(), group_of(self.home.shard));
+        let nodes = self.cluster.all();
+        let group = group_of(self.home.shard);
         let replicas = nodes.iter().filter_map(|live| Some((live.raft.group(group)?.is_leader(), live.id)));
         let mut replicas: Vec<_> = replicas.collect();
         replicas.sort_unstable();
@@ -99,7 +100,8 @@ impl Scenario<'_> {
     /// Two replicas acknowledge a message. One forgets it and the other stops, so the first must not form
     /// a quorum with the third.
     async fn rollback(&mut self) -> Result<(), String> {
-        let (cluster, mut replicas) = (self.cluster, self.replicas()?);
+        let cluster = self.cluster;
+        let mut replicas = self.replicas()?;
         replicas.rotate_left(usize::try_from(self.random.within(0..3)).unwrap_or(0));
         let [victim, lagging, intact] = replicas;
         let copy = cluster.copy_disk(victim)?;
@@ -121,7 +123,8 @@ impl Scenario<'_> {
 
     /// A follower loses its last entry, usually within one generation, so that only the leader knows.
     async fn short_rollback(&mut self) -> Result<(), String> {
-        let (cluster, [victim, ..]) = (self.cluster, self.replicas()?);
+        let cluster = self.cluster;
+        let [victim, ..] = self.replicas()?;
         self.deliver().await?;
         sleep(POLL_INTERVAL).await;
         let copy = cluster.copy_disk(victim)?;
@@ -135,7 +138,8 @@ impl Scenario<'_> {
 
     /// One node moves without any help. Then all nodes move, and each is told the new addresses.
     async fn address_change(&mut self) -> Result<(), String> {
-        let (cluster, all) = (self.cluster, self.cluster.ids());
+        let cluster = self.cluster;
+        let all = self.cluster.ids();
         let one = self.random.pick(&all).copied().into_iter().collect();
         for (site, nodes) in [("second", one), ("third", all)] {
             for node in &nodes {

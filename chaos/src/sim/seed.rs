@@ -126,8 +126,9 @@ impl Seed {
             return Err(error);
         }
         let history = cluster.history();
-        let (reported, violations, power_losses) =
-            (history.counts, history.violations.clone(), disks.lock().losses);
+        let reported = history.counts;
+        let violations = history.violations.clone();
+        let power_losses = disks.lock().losses;
         Ok(Outcome {
             seed: self.seed,
             nodes,
@@ -156,7 +157,8 @@ async fn load(cluster: &Cluster, accounts: &[AccountId], clock: Arc<std::fs::Fil
     }
     running.spawn(operator::move_accounts(cluster.clone(), random.fork(), accounts.to_vec()));
     if let Some(event) = plan.node_event {
-        let (cluster, random) = (cluster.clone(), random.fork());
+        let cluster = cluster.clone();
+        let random = random.fork();
         running.spawn(async move {
             if let Err(reason) = operator::change_nodes(cluster.clone(), random, event).await {
                 cluster.history().violation(Rule::NoService, reason);

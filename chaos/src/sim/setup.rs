@@ -110,7 +110,8 @@ pub(super) async fn build(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
         insist(cluster, Change::InitCluster(new)).await?;
         // Real nodes negotiate this. In an existing cluster, it leaves automatic rebalancing off.
         insist(cluster, Change::ActivateFormat { format: estafette_directory::FORMAT_NEWEST }).await?;
-        let (replicas, replace_after_ms) = (plan.replicas, plan.replace_after_ms);
+        let replicas = plan.replicas;
+        let replace_after_ms = plan.replace_after_ms;
         insist(cluster, Change::SetClusterSettings { replicas, replace_after_ms }).await?;
     }
     for node in 2..=plan.nodes {

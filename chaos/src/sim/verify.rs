@@ -103,7 +103,8 @@ async fn served(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) 
 /// Isolates a follower until it needs a snapshot, and delivers mail before and after it installs one.
 /// Random faults rarely test this: a follower that lags so far has usually been restarted as well.
 async fn served_across_snapshot(cluster: &Cluster, client: &mut Client, accounts: &[AccountId]) -> bool {
-    let (nodes, Some(&account)) = (cluster.all(), accounts.first()) else { return true };
+    let nodes = cluster.all();
+    let Some(&account) = accounts.first() else { return true };
     let group = |live: &Live| live.mail.shards().group(local_home(live, account)?.shard).ok();
     let follower = nodes.iter().find(|live| group(live).is_some_and(|group| !group.is_leader()));
     // Two deliveries are enough only if the log is kept that short.

@@ -88,7 +88,8 @@ pub(crate) async fn demo(
     accounts: usize,
     first_operator: Option<&FirstOperator>,
 ) -> Result<Demo, StartError> {
-    let (path, key) = (data.join(DEMO_FILE), services.peers.directory().data_key());
+    let path = data.join(DEMO_FILE);
+    let key = services.peers.directory().data_key();
     let known = std::fs::read(&path).ok().and_then(|bytes| key.open(&Sealed::from_bytes(bytes)).ok());
     let mut demo: Demo = match known.and_then(|text| serde_json::from_slice(&text).ok()) {
         Some(demo) => demo,

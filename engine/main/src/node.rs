@@ -253,7 +253,8 @@ impl Node {
     /// Waits for a reason to shut down, and returns it if it is a failure.
     async fn wait_for_stop(&mut self, signals: &mut Signals) -> Option<StartError> {
         let mut poll = tokio::time::interval(Duration::from_secs(1));
-        let (Services { peers, mail, cluster, .. }, mut reported) = (&*self.services, None);
+        let Services { peers, mail, cluster, .. } = &*self.services;
+        let mut reported = None;
         loop {
             tokio::select! {
                 () = signals.stop() => return None,
@@ -318,7 +319,8 @@ pub(crate) fn certificates(
     data: &Path,
 ) -> Result<(Vec<tls::CertificateFiles>, Option<PathBuf>), StartError> {
     if config.tls.certificates.is_empty() {
-        let (mut names, key) = (vec![hostname.to_owned()], peers.directory().data_key());
+        let mut names = vec![hostname.to_owned()];
+        let key = peers.directory().data_key();
         names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
         names.extend(config.listen.addresses().iter().map(ToString::to_string));
         let mut known = std::collections::HashSet::new();

@@ -65,7 +65,8 @@ impl Reloader {
         new.validate().map_err(ConfigError::from)?;
         new.relay.check()?;
         new.shaping.check()?;
-        let (filter, hostname) = (logging::filter(&new.log.filter)?, &self.services.hostname);
+        let filter = logging::filter(&new.log.filter)?;
+        let hostname = &self.services.hostname;
         served.replace(certificates(&new, hostname, &self.services.peers, &self.data)?.0)?;
         self.services.shaper.reload(&new.shaping)?;
         let router = self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
@@ -94,7 +95,8 @@ impl Reloader {
 fn reloadable(running: &Config, wanted: &Config) -> Config {
     let Config { smtp, imap, pop3, relay, delivery, queue, filter, login, tls, log, .. } = wanted.clone();
     let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
-    (new.tls.certificates, new.log.filter) = (tls.certificates, log.filter);
+    new.tls.certificates = tls.certificates;
+    new.log.filter = log.filter;
     new.shaping.clone_from(&wanted.shaping);
     new.managesieve.clone_from(&wanted.managesieve);
     new.limits.clone_from(&wanted.limits);
@@ -121,7 +123,8 @@ fn differences(one: &Config, other: &Config) -> Vec<String> {
         }
         values
     };
-    let (one, other) = (values(one), values(other));
+    let one = values(one);
+    let other = values(other);
     let keys: std::collections::BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     keys.into_iter().filter(|key| one.get(*key) != other.get(*key)).cloned().collect()
 }

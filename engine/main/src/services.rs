@@ -180,12 +180,14 @@ pub(crate) async fn open(
     network: &Arc<MeshNetwork>,
     enter: impl Fn(Phase),
 ) -> Result<Services, StartError> {
-    let (id, joined) = (network.local_node().unwrap_or(FIRST_NODE), network.local_node().is_some());
+    let id = network.local_node().unwrap_or(FIRST_NODE);
+    let joined = network.local_node().is_some();
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
     let cache = Arc::new(CredentialCache::new(&config.login)?);
     let machine =
         DirectoryMachine::sealed_with(network.data_key().clone()).observed_by(Arc::clone(&cache) as _);
-    let (directory, control) = (machine.view(), open_group(&raft, GroupId::CONTROL, machine, joined).await?);
+    let directory = machine.view();
+    let control = open_group(&raft, GroupId::CONTROL, machine, joined).await?;
     let machine = SharedStateMachine::default();
     let views = machine.views();
     let shared_state = open_group(&raft, GroupId::SHARED_STATE, machine, joined).await?;
@@ -342,7 +344,8 @@ fn certificate_service(
 /// Opens the shards of this node, and waits for their leaders.
 pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -> Result<(), StartError> {
     cluster.open_shards().await?;
-    let (shards, timeout) = (mail.shards(), mail.peers().is_joined().then_some(GROUP_TIMEOUT));
+    let shards = mail.shards();
+    let timeout = mail.peers().is_joined().then_some(GROUP_TIMEOUT);
     let mut groups: Vec<Group> =
         shards.all().into_iter().filter_map(|shard| shards.group(shard).ok()).collect();
     groups.extend(shards.learned().into_iter().map(|(_, group)| group));

@@ -95,7 +95,8 @@ impl Calendar {
     pub fn parse_message(text: &str) -> Result<Calendar, Error> {
         let mut calendar =
             Calendar { root: Component::parse(text, "VCALENDAR").map_err(invalid)?, zones: BTreeMap::new() };
-        let (kind, uid) = (calendar.kind(), calendar.uid());
+        let kind = calendar.kind();
+        let uid = calendar.uid();
         if uid.is_empty()
             || calendar.items().any(|item| item.name != kind || item.value("UID") != Some(uid))
             || calendar.items().filter(|item| item.get("RECURRENCE-ID").is_none()).count() > 1
@@ -262,7 +263,8 @@ pub(crate) fn time_property(timeline: &Timeline<'_>, name: &str, moment: Moment<
 
 /// Writes the component of one instance.
 pub(crate) fn single(timeline: &Timeline<'_>, instance: Instance<'_>) -> Component {
-    let (mut item, start) = (instance.item.clone(), instance.start);
+    let mut item = instance.item.clone();
+    let start = instance.start;
     item.remove(&RECURRENCE);
     let end = match start.is_absolute() {
         true => Moment { time: Time::utc(timeline.span(instance).1), zone: None },

@@ -70,7 +70,9 @@ fn split_unquoted(text: &str) -> Option<(&str, &str)> {
 impl Property {
     /// Makes a property from a value that is already escaped.
     pub fn new(name: &str, value: impl Into<String>) -> Property {
-        let (name, group, value) = (name.to_owned(), Box::default(), value.into());
+        let name = name.to_owned();
+        let group = Box::default();
+        let value = value.into();
         let mut property = Property { name, group, value, parameters: Vec::new(), text: String::new() };
         property.fold();
         property
@@ -80,7 +82,8 @@ impl Property {
     pub(crate) fn parse(line: &str, text: String) -> Option<Property> {
         let (name, mut rest) = split_unquoted(line)?;
         let (group, name) = name.split_at_checked(name.rfind('.').map_or(0, |dot| dot + 1))?;
-        let (group, name) = (group.into(), is_name(name).then(|| name.to_ascii_uppercase())?);
+        let group = group.into();
+        let name = is_name(name).then(|| name.to_ascii_uppercase())?;
         let mut parameters = Vec::new();
         while let Some(more) = rest.strip_prefix(';') {
             let parameter;
@@ -97,13 +100,15 @@ impl Property {
         let mut line = format!("{}{}", self.group, self.name);
         self.parameters.iter().for_each(|(key, value)| line.extend([";", key, "=", value]));
         line.extend([":", &self.value]);
-        let (mut text, mut rest) = (String::new(), line.as_str());
+        let mut text = String::new();
+        let mut rest = line.as_str();
         // A fold after `=` would be read as a soft line break.
         let mut room = if is_quoted_printable(line.as_bytes()) { line.len() } else { LINE_BYTES };
         while rest.len() > room {
             let (first, more) = rest.split_at(rest.floor_char_boundary(room));
             text.extend([first, "\r\n "]);
-            (rest, room) = (more, LINE_BYTES - 1);
+            rest = more;
+            room = LINE_BYTES - 1;
         }
         self.text = text + rest + "\r\n";
     }
@@ -146,7 +151,8 @@ impl Property {
 
     /// The value without the escapes of a text (RFC 5545 §3.3.11).
     pub fn unescaped(&self) -> String {
-        let (mut text, mut characters) = (String::new(), self.value.chars());
+        let mut text = String::new();
+        let mut characters = self.value.chars();
         while let Some(character) = characters.next() {
             let escaped = if character == '\\' { characters.next() } else { None };
             text.push(escaped.map_or(character, |next| if matches!(next, 'n' | 'N') { '\n' } else { next }));
@@ -202,7 +208,8 @@ impl Property {
 
     /// Makes a property with the parameters of this one, from a value that is already escaped.
     pub(crate) fn like(&self, name: &str, value: String) -> Property {
-        let (group, parameters) = (self.group.clone(), self.parameters.clone());
+        let group = self.group.clone();
+        let parameters = self.parameters.clone();
         let mut property = Property { name: name.to_owned(), group, value, parameters, text: String::new() };
         property.fold();
         property
@@ -211,7 +218,8 @@ impl Property {
 
 /// Joins folded lines. Returns each content line with its original text.
 fn unfold(text: &str) -> Result<Vec<(String, String)>, &'static str> {
-    let (mut lines, mut has_soft_breaks) = (Vec::<(String, String)>::new(), false);
+    let mut lines = Vec::<(String, String)>::new();
+    let mut has_soft_breaks = false;
     for line in text.trim_start_matches('\u{feff}').lines().map(|line| line.trim_end_matches('\r')) {
         if line.contains(|character| character == '\r' || !is_allowed(character)) {
             return Err("it contains a control character");
@@ -251,7 +259,8 @@ impl Component {
 
     /// Parses exactly one component of the given name, or says why that fails.
     pub(crate) fn parse(text: &str, name: &str) -> Result<Component, String> {
-        let (mut stack, mut items) = (Vec::<Component>::new(), 0);
+        let mut stack = Vec::<Component>::new();
+        let mut items = 0;
         let mut lines = unfold(text)?.into_iter();
         while let Some((line, text)) = lines.next() {
             let start = || line.chars().take(40).collect::<String>();

@@ -24,10 +24,12 @@ pub struct Extent {
 }
 
 fn season(calendar: &Calendar) -> Option<TimeRange> {
-    let (timeline, mut items) = (Timeline::new(calendar, None), calendar.items());
+    let timeline = Timeline::new(calendar, None);
+    let mut items = calendar.items();
     let item = items.next().filter(|item| items.next().is_none() && item.get("RDATE").is_none())?;
     let first = timeline.own(0, item).filter(|_| item.name != "VTODO" && item.all("RRULE").count() == 1)?;
-    let (rule, (start, end)) = (Rule::parse(item.value("RRULE")?)?, timeline.span(first));
+    let rule = Rule::parse(item.value("RRULE")?)?;
+    let (start, end) = timeline.span(first);
     let season = TimeRange { start: start - DRIFT, end: end + DRIFT };
     rule.is_anniversary(first.start.time.wall).then_some(season)
 }

@@ -35,7 +35,8 @@ impl CalendarFile {
         let key = (name.clone(), rules.map(Component::to_string).collect());
         let given = self.zones.entry(key).or_insert_with(|| {
             let count = self.counts.entry(name.clone()).and_modify(|count| *count += 1).or_insert(1);
-            let (mut zone, mut given) = (zone.clone(), name.clone());
+            let mut zone = zone.clone();
+            let mut given = name.clone();
             if *count > 1 {
                 given = format!("{} {count}", name.replace(|one: char| !one.is_alphanumeric(), " "));
                 zone.set(Property::new("TZID", &given));

@@ -37,7 +37,8 @@ fn fold(text: &str) -> String {
 }
 
 fn term(search: &Element) -> Option<Term> {
-    let (wanted, list) = (search.child(DAV, "match")?, search.child(DAV, "prop")?);
+    let wanted = search.child(DAV, "match")?;
+    let list = search.child(DAV, "prop")?;
     let names = |names: &[&str]| list.children.iter().any(|one| names.contains(&one.name.as_str()));
     let compare: fn(&str, &str) -> bool = match wanted.attribute("match-type") {
         Some("equals") => |value, text| value == text,
@@ -76,8 +77,8 @@ impl PrincipalSearch {
 
     /// Whether the principal with this name and these mail addresses matches.
     pub fn matches(&self, name: &str, addresses: &[String]) -> bool {
-        let (name, addresses) =
-            (fold(name), addresses.iter().map(|address| fold(address)).collect::<Vec<_>>());
+        let name = fold(name);
+        let addresses = addresses.iter().map(|address| fold(address)).collect::<Vec<_>>();
         let is_found = |term: &Term| {
             let values = Some(&name).filter(|_| term.in_name).into_iter();
             values

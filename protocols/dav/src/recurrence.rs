@@ -93,7 +93,8 @@ impl<'a> Timeline<'a> {
 
     /// The start and the end in UTC.
     pub(crate) fn span(&self, instance: Instance<'_>) -> (i64, i64) {
-        let (start, Duration { days, seconds }) = (instance.start, instance.length);
+        let start = instance.start;
+        let Duration { days, seconds } = instance.length;
         let begin = self.utc(start);
         if !start.is_absolute() {
             return (begin, self.utc(start.plus(days * DAY + seconds)));
@@ -111,7 +112,8 @@ impl<'a> Timeline<'a> {
 
     /// The occurrence that a component describes by itself. A task without a start begins when it is due.
     pub(crate) fn own(&self, index: usize, item: &'a Component) -> Option<Instance<'a>> {
-        let (id, end) = (self.moment(item, "RECURRENCE-ID"), self.moment(item, "DTEND"));
+        let id = self.moment(item, "RECURRENCE-ID");
+        let end = self.moment(item, "DTEND");
         let due = self.moment(item, "DUE");
         let start = self.moment(item, "DTSTART").or(due).or(id)?;
         let length = match (end.or(due), item.value("DURATION").and_then(Duration::parse)) {
@@ -134,7 +136,8 @@ impl<'a> Timeline<'a> {
 
     /// The table of RFC 4791 §9.9.
     fn overlaps(&self, instance: Instance<'_>, range: TimeRange) -> bool {
-        let ((start, end), has) = (self.span(instance), |name| instance.item.get(name).is_some());
+        let (start, end) = self.span(instance);
+        let has = |name| instance.item.get(name).is_some();
         if instance.item.name == "VTODO" && (has("DUE") || has("DURATION")) {
             let is_after_start = match (has("DTSTART"), has("DUE")) {
                 (true, true) => range.start < end || range.start <= start,
@@ -190,7 +193,8 @@ impl<'a> Timeline<'a> {
         let window = range.start - master.length.roughly() - reach - DAY..=range.end + reach + DAY;
         let mut seen = BTreeSet::new();
         self.series(master, &window, &mut |one| {
-            let (id, key) = (Some(one.start), key(one.start));
+            let id = Some(one.start);
+            let key = key(one.start);
             if is_excluded(key, one.start) || overrides.contains_key(&key) || !seen.insert(key) {
                 return ControlFlow::Continue(());
             }
@@ -204,7 +208,8 @@ impl<'a> Timeline<'a> {
     /// The overrides with RANGE=THISANDFUTURE, each with the seconds by which it moves later instances.
     fn onward(&self, overrides: &BTreeMap<i64, Instance<'a>>) -> BTreeMap<i64, (i64, Instance<'a>)> {
         let shifted = |(key, one): (&i64, &Instance<'a>)| {
-            let (id, property) = (one.id?, one.item.get("RECURRENCE-ID")?);
+            let id = one.id?;
+            let property = one.item.get("RECURRENCE-ID")?;
             property.parameter("RANGE").filter(|range| range.eq_ignore_ascii_case("THISANDFUTURE"))?;
             let shift = match id.zone.zip(one.start.zone) {
                 Some((a, b)) if std::ptr::eq(a, b) => one.start.time.wall - id.time.wall,

@@ -208,7 +208,8 @@ fn converted(request: &Element, text: String) -> Result<String, Error> {
 /// As [`Calendar::expand`] and [`card::convert`].
 pub fn shape(request: &Element, text: String, floating: Option<&Zone>) -> Result<String, Error> {
     let text = if request.namespace == CARDDAV { converted(request, text)? } else { text };
-    let (expand, list) = (request.child(CALDAV, "expand"), request.child(CALDAV, "comp"));
+    let expand = request.child(CALDAV, "expand");
+    let list = request.child(CALDAV, "comp");
     let (mut component, list) = match (expand, list) {
         _ if request.child(CARDDAV, "prop").is_some() => (card::parse(&text)?, Some(request)),
         (None, None) => return Ok(text),

@@ -33,7 +33,8 @@ fn status(parent: &Element) -> Option<u16> {
 }
 
 fn response(element: Element) -> Option<Response> {
-    let (href, own) = (element.child(DAV, "href")?.text.trim().to_owned(), status(&element));
+    let href = element.child(DAV, "href")?.text.trim().to_owned();
+    let own = status(&element);
     let found =
         element.children.into_iter().filter(|one| one.is(DAV, "propstat") && status(one) == Some(200));
     let lists = found.flat_map(|propstat| propstat.children).filter(|one| one.is(DAV, "prop"));
@@ -63,8 +64,8 @@ mod tests {
     fn a_listing_may_exceed_the_elements_of_a_request() {
         let one = "<response><href> /a </href><propstat><prop><getetag/></prop><status>HTTP/1.1 200 OK</status>\
                    </propstat><propstat><prop><owner/></prop><status>HTTP/1.1 404 No</status></propstat></response>";
-        let (text, mut all) =
-            (format!("<multistatus xmlns='DAV:'>{}</multistatus>", one.repeat(6000)), Vec::new());
+        let text = format!("<multistatus xmlns='DAV:'>{}</multistatus>", one.repeat(6000));
+        let mut all = Vec::new();
         read(text.as_bytes(), &mut |one| all.push(one)).unwrap();
         let properties = Element::dav("prop").with(Element::dav("getetag"));
         assert_eq!(all, vec![Response { href: "/a".into(), status: None, properties }; 6000]);

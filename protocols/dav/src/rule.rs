@@ -121,7 +121,8 @@ fn allows(list: &[i64], place: i64, count: i64) -> bool {
 impl Rule {
     pub(crate) fn parse(text: &str) -> Option<Rule> {
         use Frequency::{Daily, Hourly, Minutely, Monthly, Secondly, Weekly, Yearly};
-        let (mut rule, mut frequency) = (Rule { interval: 1, ..Rule::default() }, None);
+        let mut rule = Rule { interval: 1, ..Rule::default() };
+        let mut frequency = None;
         for part in text.trim().to_ascii_uppercase().split(';').filter(|part| !part.is_empty()) {
             let (name, value) = part.split_once('=')?;
             match name {
@@ -157,14 +158,16 @@ impl Rule {
 
     /// Whether a rule that begins at `start` has at most one day in each year, which is the date of `start`.
     pub(crate) fn is_anniversary(&self, start: i64) -> bool {
-        let (rule, civil) = (self.completed(start), to_civil(start));
+        let rule = self.completed(start);
+        let civil = to_civil(start);
         rule.frequency == Frequency::Yearly
             && (rule.months, rule.month_days) == (vec![civil.month().into()], vec![civil.day().into()])
     }
 
     /// Takes from the start what the rule leaves open.
     fn completed(&self, start: i64) -> Rule {
-        let (mut rule, civil) = (self.clone(), to_civil(start));
+        let mut rule = self.clone();
+        let civil = to_civil(start);
         if rule.weekdays.len() + rule.month_days.len() + rule.year_days.len() == 0 {
             if rule.frequency == Frequency::Weekly || !rule.weeks.is_empty() {
                 rule.weekdays.push((weekday(start.div_euclid(DAY)), 0));
@@ -219,7 +222,8 @@ impl Rule {
     /// Week 1 is the first with four days in the year, so the fourth day of a week decides.
     fn allows_week(&self, day: i64) -> bool {
         let fourth = to_civil((day - (weekday(day) - self.week_start).rem_euclid(7) + 3) * DAY).date();
-        let (place, count) = (i64::from(fourth.day_of_year()), i64::from(fourth.days_in_year()));
+        let place = i64::from(fourth.day_of_year());
+        let count = i64::from(fourth.days_in_year());
         let week = (place - 1) / 7 + 1;
         allows(&self.weeks, week, week + (count - place) / 7)
     }
@@ -253,11 +257,15 @@ impl Rule {
 
     /// The starts of the allowed days of a period; for a period below a day, its own start if allowed.
     fn days(&self, period: i64, budget: &Budget) -> ControlFlow<(), Vec<i64>> {
-        let (mut wall, end, mut days) = (self.start_of(period), self.start_of(period + 1), Vec::new());
+        let mut wall = self.start_of(period);
+        let end = self.start_of(period + 1);
+        let mut days = Vec::new();
         while wall < end.min(LATEST) {
             budget.spend(1)?;
-            let (day, date) = (wall.div_euclid(DAY), to_civil(wall).date());
-            let (place, length) = (i64::from(date.day()), i64::from(date.days_in_month()));
+            let day = wall.div_euclid(DAY);
+            let date = to_civil(wall).date();
+            let place = i64::from(date.day());
+            let length = i64::from(date.days_in_month());
             if !allows(&self.months, date.month().into(), 12) {
                 wall += (length - place + 1) * DAY;
                 continue;
@@ -320,17 +328,21 @@ impl Rule {
         visit: &mut dyn FnMut(i64) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let rule = self.completed(start);
-        let (offsets, first, last) = (rule.offsets(), rule.period_of(start), LATEST.min(*window.end()));
+        let offsets = rule.offsets();
+        let first = rule.period_of(start);
+        let last = LATEST.min(*window.end());
         budget.spend(offsets.len() + rule.weekdays.len() + rule.year_days.len() + rule.positions.len())?;
         // The last period of the rule that begins no later than a time.
         let aligned = |wall| first + (rule.period_of(wall) - first).max(0) / rule.interval * rule.interval;
         // A substitute may lie one day outside its period, and may be an instance of the next one too.
-        let (reach, mut latest) = (if rule.skip == Skip::Omit { 0 } else { DAY }, start);
+        let reach = if rule.skip == Skip::Omit { 0 } else { DAY };
+        let mut latest = start;
         let mut period = if rule.count.is_none() { aligned(*window.start() - reach) } else { first };
         let mut left = rule.count.map_or(u64::MAX, |count| count.saturating_sub(1));
         while left > 0 && rule.start_of(period) <= last + reach {
             budget.spend(1 + rule.positions.len())?;
-            let (begin, days) = (rule.start_of(period), rule.days(period, budget)?);
+            let begin = rule.start_of(period);
+            let days = rule.days(period, budget)?;
             let count = if rule.allows_clock(begin) { days.len() * offsets.len() } else { 0 };
             for index in rule.selected(count) {
                 budget.spend(1)?;

@@ -76,7 +76,9 @@ fn boundary(line: &str) -> Option<(bool, String)> {
 /// The name and the text of each outermost component other than VCALENDAR. One without an end stops
 /// where the next object begins.
 fn components(text: &str) -> Result<Vec<(String, &str)>, Error> {
-    let (mut found, mut open, mut end) = (Vec::new(), None::<(String, usize)>, 0);
+    let mut found = Vec::new();
+    let mut open = None::<(String, usize)>;
+    let mut end = 0;
     let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default();
     for line in lines(text) {
         let start = end;
@@ -114,7 +116,9 @@ struct Series<'a> {
 /// # Errors
 /// Status 413 beyond [`COMPONENTS_MAX`].
 pub fn calendar(text: &str) -> Result<Vec<Piece<'_>>, Error> {
-    let (mut zones, mut places, mut all) = (BTreeMap::new(), BTreeMap::new(), Vec::<Series<'_>>::new());
+    let mut zones = BTreeMap::new();
+    let mut places = BTreeMap::new();
+    let mut all = Vec::<Series<'_>>::new();
     for (name, part) in components(text)?.into_iter().filter(|(name, _)| !name.starts_with("X-")) {
         let item = Component::parse(part, &name).unwrap_or_default();
         if name == "VTIMEZONE" {
@@ -123,7 +127,8 @@ pub fn calendar(text: &str) -> Result<Vec<Piece<'_>>, Error> {
             }
             continue;
         }
-        let (is_master, next) = (item.get("RECURRENCE-ID").is_none(), all.len());
+        let is_master = item.get("RECURRENCE-ID").is_none();
+        let next = all.len();
         let mut place = match item.value("UID") {
             Some(uid) => *places.entry((name, uid.to_owned())).or_insert(next),
             None => next,
@@ -168,7 +173,8 @@ pub fn cards(text: &str) -> Result<Vec<Piece<'_>>, Error> {
 /// A text that two versions of a valid object share if they differ only in their UID, their stamps, and the
 /// order and folding of their lines. Many programs change all of these at each export.
 pub fn essence(text: &str) -> String {
-    let (mut blocks, mut block) = (Vec::new(), Vec::<String>::new());
+    let mut blocks = Vec::new();
+    let mut block = Vec::<String>::new();
     for line in lines(text) {
         let name = name_of(line).to_ascii_uppercase();
         if name == "BEGIN" || name == "END" {
@@ -214,7 +220,8 @@ mod tests {
     #[test]
     fn an_object_has_its_overrides_and_only_its_zones() {
         let moved = event("a", "RECURRENCE-ID:20270108T090000Z\r\n");
-        let (first, other) = (event("\r\n a", "RRULE:FREQ=WEEKLY\r\n"), event("b", "SUMMARY:Tea\r\n"));
+        let first = event("\r\n a", "RRULE:FREQ=WEEKLY\r\n");
+        let other = event("b", "SUMMARY:Tea\r\n");
         let file = format!(
             "BEGIN:VCALENDAR\nMETHOD:PUBLISH\n{}{moved}{other}END:VCALENDAR\nBEGIN:VCALENDAR\n{first}{other}{}",
             zone("B"),

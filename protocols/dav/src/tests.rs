@@ -74,8 +74,8 @@ fn an_extent_admits_each_instance_and_rules_out_the_rest() {
         ";TZID=Etc/GMT+12:19030301T230000",
     ] {
         let calendar = parse(&format!("DTSTART{start}\nDURATION:P1D\nRRULE:FREQ=YEARLY")).unwrap();
-        let (extent, all) =
-            (extent(&calendar), calendar.busy(range("16000101", "25000101"), None, &|_| false).unwrap());
+        let extent = extent(&calendar);
+        let all = calendar.busy(range("16000101", "25000101"), None, &|_| false).unwrap();
         assert!(all.len() > 200 && extent.may_be("VEVENT") && !extent.may_be("VTODO"));
         for (_, start, end) in all {
             assert!(

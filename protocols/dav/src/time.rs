@@ -58,7 +58,9 @@ impl Time {
             (16, Some("T"), Some("Z")) => Form::Utc,
             _ => return None,
         };
-        let (year, month, day) = (digits(text, 0..4)?, digits(text, 4..6)?, digits(text, 6..8)?);
+        let year = digits(text, 0..4)?;
+        let month = digits(text, 4..6)?;
+        let day = digits(text, 6..8)?;
         let clock = |start| if form == Form::Date { Some(0) } else { digits::<i8>(text, start..start + 2) };
         let second = clock(13).filter(|second| *second <= 60)?.min(59);
         let civil = DateTime::new(year, month, day, clock(9)?, clock(11)?, second, 0).ok()?;
@@ -113,7 +115,8 @@ impl Duration {
 pub(crate) fn parse_offset(text: &str) -> Option<i64> {
     let text = text.trim();
     let sign = if text.starts_with('-') { -1 } else { 1 };
-    let (hours, minutes): (i64, i64) = (digits(text, 1..3)?, digits(text, 3..5)?);
+    let hours: i64 = digits(text, 1..3)?;
+    let minutes: i64 = digits(text, 3..5)?;
     Some(sign * (hours * 3600 + minutes * 60 + digits(text, 5..7).unwrap_or(0))).filter(|all| all.abs() < DAY)
 }
 
@@ -128,7 +131,8 @@ pub(crate) fn parse_loose_offset(text: &str) -> Option<i64> {
 
 /// The inverse of [`parse_offset`].
 pub(crate) fn format_offset(offset: i64) -> String {
-    let (sign, all) = (if offset < 0 { '-' } else { '+' }, offset.abs());
+    let sign = if offset < 0 { '-' } else { '+' };
+    let all = offset.abs();
     let seconds = if all % 60 == 0 { String::new() } else { format!("{:02}", all % 60) };
     format!("{sign}{:02}{:02}{seconds}", all / 3600, all / 60 % 60)
 }

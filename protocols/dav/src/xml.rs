@@ -106,7 +106,8 @@ impl Element {
     ) -> Result<Element, Error> {
         let mut reader = NsReader::from_str(std::str::from_utf8(bytes).map_err(malformed)?);
         reader.config_mut().expand_empty_elements = true;
-        let (mut stack, mut count) = (Vec::<Element>::new(), 0);
+        let mut stack = Vec::<Element>::new();
+        let mut count = 0;
         loop {
             let text = match reader.read_event().map_err(malformed)? {
                 Event::Start(_) if stack.len() == DEPTH_MAX || count == ELEMENTS_MAX => {

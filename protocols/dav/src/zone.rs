@@ -67,13 +67,14 @@ impl Observance {
         let mut latest = self.dates.iter().copied().chain([self.start]).filter(|date| *date <= limit).max();
         if let Some(rule) = &self.rule {
             let last = rule.until.map_or(limit, |until| limit.min(until.wall + DAY));
-            let (window, mut known) = (last.div_euclid(ONSET_WINDOW), self.onsets.borrow_mut());
+            let window = last.div_euclid(ONSET_WINDOW);
+            let mut known = self.onsets.borrow_mut();
             if known.len() == WINDOWS_MAX && !known.contains_key(&window) {
                 known.clear();
             }
             if let Entry::Vacant(entry) = known.entry(window) {
-                let (mut onsets, range) =
-                    (Vec::new(), (window - 1) * ONSET_WINDOW..=(window + 1) * ONSET_WINDOW);
+                let mut onsets = Vec::new();
+                let range = (window - 1) * ONSET_WINDOW..=(window + 1) * ONSET_WINDOW;
                 let mut collect = |onset| {
                     onsets.push(onset);
                     if onsets.len() > ONSETS_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

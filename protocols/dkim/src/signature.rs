@@ -86,7 +86,8 @@ impl Digest {
         let wanted = || OVERSIGNED.into_iter().chain(OVERSIGNED_IF_PRESENT).chain(SIGNED);
         let found: Vec<Field<'_>> =
             fields(&self.header).filter(|field| wanted().any(|name| field.is(name))).collect();
-        let (mut names, mut canonical) = (Vec::new(), Vec::new());
+        let mut names = Vec::new();
+        let mut canonical = Vec::new();
         for name in wanted() {
             let mut instances = found.iter().rev().filter(|field| field.is(name));
             let before = names.len();

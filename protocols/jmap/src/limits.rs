@@ -82,7 +82,8 @@ impl Budget {
     /// # Errors
     /// `requestTooLarge` if they are not left; `serverUnavailable` if the pool lacks them.
     pub fn spend(&self, bytes: usize) -> Result<(), Error> {
-        let (before, after) = (self.spent_bytes.get(), self.spent_bytes.get().saturating_add(bytes));
+        let before = self.spent_bytes.get();
+        let after = self.spent_bytes.get().saturating_add(bytes);
         if after > self.max_bytes {
             return Err(Error::too_large("the response would be too large; ask for less in one request"));
         }
@@ -144,7 +145,8 @@ mod tests {
 
     #[test]
     fn large_responses_share_a_pool_and_small_ones_need_none() {
-        let (first, second) = (Budget::of(|bytes| bytes == 100), Budget::of(|_| false));
+        let first = Budget::of(|bytes| bytes == 100);
+        let second = Budget::of(|_| false);
         first.spend(UNPOOLED_BYTES + 100).unwrap();
         second.spend(UNPOOLED_BYTES).unwrap();
         assert_eq!(second.spend(1).unwrap_err().kind, "serverUnavailable");

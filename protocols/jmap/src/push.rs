@@ -58,7 +58,8 @@ impl Keys {
     /// Encrypts a payload in the content coding `aes128gcm`, which adds 103 bytes. Returns `None` if
     /// the keys are invalid, or the payload exceeds [`PAYLOAD_MAX_BYTES`].
     pub fn encrypt(&self, payload: &[u8]) -> Option<Vec<u8>> {
-        let (random, mut salt) = (SystemRandom::new(), [0; SALT_BYTES]);
+        let random = SystemRandom::new();
+        let mut salt = [0; SALT_BYTES];
         random.fill(&mut salt).ok()?;
         let private = EphemeralPrivateKey::generate(&ECDH_P256, &random).ok()?;
         let own = private.compute_public_key().ok()?;
@@ -94,7 +95,8 @@ impl Vapid {
         *seed.first_mut()? &= 0x7f;
         // ring signs, but cannot compute the public key of a given private one.
         let public = p256::SecretKey::from_slice(&seed).ok()?.public_key().to_sec1_point(false);
-        let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
+        let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
+        let random = SystemRandom::new();
         let pair =
             EcdsaKeyPair::from_private_key_and_public_key(algorithm, &seed, public.as_bytes(), &random);
         pair.ok().map(Vapid)
@@ -160,7 +162,8 @@ impl NewSubscription {
             let text = Some(fields.require::<String>(name)?).filter(|text| text.len() <= max);
             text.ok_or_else(|| Error::property(name, format!("expected at most {max} bytes")))
         };
-        let (device, url) = (text("deviceClientId", DEVICE_MAX_BYTES)?, text("url", URL_MAX_BYTES)?);
+        let device = text("deviceClientId", DEVICE_MAX_BYTES)?;
+        let url = text("url", URL_MAX_BYTES)?;
         let keys: Option<Keys> = fields.take("keys")?;
         if keys.as_ref().is_some_and(|keys| keys.encrypt(b"").is_none()) {
             let reason = "expected an uncompressed point of P-256 in p256dh, and 16 bytes in auth";
@@ -170,7 +173,8 @@ impl NewSubscription {
         if announces_mail && keys.is_none() {
             return Err(Error::property("keys", "announcesMail needs encryption"));
         }
-        let (expires_ms, types) = (fields.date("expires")?, types(&mut fields, announces_mail)?);
+        let expires_ms = fields.date("expires")?;
+        let types = types(&mut fields, announces_mail)?;
         fields.finish()?;
         Ok(NewSubscription { device, url, keys, expires_ms, types, announces_mail })
     }

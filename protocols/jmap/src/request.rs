@@ -100,7 +100,9 @@ struct Wire {
 
 /// Counts the commas and opening brackets outside strings. Each value but the first follows one.
 fn count_values(json: &[u8]) -> usize {
-    let (mut count, mut in_string, mut is_escaped) = (0, false, false);
+    let mut count = 0;
+    let mut in_string = false;
+    let mut is_escaped = false;
     for byte in json {
         match byte {
             _ if is_escaped => is_escaped = false,
@@ -206,7 +208,8 @@ fn evaluate(root: &Object, path: &str, budget: &Budget) -> Result<Option<Value>,
     let Some(path) = path.strip_prefix('/').filter(|_| path.len() <= PATH_MAX_BYTES) else { return Ok(None) };
     let mut tokens = path.split('/').map(unescape);
     let Some(first) = tokens.next().and_then(|name| root.get(&name)) else { return Ok(None) };
-    let (mut found, mut is_mapped) = (vec![first], false);
+    let mut found = vec![first];
+    let mut is_mapped = false;
     for token in tokens {
         let mut next = Vec::new();
         for value in found {

@@ -79,7 +79,8 @@ impl Get {
         let id = |one: &Object| one.get("id").and_then(Value::as_str).unwrap_or_default().to_owned();
         let ids = self.ids.unwrap_or_else(|| all.iter().map(id).collect());
         let mut all: BTreeMap<String, Object> = all.into_iter().map(|one| (id(&one), one)).collect();
-        let (mut list, mut not_found) = (Vec::new(), Vec::new());
+        let mut list = Vec::new();
+        let mut not_found = Vec::new();
         for id in ids {
             let Some(mut one) = all.remove(&id) else {
                 not_found.push(id);

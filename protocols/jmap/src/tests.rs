@@ -147,7 +147,8 @@ fn filters_are_bounded_and_unknown_conditions_are_refused() {
 }
 
 fn read(message: impl Into<Bytes>, mut options: Value) -> Value {
-    let (message, blob) = (message.into(), BlobId::of(BlobRoot::Email(1)));
+    let message = message.into();
+    let blob = BlobId::of(BlobRoot::Email(1));
     let properties = serde_json::from_value(options["properties"].take()).unwrap();
     let shape = Shape::parse(&mut arguments(options), properties, false).unwrap();
     let structure = Structure::of([&message]);
@@ -247,8 +248,8 @@ fn compose(email: Value) -> Result<Vec<u8>, Error> {
 
 #[test]
 fn a_composed_message_reads_back() {
-    let (name, text) =
-        (format!("{} \"1\".pdf", "résumé".repeat(20)), format!("é \n.\n{}\n--=_part1", "long ".repeat(300)));
+    let name = format!("{} \"1\".pdf", "résumé".repeat(20));
+    let text = format!("é \n.\n{}\n--=_part1", "long ".repeat(300));
     let headers = json!({
         "from": [{"name": "Zoë, \"Z\"", "email": "zoe@example.org"}],
         "to": [{"name": "A \\ \"B\"", "email": "a@example.org"}, {"name": null, "email": "b@example.org"}],

@@ -184,8 +184,10 @@ impl Listing {
                 head.uid_next = head.uid_next.max(Uid(uid.0.saturating_add(1)));
                 if let Some(file) = found.get_mut(name) {
                     let field = |letter: char| fields.split(' ').find_map(|field| field.strip_prefix(letter));
-                    (file.uid, file.is_listed) = (Some(uid), true);
-                    (file.unique_id, file.guid) = (field('P').map(Box::from), field('G').map(Box::from));
+                    file.uid = Some(uid);
+                    file.is_listed = true;
+                    file.unique_id = field('P').map(Box::from);
+                    file.guid = field('G').map(Box::from);
                 }
             }
             header = Some(head);
@@ -255,7 +257,8 @@ impl FromStr for UidlFormat {
     type Err = UidlFormatError;
 
     fn from_str(text: &str) -> Result<UidlFormat, UidlFormatError> {
-        let (mut pieces, mut characters) = (Vec::new(), text.chars().peekable());
+        let mut pieces = Vec::new();
+        let mut characters = text.chars().peekable();
         while let Some(character) = characters.next() {
             if character != '%' {
                 pieces.push(Piece::Text(character));
@@ -391,7 +394,8 @@ mod tests {
 
     #[test]
     fn unique_ids_follow_their_format() {
-        let (validity, uid) = (UidValidity(255.try_into().unwrap()), Uid::new(26).unwrap());
+        let validity = UidValidity(255.try_into().unwrap());
+        let uid = Uid::new(26).unwrap();
         let id = |text: &str| {
             text.parse::<UidlFormat>().map(|format| format.unique_id(validity, uid, "1.h", None))
         };

@@ -88,7 +88,8 @@ impl Labels {
     /// Parses the raw value of the field. The whole list may be in encoded words (RFC 2047), and a
     /// label with a comma is in double quotes.
     pub fn parse(value: &[u8]) -> Labels {
-        let (mut labels, mut unread) = (Labels::default(), false);
+        let mut labels = Labels::default();
+        let mut unread = false;
         for label in split(&decode_words(value, VALUE_MAX_BYTES)) {
             let lower = label.to_lowercase();
             let system = SYSTEM_LABELS.iter().find(|(_, names)| names.split('|').any(|name| name == lower));
@@ -122,7 +123,9 @@ pub const ARCHIVE: &str = "Archive";
 
 /// Splits a list at the commas outside double quotes.
 fn split(list: &str) -> Vec<String> {
-    let (mut labels, mut label, mut quoted) = (Vec::new(), String::new(), false);
+    let mut labels = Vec::new();
+    let mut label = String::new();
+    let mut quoted = false;
     let mut chars = list.chars().peekable();
     while let Some(c) = chars.next() {
         match c {

@@ -44,7 +44,10 @@ impl<R: BufRead> Lookahead<R> {
                     self.source.consume(read);
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => (self.ended, self.error) = (true, Some(error)),
+                Err(error) => {
+                    self.ended = true;
+                    self.error = Some(error);
+                }
             }
         }
         let rest = self.buffer.get(self.start..).unwrap_or_default();

@@ -139,7 +139,8 @@ impl<R: BufRead> Mbox<R> {
         }
         let first = input.line(0);
         let undated = separator_date(first).is_none();
-        let (is_empty, is_whole) = (first.is_empty(), first.ends_with(b"\n"));
+        let is_empty = first.is_empty();
+        let is_whole = first.ends_with(b"\n");
         let length_max = LENGTH_MAX_BYTES.max(limit);
         let mut mbox = Mbox { input, limit, length_max, quoting, undated, counted: false };
         if is_whole && mbox.is_separator(0, true) {
@@ -170,7 +171,9 @@ impl<R: BufRead> Mbox<R> {
             if separator.is_empty() {
                 return self.input.end().map(|()| None);
             }
-            let (length, date_ms, writer) = (separator.len(), separator_date(separator), writer(separator));
+            let length = separator.len();
+            let date_ms = separator_date(separator);
+            let writer = writer(separator);
             self.input.consume(length);
             let (text, truncated) = self.read_text(writer)?;
             let body = estafette_mime::to_crlf(text.body);
@@ -189,7 +192,8 @@ impl<R: BufRead> Mbox<R> {
         let mut text =
             Partial { body: Vec::new(), limit, too_large: false, pending_blank: None, line_start: true };
         let was_counted = std::mem::take(&mut self.counted);
-        let (mut in_header, mut length) = (true, None);
+        let mut in_header = true;
+        let mut length = None;
         loop {
             if text.line_start && self.is_separator(0, text.pending_blank.is_some() || text.is_empty()) {
                 return Ok((text, false));

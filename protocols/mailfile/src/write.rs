@@ -51,7 +51,9 @@ pub fn mbox_entry(message: &[u8], flags: &[&str], date_ms: i64) -> Vec<u8> {
             head.push_str(&format!("{name}: {value}\n"));
         }
     }
-    let (mut entry, mut in_header, mut is_stale) = (head.into_bytes(), true, false);
+    let mut entry = head.into_bytes();
+    let mut in_header = true;
+    let mut is_stale = false;
     for line in message.split_inclusive(|byte| *byte == b'\n') {
         let line = line.strip_suffix(b"\n").map_or(line, |line| line.strip_suffix(b"\r").unwrap_or(line));
         in_header &= !line.is_empty();

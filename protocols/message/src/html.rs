@@ -51,7 +51,8 @@ type Name = u64;
 
 const fn name(text: &str) -> Name {
     let bytes = text.as_bytes();
-    let (mut out, mut at) = (0, 0);
+    let mut out = 0;
+    let mut at = 0;
     while at < bytes.len() && at < 8 {
         #[expect(clippy::indexing_slicing, reason = "within the length; const code has no other way")]
         let byte = bytes[at];
@@ -485,7 +486,8 @@ fn apply_style(frame: &mut Frame, style: &str) {
     // If a property is repeated, its last value applies.
     let [mut is_left_out, mut is_clear, mut is_flat, mut is_narrow, mut is_clipped] = [false; 5];
     for (property, value) in style.split(';').filter_map(|rule| rule.split_once(':')) {
-        let (property, value) = (property.trim(), value.trim());
+        let property = property.trim();
+        let value = value.trim();
         let is = |known: &str| property.eq_ignore_ascii_case(known);
         let says = |word: &str| value.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
         let is_zero = || measure(value).0 == Some(0.0);
@@ -645,7 +647,8 @@ mod tests {
             };
             // For 100 times the input, linear work costs 100 times as much and quadratic work
             // 10,000 times. CPU time does not depend on how busy the machine is.
-            let (large, small) = (cost(300_000), cost(3_000));
+            let large = cost(300_000);
+            let small = cost(3_000);
             assert!(large < 1000 * small, "{piece}: {small:?}, then {large:?}");
         }
     }

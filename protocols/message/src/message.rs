@@ -83,7 +83,8 @@ impl<'a> Message<'a> {
         let unused_alternatives = unused_alternatives(structure);
         let mut text_budget = TEXT_MAX_BYTES;
         for (index, part) in structure.part_refs().enumerate() {
-            let (is_undivided, part) = (part.is_undivided(), part.part());
+            let is_undivided = part.is_undivided();
+            let part = part.part();
             let is_leaf = part.kind == Kind::Single || is_undivided;
             let Some((_, body)) = slice(bytes, part).filter(|_| is_leaf) else { continue };
             if is_undivided || is_text(part) {
@@ -226,7 +227,9 @@ fn looks_like_html(text: &str) -> bool {
 /// Returns the header section and the body of a part, clipped to the available bytes.
 pub(crate) fn slice<'a>(bytes: &'a [u8], part: &Part) -> Option<(&'a [u8], &'a [u8])> {
     let at = |offset: u64| usize::try_from(offset).ok().map(|offset| offset.min(bytes.len()));
-    let (start, body, end) = (at(part.header_start)?, at(part.body_start)?, at(part.body_end)?);
+    let start = at(part.header_start)?;
+    let body = at(part.body_start)?;
+    let end = at(part.body_end)?;
     Some((bytes.get(start..body)?, bytes.get(body..end.max(body))?))
 }
 

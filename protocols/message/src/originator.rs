@@ -78,7 +78,8 @@ fn addresses_in(element: &[Token<'_>], found: &mut Vec<String>) -> Option<()> {
 
 /// Splits a value into tokens, and drops white space and comments.
 fn tokens(value: &[u8]) -> Option<Vec<Token<'_>>> {
-    let (mut tokens, mut rest) = (Vec::new(), value.trim_ascii_start());
+    let mut tokens = Vec::new();
+    let mut rest = value.trim_ascii_start();
     while let Some(first) = rest.first() {
         let length = match first {
             b'(' => delimited(rest, b')')?,
@@ -100,7 +101,8 @@ fn tokens(value: &[u8]) -> Option<Vec<Token<'_>>> {
 
 /// Returns the length of the leading word, and whether it has an unquoted `@`.
 fn word(text: &[u8]) -> Option<(usize, bool)> {
-    let (mut length, mut has_at) = (0, false);
+    let mut length = 0;
+    let mut has_at = false;
     while let Some(rest @ [first, ..]) = text.get(length..) {
         length += match first {
             b' ' | b'\t' | b'\r' | b'\n' | b'(' | b'<' | b'>' | b',' | b':' | b';' => break,
@@ -120,7 +122,8 @@ fn word(text: &[u8]) -> Option<(usize, bool)> {
 
 /// Returns the length of the leading quoted string or comment, which `close` ends. Comments nest.
 fn delimited(text: &[u8], close: u8) -> Option<usize> {
-    let (mut bytes, mut depth) = (text.iter().enumerate().skip(1), 1_usize);
+    let mut bytes = text.iter().enumerate().skip(1);
+    let mut depth = 1_usize;
     while let Some((at, byte)) = bytes.next() {
         match *byte {
             b'\\' => _ = bytes.next()?,

@@ -174,7 +174,9 @@ impl Client {
     /// A list of wanted macros may follow the numbers. It is ignored, because all macros are sent.
     fn negotiate(&mut self, mut data: Bytes) -> Result<(), Error> {
         let mut number = || data.try_get_u32().map_err(|_| Error::Response(OPTNEG.code));
-        let (version, _actions, options) = (number()?, number()?, number()?);
+        let version = number()?;
+        let _actions = number()?;
+        let options = number()?;
         self.options = match version {
             2 | 3 => options | packet::DATA.declined,
             4..=VERSION => options,
@@ -192,7 +194,8 @@ impl Client {
         // A change counts from 1. An insertion counts this server's Received, which stays on top.
         let index = if code == packet::ADDHEADER { u32::MAX } else { data.try_get_u32().ok()? };
         let index = index.saturating_sub(1) as usize;
-        let (name, value) = (packet::string(&mut data)?, packet::string(&mut data)?);
+        let name = packet::string(&mut data)?;
+        let value = packet::string(&mut data)?;
         let field = header::field(&name, &value, self.has(LEADING_SPACE))?;
         match code {
             packet::CHGHEADER => self.header.change(&name, index, (!value.is_empty()).then_some(field)),
@@ -229,9 +232,11 @@ fn envelope_events(transaction: &Transaction<'_>) -> VecDeque<Event> {
     };
     add(OPTNEG, &[], [VERSION, ACTIONS, OPTIONS].map(u32::to_be_bytes).concat());
 
-    let (literal, known) = (format!("[{address}]"), name.unwrap_or("unknown"));
+    let literal = format!("[{address}]");
+    let known = name.unwrap_or("unknown");
     let family_and_port = vec![if address.is_ipv4() { b'4' } else { b'6' }, 0, 0];
-    let (client, address) = (format!("{known} {literal}"), address.to_string());
+    let client = format!("{known} {literal}");
+    let address = address.to_string();
     let macros = [
         ["j", hostname],
         ["{daemon_name}", hostname],

@@ -98,7 +98,8 @@ pub(crate) fn reply(text: &str) -> Option<Reply> {
         code @ 500..=599 => (code, 5),
         _ => return None,
     };
-    let (mut status, mut lines) = (None, Vec::new());
+    let mut status = None;
+    let mut lines = Vec::new();
     for line in text.lines().filter_map(|line| line.get(4..)) {
         let (first, rest) = line.split_once(' ').unwrap_or((line, ""));
         let own = EnhancedStatus::parse(first);

@@ -7,11 +7,14 @@ const SILENT: u32 = 0xf_f080;
 
 /// Feeds the responses byte by byte. Returns the verdict, the commands' codes and the edited message.
 fn run(version: u32, options: u32, responses: &[&str]) -> Result<(Verdict, String, String), Error> {
-    let (peer, envelope) = (&Peer::default(), &Envelope::new(ReversePath::Null, Vec::new()));
+    let peer = &Peer::default();
+    let envelope = &Envelope::new(ReversePath::Null, Vec::new());
     let address = [192, 0, 2, 1].into();
     let transaction = Transaction { hostname: "mx", queue_id: "1", address, name: None, peer, envelope };
     let mut client = Client::new(&transaction, Header::parse(&"A: 1\r\na:2".into()).unwrap(), 10);
-    let (mut input, mut sent, mut new) = (BytesMut::new(), BytesMut::new(), Vec::new());
+    let mut input = BytesMut::new();
+    let mut sent = BytesMut::new();
+    let mut new = Vec::new();
     packet::put(&mut input, b'O', &[version, 0, options].map(u32::to_be_bytes).concat());
     for response in responses.iter().map(|response| response.as_bytes()) {
         packet::put(&mut input, response[0], &response[1..]);

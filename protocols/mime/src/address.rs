@@ -28,7 +28,8 @@ pub fn addresses(value: &[u8], limit: usize) -> Vec<String> {
 impl EnvelopeAddress {
     /// Returns `local@domain` without quoting; `None` for a group marker or a malformed address.
     pub fn addr_spec(&self) -> Option<String> {
-        let (mailbox, host) = (self.mailbox.as_ref()?, self.host.as_ref()?);
+        let mailbox = self.mailbox.as_ref()?;
+        let host = self.host.as_ref()?;
         let is_whole = mailbox != "MISSING_MAILBOX" && host != "MISSING_DOMAIN" && host != "SYNTAX_ERROR";
         is_whole.then(|| format!("{}@{}", String::from_utf8_lossy(mailbox), String::from_utf8_lossy(host)))
     }

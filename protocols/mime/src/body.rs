@@ -199,7 +199,8 @@ impl Base64 {
             rest = after;
             // Padding ends a group. More groups can follow if encoded texts were concatenated.
             if byte == b'=' {
-                (self.bits, self.count) = (0, 0);
+                self.bits = 0;
+                self.count = 0;
             }
             let value @ ..NO_VALUE = value_of(byte) else { continue };
             self.bits = (self.bits << 6 | u32::from(value)) & 0x00ff_ffff;

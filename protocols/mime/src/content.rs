@@ -18,7 +18,8 @@ impl ContentType {
     /// `text/plain` (RFC 2045 §5.2), and any other type becomes `application/octet-stream`.
     pub(crate) fn parse(value: &[u8]) -> ContentType {
         let mut cursor = Cursor::new(value);
-        let (mut media_type, mut subtype) = (Vec::new(), Vec::new());
+        let mut media_type = Vec::new();
+        let mut subtype = Vec::new();
         cursor.skip_cfws();
         if cursor.token(&mut media_type) == After::More && cursor.peek() == Some(b'/') {
             cursor.advance();
@@ -131,7 +132,8 @@ fn parameters(cursor: &mut Cursor<'_>) -> Vec<Parameter> {
 }
 
 fn parameter(cursor: &mut Cursor<'_>) -> Option<(Vec<u8>, Vec<u8>)> {
-    let (mut name, mut value) = (Vec::new(), Vec::new());
+    let mut name = Vec::new();
+    let mut value = Vec::new();
     if cursor.token(&mut name) != After::More || cursor.peek() != Some(b'=') {
         return None;
     }

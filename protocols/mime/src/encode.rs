@@ -57,7 +57,8 @@ fn encode_line(text: &str) -> Vec<String> {
 
 /// Writes a field with its final CRLF, and folds it between its words.
 pub fn folded_field(name: &str, words: &[String]) -> String {
-    let (mut field, mut column) = (format!("{name}:"), name.len() + 1);
+    let mut field = format!("{name}:");
+    let mut column = name.len() + 1;
     for (index, word) in words.iter().enumerate() {
         if index > 0 && column + 1 + word.len() > FOLD_COLUMN {
             field.push_str("\r\n");

@@ -31,7 +31,9 @@ pub fn parameter_values(field: &[u8], name: &str, limit: usize) -> Vec<String> {
 }
 
 fn file_names_in(parameters: &[Parameter], stem: &str, limit: usize) -> Vec<String> {
-    let (mut extended, mut plain, mut pieces) = (Vec::new(), Vec::new(), Vec::new());
+    let mut extended = Vec::new();
+    let mut plain = Vec::new();
+    let mut pieces = Vec::new();
     let mut joined = Joined::default();
     for Parameter { name, value } in parameters {
         let Some((start, tail)) = name.split_at_checked(stem.len()) else { continue };

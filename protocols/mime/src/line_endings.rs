@@ -64,7 +64,8 @@ impl CrlfConverter {
 
     /// Converts the bare line feeds at whose offsets `is_text` holds.
     fn convert_where(&mut self, piece: &Bytes, mut is_text: impl FnMut(usize) -> bool) -> Bytes {
-        let (mut converted, mut copied) = (Vec::new(), 0);
+        let mut converted = Vec::new();
+        let mut copied = 0;
         for at in self.bare_line_feeds(piece).filter(|at| is_text(*at)) {
             if converted.is_empty() {
                 converted.reserve(piece.len().saturating_add(piece.len() / USUAL_LINE_MIN_BYTES));

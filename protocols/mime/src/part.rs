@@ -194,7 +194,8 @@ impl<'a> PartRef<'a> {
 
     /// Returns the direct children in order.
     pub fn children(&self) -> impl Iterator<Item = PartRef<'a>> + use<'a> {
-        let (structure, end) = (self.structure, self.part.subtree_end);
+        let structure = self.structure;
+        let end = self.part.subtree_end;
         let mut next = self.index.saturating_add(1);
         std::iter::from_fn(move || {
             let child = (next < end).then(|| structure.at(next)).flatten()?;

@@ -252,7 +252,8 @@ mod tests {
             };
             // For 100 times the input, linear work costs 100 times as much and quadratic work
             // 10,000 times. CPU time does not depend on how busy the machine is.
-            let (large, small) = (cost(200_000), cost(2_000));
+            let large = cost(200_000);
+            let small = cost(2_000);
             assert!(large < 1000 * small, "{piece}: {small:?}, then {large:?}");
         }
     }

@@ -100,7 +100,8 @@ fn auth(arguments: &str) -> Result<Command, Error> {
 
 /// Attributes other than the address and the port are ignored.
 fn xclient(arguments: &str) -> Option<Command> {
-    let (mut address, mut port) = (None, 0);
+    let mut address = None;
+    let mut port = 0;
     for attribute in arguments.to_ascii_uppercase().split_ascii_whitespace() {
         match attribute.split_once('=')? {
             ("ADDR", value) => address = Some(value.parse::<IpAddr>().ok()?),

@@ -320,7 +320,8 @@ impl Session {
     fn quit(&mut self, out: &mut Out) {
         match &self.state {
             State::Transaction(maildrop) if maildrop.marked() > 0 => {
-                let (uids, count) = (maildrop.marked_uids(), maildrop.marked());
+                let uids = maildrop.marked_uids();
+                let count = maildrop.marked();
                 self.request(Pending::Delete { count }, Request::Delete { uids }, out);
             }
             _ => {

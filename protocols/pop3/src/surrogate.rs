@@ -174,7 +174,9 @@ fn is_dot_atom(text: &str) -> bool {
 /// A value with those of its parameters that are ASCII.
 fn parameters(value: &[u8]) -> String {
     let mut kept = Vec::new();
-    let (mut start, mut in_quotes, mut escaped) = (0, false, false);
+    let mut start = 0;
+    let mut in_quotes = false;
+    let mut escaped = false;
     for (at, byte) in value.iter().chain(b";").enumerate() {
         match byte {
             _ if escaped => escaped = false,
@@ -217,8 +219,8 @@ mod tests {
 
     #[test]
     fn non_ascii_addresses_become_display_names() {
-        let (header, plain) =
-            ("From: Jos\u{e9} <jos\u{e9}@example.org>\r\n", "Jos\u{e9} <jos\u{e9}@example.org>");
+        let header = "From: Jos\u{e9} <jos\u{e9}@example.org>\r\n";
+        let plain = "Jos\u{e9} <jos\u{e9}@example.org>";
         let expected = format!("From: {} <{INVALID}>\r\n", words(plain));
         assert_eq!(sent(header), expected);
         assert_eq!(
@@ -262,7 +264,8 @@ mod tests {
         let of = |text: &str| Head::of(&[Bytes::copy_from_slice(text.as_bytes())], true);
         assert_eq!(of("Subject: \u{e9}\r\n\r\n"), Head::Stored);
         assert_eq!(of(&format!("{RECEIVED}Subject: e\r\n\r\n\u{e9}")), Head::Stored);
-        let (older, newer) = (RECEIVED, "Received: by c with ESMTP id 2; now\r\n");
+        let older = RECEIVED;
+        let newer = "Received: by c with ESMTP id 2; now\r\n";
         assert_eq!(of(&format!("{newer}{older}Subject: \u{e9}\r\n\r\n")), Head::Stored);
         assert_eq!(of(""), Head::Stored);
         assert!(matches!(of(&format!("{older}{newer}Subject: \u{e9}")), Head::Surrogate { .. }));

@@ -49,7 +49,8 @@ fn tcp_over_ipv4_byte_by_byte() {
 
 #[test]
 fn tcp_over_ipv6() {
-    let (source, destination) = ("[2001:db8::7]:51234", "[2001:db8:1::25]:25");
+    let source = "[2001:db8::7]:51234";
+    let destination = "[2001:db8:1::25]:25";
     let addresses = ends(source, destination);
     let octets = |end: SocketAddr| match end.ip() {
         IpAddr::V6(six) => six.octets(),

@@ -63,7 +63,8 @@ fn byte_data_is_a_byte_string() {
         assert_eq!(encode(&data), bytes);
         assert_eq!(decode(bytes), Ok(data));
     }
-    let (nested, bytes) = ((7_u64, vec![1_u8]..vec![2]), b"\x82\x07\x82\x41\x01\x41\x02");
+    let nested = (7_u64, vec![1_u8]..vec![2]);
+    let bytes = b"\x82\x07\x82\x41\x01\x41\x02";
     assert_eq!(encode(&AsBytes(nested.clone())), bytes);
     assert_eq!(decode(bytes).map(|AsBytes(value)| value), Ok(nested));
 }

@@ -72,7 +72,8 @@ impl Header {
 
     /// Returns the block without the fields in these ascending ranges.
     pub(crate) fn without(&self, fields: &[Range<usize>]) -> Vec<u8> {
-        let (mut block, mut from) = (Vec::with_capacity(self.block.len()), 0);
+        let mut block = Vec::with_capacity(self.block.len());
+        let mut from = 0;
         for field in fields {
             block.extend_from_slice(self.block.get(from..field.start).unwrap_or_default());
             from = field.end;

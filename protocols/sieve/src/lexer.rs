@@ -114,7 +114,8 @@ impl<'a> Lexer<'a> {
 
     /// Reads a quoted string. A backslash escapes the next character, and a bare LF becomes CRLF.
     fn quoted(&mut self) -> Result<Token, Error> {
-        let (mut text, mut escaped) = (String::new(), false);
+        let mut text = String::new();
+        let mut escaped = false;
         for (at, next) in self.rest.char_indices().skip(1) {
             match next {
                 _ if escaped => {

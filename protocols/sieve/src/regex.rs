@@ -114,7 +114,8 @@ type Rest<'a> = Peekable<Chars<'a>>;
 
 /// Translates a POSIX pattern. Returns `None` if it is invalid.
 fn translate(pattern: &str, folds: bool) -> Option<String> {
-    let (mut out, mut rest) = (String::new(), pattern.chars().peekable());
+    let mut out = String::new();
+    let mut rest = pattern.chars().peekable();
     let mut open_groups = 0_usize;
     let mut follows_interval = false;
     while let Some(next) = rest.next() {

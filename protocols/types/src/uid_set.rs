@@ -150,7 +150,8 @@ impl UidSet {
     /// Returns the UIDs in either set. Linear in the number of runs.
     pub fn union(&self, other: &UidSet) -> UidSet {
         let mut set = UidSet::new();
-        let (mut left, mut right) = (self.runs().peekable(), other.runs().peekable());
+        let mut left = self.runs().peekable();
+        let mut right = other.runs().peekable();
         loop {
             let next = match (left.peek(), right.peek()) {
                 (Some(l), Some(r)) if l.0 <= r.0 => left.next(),
@@ -165,9 +166,11 @@ impl UidSet {
     /// Returns the UIDs in both sets. Linear in the number of runs.
     pub fn intersection(&self, other: &UidSet) -> UidSet {
         let mut set = UidSet::new();
-        let (mut left, mut right) = (self.runs().peekable(), other.runs().peekable());
+        let mut left = self.runs().peekable();
+        let mut right = other.runs().peekable();
         while let (Some(&l), Some(&r)) = (left.peek(), right.peek()) {
-            let (first, last) = (l.0.max(r.0), l.1.min(r.1));
+            let first = l.0.max(r.0);
+            let last = l.1.min(r.1);
             if first <= last {
                 set.append(first, last);
             }
@@ -359,8 +362,10 @@ mod tests {
         let plain = |of: &UidSet| of.iter().map(Uid::value).collect::<BTreeSet<u32>>();
         for a in 0..128 {
             for b in 0..128 {
-                let (left, right) = (set(&members(a)), set(&members(b)));
-                let (l, r) = (plain(&left), plain(&right));
+                let left = set(&members(a));
+                let right = set(&members(b));
+                let l = plain(&left);
+                let r = plain(&right);
                 assert_eq!(plain(&left.union(&right)), &l | &r);
                 assert_eq!(plain(&left.intersection(&right)), &l & &r);
                 assert_eq!(left.difference(&right), set(&(&l - &r).into_iter().collect::<Vec<_>>()));

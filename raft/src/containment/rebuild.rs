@@ -73,7 +73,8 @@ impl Group {
     /// Installs the snapshot that the leader of `term` has sent, unless it has become useless.
     pub(crate) async fn rebuild(self, term: u64, meta: SnapshotMeta, file: Received) -> Result<(), Error> {
         let _turn = self.0.shared.containment.deciding.lock().await;
-        let (index, end) = (meta.last_log_id.map_or(0, |id| id.index), Instant::now() + LOG_WAIT);
+        let index = meta.last_log_id.map_or(0, |id| id.index);
+        let end = Instant::now() + LOG_WAIT;
         while self.with_state(StateMachine::standing).await?.fed_index < index {
             if Instant::now() >= end {
                 return Err(Error::Unavailable { group: self.id() });

@@ -36,7 +36,8 @@ const REBUILD_DELAY_MAX: Duration = Duration::from_secs(30);
 /// Works on each stall of a replica. It sleeps without a timer while there is none.
 pub(crate) async fn run(group: Group) {
     let containment = &group.0.shared.containment;
-    let (mut changes, mut rebuild_delay) = (containment.failure.subscribe(), REBUILD_DELAY_MIN);
+    let mut changes = containment.failure.subscribe();
+    let mut rebuild_delay = REBUILD_DELAY_MIN;
     loop {
         let healthy_since = Instant::now();
         // This cannot fail, because the group owns the sender.
@@ -44,7 +45,9 @@ pub(crate) async fn run(group: Group) {
         if healthy_since.elapsed() > REBUILD_DELAY_MAX {
             rebuild_delay = REBUILD_DELAY_MIN;
         }
-        let (failure, since, mut pause) = (containment.failure(), Instant::now(), POLL_MIN);
+        let failure = containment.failure();
+        let since = Instant::now();
+        let mut pause = POLL_MIN;
         let mut rebuild_at = since + rebuild_delay;
         while failure.is_some() && containment.failure() == failure {
             if since.elapsed() > CALLER_WAIT {
@@ -89,7 +92,8 @@ impl Group {
     /// error of [`Group::propose`].
     #[crate::boxed]
     pub async fn retry(&self, position: Position) -> Result<(), Error> {
-        let (store, mut blobs) = (&self.0.shared.store, Vec::new());
+        let store = &self.0.shared.store;
+        let mut blobs = Vec::new();
         for (hash, _) in self.kept(position)?.blobs {
             let blob =
                 store.blob(&hash)?.ok_or_else(|| self.declined("the leader lacks one of its messages"))?;
@@ -191,7 +195,8 @@ impl Group {
 
     /// Returns the distinct blobs of a command in the log, with their lengths.
     fn blobs_at(&self, Position { index, ordinal }: Position) -> Result<Vec<(BlobHash, u64)>, Error> {
-        let (shared, hole) = (&self.0.shared, Error::Hole { group: self.id(), index });
+        let shared = &self.0.shared;
+        let hole = Error::Hole { group: self.id(), index };
         let entry = shared.present(index, index.saturating_add(1))?.pop();
         let Some(Payload::Normal(data)) = entry.map(|entry| entry.payload) else { return Err(hole) };
         let command = data.commands.list.get(ordinal as usize).ok_or(hole)?;

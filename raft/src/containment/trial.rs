@@ -30,7 +30,8 @@ pub(crate) struct Suspects {
 
 impl Suspects {
     pub(crate) fn of(failed: impl IntoIterator<Item = Subject>) -> Suspects {
-        let (mut suspects, mut seen) = (Suspects::default(), BTreeSet::new());
+        let mut suspects = Suspects::default();
+        let mut seen = BTreeSet::new();
         for Subject { kind, accounts } in failed {
             if accounts.is_empty() || !seen.insert(kind.clone()) {
                 suspects.kinds.insert(kind);
@@ -58,7 +59,8 @@ impl Group {
         let blobs = proposal.blobs.iter().map(NewBlob::hash).collect();
         let command = Command { payload: payload.clone(), blobs };
         Box::pin(async move {
-            let (group, shared) = (self.id(), &self.0.shared);
+            let group = self.id();
+            let shared = &self.0.shared;
             let mut failure = shared.containment.failure.subscribe();
             let resumed = async { failure.wait_for(Option::is_none).await.is_ok() };
             if !timeout(self.0.limits.propose_wait, resumed).await.unwrap_or(false) {

@@ -92,8 +92,11 @@ fn pack(
     left: &[Entry],
     follows: bool,
 ) -> Result<AppendBatch, Error> {
-    let (mut entries, mut last) = (Vec::with_capacity(left.len()), prev);
-    let (mut rows, mut blobs, mut large) = (Vec::new(), Outgoing::default(), Vec::new());
+    let mut entries = Vec::with_capacity(left.len());
+    let mut last = prev;
+    let mut rows = Vec::new();
+    let mut blobs = Outgoing::default();
+    let mut large = Vec::new();
     let mut bytes = 0_u64;
     for entry in left {
         let row = codec::encode_entry(entry);

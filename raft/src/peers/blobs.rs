@@ -134,7 +134,8 @@ impl PeerClient {
         if bytes <= PACKED_IN_PLACE_BYTES {
             return self.unpack(heads, &mut tail);
         }
-        let (client, heads) = (Arc::clone(self), heads.to_vec());
+        let client = Arc::clone(self);
+        let heads = heads.to_vec();
         let unpacked = blocking(&self.store, move || client.unpack(&heads, &mut tail)).await;
         unpacked.map_err(|_| ReceiveError::Storage)?
     }
@@ -145,7 +146,8 @@ impl PeerClient {
         tail: &mut Bytes,
     ) -> Result<HashMap<BlobHash, NewBlob>, ReceiveError> {
         let mut blobs = HashMap::with_capacity(heads.len());
-        let (mut missing, mut damaged) = (Vec::new(), Vec::new());
+        let mut missing = Vec::new();
+        let mut damaged = Vec::new();
         // No sender exceeds this, and it bounds the memory that a request unpacks to.
         let mut room = INLINE_ALL_BYTES + INLINE_BYTES;
         for head in heads {
@@ -200,7 +202,9 @@ impl PeerClient {
     pub(crate) async fn push(&self, to: NodeId, group: GroupId, blob: NewBlob) -> Result<(), PushError> {
         let mut number = [0; 8];
         getrandom::fill(&mut number).map_err(|_| PushError::Unreadable)?;
-        let (transfer, hash, len) = (u64::from_le_bytes(number), blob.hash().0, blob.len());
+        let transfer = u64::from_le_bytes(number);
+        let hash = blob.hash().0;
+        let len = blob.len();
         let structure = blob.structure().cloned();
         let mut offset = 0;
         loop {

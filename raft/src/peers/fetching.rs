@@ -123,7 +123,8 @@ fn part_of(store: &Store, hash: BlobHash, chunk: u64) -> Result<Option<BlobBytes
 }
 
 fn small_blobs(store: &Store, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBlob>, estafette_storage::Error> {
-    let (mut found, mut bytes) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut bytes = 0;
     for hash in hashes {
         let Some(blob) = store.blob(&BlobHash(hash))?.filter(|blob| blob.len() <= INLINE_BYTES) else {
             continue;

@@ -125,7 +125,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn concurrent_callers_share_one_request() {
-        let (read_index, get) = (Arc::new(ReadIndexBatcher::default()), Arc::new(AtomicU64::new(0)));
+        let read_index = Arc::new(ReadIndexBatcher::default());
+        let get = Arc::new(AtomicU64::new(0));
         let call = |read_index: Arc<ReadIndexBatcher>, get: Arc<AtomicU64>| async move {
             let request = || async {
                 let index = get.fetch_add(1, Ordering::SeqCst);

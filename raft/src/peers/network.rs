@@ -167,7 +167,8 @@ impl Peer {
             // Only a received snapshot is a file, and it is never forwarded.
             Source::File(_) => return Err(SendSnapshotError::Unreadable),
         };
-        let (folder, group) = (self.client.files.folder().to_owned(), self.shared.group);
+        let folder = self.client.files.folder().to_owned();
+        let group = self.shared.group;
         // Probe the peer first. openraft retries indefinitely, and each attempt would write a file.
         match self.client.call(self.target, Channel::Urgent, group, Rpc::Status, []).await {
             Ok(Reply::<crate::Status>::Value(_)) => {}

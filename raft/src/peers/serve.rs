@@ -197,7 +197,8 @@ async fn appended(client: &Arc<PeerClient>, inner: &Inner, append: Append, mut t
 /// Responds to a request whose preceding entry is not in the log. A heartbeat is preceded by the last
 /// entry that this node has acknowledged, so its conflict reveals a rollback.
 fn conflict(inner: &Inner, append: &Append) -> Appended {
-    let (fence, group) = (&inner.shared.fence, inner.shared.group);
+    let fence = &inner.shared.fence;
+    let group = inner.shared.group;
     let is_heartbeat = append.entries.is_empty() && !append.follows;
     if let Some(lost) =
         append.prev.map(LogId::from).filter(|prev| is_heartbeat && Some(*prev) > fence.floor())
@@ -307,7 +308,8 @@ async fn snapshot_part(
     part: SnapshotPart,
     bytes: Bytes,
 ) -> Result<Option<VoteRow>, Refused> {
-    let (keep, group) = (Arc::clone(client), replica.id());
+    let keep = Arc::clone(client);
+    let group = replica.id();
     let add = move || {
         let received = keep.files.add(from, group, &part, &bytes)?;
         let Some(file) = received else { return Ok(None) };

@@ -293,7 +293,8 @@ mod tests {
     fn requests_and_responses_keep_their_format() {
         let blob = BlobHead { hash: [7; 32], len: 4, transfer: Transfer::Separate };
         let id = Some(LogIdRow::from(&log_id(1, 2, 9)));
-        let (vote, entries) = (VoteRow::from(&Vote::new_committed(1, 2)), vec![(10, 300)]);
+        let vote = VoteRow::from(&Vote::new_committed(1, 2));
+        let entries = vec![(10, 300)];
         let calls = [
             Rpc::ReadIndex,
             Rpc::Propose { command_bytes: 3, blobs: vec![blob.clone()], reads: true },

@@ -72,7 +72,8 @@ impl Generations {
             } else if row.key.starts_with(&keys::GENERATION) {
                 let generation = codec::decode(&row.value).map_err(undecodable)?;
                 let mut state = self.state.lock();
-                (state.opened, state.highest) = (generation, generation);
+                state.opened = generation;
+                state.highest = generation;
                 self.durable.send_replace(generation);
             } else {
                 let (node, generation) = codec::decode(&row.value).map_err(undecodable)?;
@@ -89,7 +90,9 @@ impl Generations {
             return None;
         }
         let next = state.highest.saturating_add(1).max(now_ms());
-        (state.highest, state.raised_at, state.is_writing) = (next, Some(Instant::now()), true);
+        state.highest = next;
+        state.raised_at = Some(Instant::now());
+        state.is_writing = true;
         state.first.get_or_insert(next);
         batch.put(Family::RaftMeta, keys::GENERATION, estafette_record::encode(&next));
         Some(next)
@@ -119,7 +122,8 @@ impl Generations {
         let known = self.of_peer(peer).unwrap_or(0);
         if generation > known {
             self.state.lock().peers.insert(peer, generation);
-            let (mut batch, writer) = (Batch::new(), store.clone());
+            let mut batch = Batch::new();
+            let writer = store.clone();
             let row = estafette_record::encode(&(peer.0, generation));
             batch.put(Family::RaftMeta, keys::peer_generation(peer.0), row);
             // On a full disk, the value in memory has to do.
@@ -136,7 +140,8 @@ impl Generations {
             self.begin_rebuild(format!("node {peer} has seen a later state of this node"));
             // The rebuild also covers the generations that other peers remember.
             state.highest = state.highest.max(remembered).max(now_ms());
-            (state.opened, state.raised_at) = (state.highest, None);
+            state.opened = state.highest;
+            state.raised_at = None;
         }
     }
 
@@ -184,7 +189,8 @@ impl Generations {
 pub(crate) async fn announce(control: Group) {
     let client = &control.0.client;
     let generations = Arc::clone(&client.generations);
-    let (mut durable, mut told) = (generations.durable.subscribe(), BTreeMap::new());
+    let mut durable = generations.durable.subscribe();
+    let mut told = BTreeMap::new();
     loop {
         let generation = *durable.borrow_and_update();
         let mut due: Vec<NodeId> = control.status().members.iter().map(|member| member.node).collect();

@@ -89,7 +89,8 @@ fn covers(answers: &BTreeMap<u64, Answer>, voters: &BTreeSet<u64>) -> bool {
 /// initialized afterwards if no node has it.
 pub(crate) async fn run(group: Group, control: Group, bootstrap: bool) {
     let fence = &group.0.shared.fence;
-    let (mut changes, mut voters) = (fence.generations.rollback.subscribe(), BTreeSet::new());
+    let mut changes = fence.generations.rollback.subscribe();
+    let mut voters = BTreeSet::new();
     loop {
         if !fence.is_closed() {
             // This cannot fail, because `fence` owns the sender.
@@ -110,7 +111,8 @@ pub(crate) async fn run(group: Group, control: Group, bootstrap: bool) {
 /// Asks all nodes once, and returns their answers if they suffice. `voters` keeps the voters of the
 /// best log for the next attempt, because this node may not know them.
 async fn collect(group: &Group, control: &Group, voters: &mut BTreeSet<u64>) -> Option<Vec<Answer>> {
-    let (client, id) = (&group.0.client, group.id());
+    let client = &group.0.client;
+    let id = group.id();
     let nodes: BTreeSet<u64> = control.status().members.iter().map(|member| member.node.0).collect();
     let mut others = &nodes | &*voters;
     others.remove(&client.id.0);
@@ -137,11 +139,13 @@ async fn collect(group: &Group, control: &Group, voters: &mut BTreeSet<u64>) -> 
 }
 
 async fn lift(group: &Group, answers: &[Answer], bootstrap: bool) -> Result<(), Error> {
-    let (fence, store) = (&group.0.shared.fence, &group.0.shared.store);
+    let fence = &group.0.shared.fence;
+    let store = &group.0.shared.store;
     let Some((rebuild, evidence)) = fence.generations.rebuild().zip(fence.generations.evidence()) else {
         return Ok(());
     };
-    let (mut batch, (done, wait)) = (Batch::new(), tokio::sync::oneshot::channel());
+    let mut batch = Batch::new();
+    let (done, wait) = tokio::sync::oneshot::channel();
     batch.put(Family::RaftMeta, keys::ROLLBACK, estafette_record::encode(&evidence));
     store.commit(batch, Vec::new(), move |result| drop(done.send(result)));
     wait.await.unwrap_or(Err(estafette_storage::Error::Closed))?;

@@ -131,7 +131,8 @@ impl StateMachine {
             let path = state.snapshots.join(name);
             let reader = snapshot::Reader::open(&path, state.shared.group)?;
             let applied = reader.applied.clone();
-            let (ranges, references) = (state.ranges(), state.references());
+            let ranges = state.ranges();
+            let references = state.references();
             snapshot::replace_rows(&state.shared, reader, &ranges)?;
             snapshot::replace_references(&state.shared.store, state.shared.group, references)?;
             state.shared.store.apply_batch(snapshot::installed(state.shared.group, &applied))?;
@@ -197,7 +198,8 @@ impl StateMachine {
 
     /// Takes a committed entry from openraft, and applies it unless the replica is stalled.
     async fn feed(&mut self, round: &mut Round, (entry, caller): EntryResponder<Types>) -> Result<(), Error> {
-        let (index, is_stalled) = (entry.log_id.index, self.shared.containment.is_stalled());
+        let index = entry.log_id.index;
+        let is_stalled = self.shared.containment.is_stalled();
         if is_stalled && let Some(fault) = self.shared.fault.seen() {
             return Err(fault);
         }
@@ -259,7 +261,8 @@ impl StateMachine {
         let time_ms = self.applied.time_ms;
         #[cfg(feature = "planted")]
         let time_ms = planted_time_ms().unwrap_or(time_ms);
-        let (group, mut responses) = (self.shared.group, Vec::with_capacity(commands.list.len()));
+        let group = self.shared.group;
+        let mut responses = Vec::with_capacity(commands.list.len());
         for (ordinal, command) in (0_u32..).zip(&commands.list) {
             let position = Position { index, ordinal };
             if let Some((_, verdict)) = self.verdicts.get(&position).cloned() {
@@ -406,7 +409,8 @@ impl StateMachine {
         begin.put(Family::RaftMeta, keys::meta(group, Meta::Installing), name);
         self.release_skipped(&applied, &mut begin)?;
         durable(&self.shared, begin).await?;
-        let (ranges, references) = (self.ranges(), self.references());
+        let ranges = self.ranges();
+        let references = self.references();
         let shared = Arc::clone(&self.shared);
         let work = move || {
             snapshot::replace_rows(&shared, reader, &ranges)?;
@@ -426,7 +430,8 @@ impl StateMachine {
     fn release_skipped(&self, snapshot: &Applied, batch: &mut Batch) -> Result<(), Error> {
         let group = self.shared.group;
         let after = |id: Option<LogId>| id.map_or(0, |id| id.index.saturating_add(1));
-        let (mut at, end) = (after(self.applied.log_id), after(snapshot.log_id));
+        let mut at = after(self.applied.log_id);
+        let end = after(snapshot.log_id);
         while at < end {
             let entries = self.shared.present(at, end)?;
             let Some(last) = entries.last() else { break };

@@ -80,7 +80,8 @@ fn unless_disk(cause: MachineError) -> Result<String, Error> {
 
 impl StateMachine {
     fn subject(&mut self, command: &[u8]) -> Subject {
-        let (machine, store) = (self.machine.get_mut(), &self.shared.store);
+        let machine = self.machine.get_mut();
+        let store = &self.shared.store;
         catch_unwind(AssertUnwindSafe(|| machine.subject(command, store))).unwrap_or_default()
     }
 
@@ -203,7 +204,8 @@ impl StateMachine {
 
     pub(crate) fn standing(&mut self) -> Standing {
         let (fed_term, fed_index) = self.fed.map_or((0, 0), |id| (id.leader_id.term, id.index));
-        let (failure, decided) = (self.shared.containment.failure(), self.verdicts.keys().copied().collect());
+        let failure = self.shared.containment.failure();
+        let decided = self.verdicts.keys().copied().collect();
         Standing { fed_term, fed_index, failure, decided, rows: self.rows() }
     }
 

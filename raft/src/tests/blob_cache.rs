@@ -24,7 +24,8 @@ impl Transport for Nobody {
 /// Pushes a blob in one part, and returns its descriptor.
 async fn arrives(client: &PeerClient, number: usize) -> Result<BlobHead, Refused> {
     let bytes = Bytes::from(format!("body {number}"));
-    let (hash, len) = (BlobHash::of(std::slice::from_ref(&bytes)).0, bytes.len() as u64);
+    let hash = BlobHash::of(std::slice::from_ref(&bytes)).0;
+    let len = bytes.len() as u64;
     let part = BlobPart { transfer: number as u64, hash, offset: 0, last: true, structure_bytes: 0, len };
     client.take_part(NodeId(2), part, bytes).await?;
     Ok(BlobHead { hash, len, transfer: Transfer::Separate })
@@ -36,9 +37,11 @@ async fn an_inline_blob_travels_packed_and_is_verified() {
     let snapshots = counter::settings(folder.path()).snapshots;
     let store = counter::store(folder.path());
     let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
-    let (blob, mut sent) = (NewBlob::of(vec!["a line\r\n".repeat(16_000).into()]), Outgoing::default());
+    let blob = NewBlob::of(vec!["a line\r\n".repeat(16_000).into()]);
+    let mut sent = Outgoing::default();
     sent.add(&blob).unwrap();
-    let (head, tail) = (sent.heads.remove(0), sent.tail.concat());
+    let head = sent.heads.remove(0);
+    let tail = sent.tail.concat();
     assert!(tail.len() < 200);
     let receive = async |head: &BlobHead, times: usize| {
         client.received(&vec![head.clone(); times], tail.repeat(times).into()).await
@@ -54,7 +57,8 @@ async fn an_inline_blob_travels_packed_and_is_verified() {
 #[test]
 fn long_work_for_a_peer_runs_on_a_blocking_thread() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, snapshots) = (counter::store(folder.path()), counter::settings(folder.path()).snapshots);
+    let store = counter::store(folder.path());
+    let snapshots = counter::settings(folder.path()).snapshots;
     let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
     let mut sent = Outgoing::default();
     for line in ["line 1\r\n", "line 2\r\n"] {

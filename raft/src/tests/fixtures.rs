@@ -151,7 +151,8 @@ async fn a_snapshot_stays_readable_when_a_newer_one_is_written() {
 
 #[tokio::test]
 async fn a_snapshot_matches_the_fixture() {
-    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let from = tempfile::tempdir().unwrap();
+    let to = tempfile::tempdir().unwrap();
     let store = counter::store(from.path());
     let mut batch = Batch::new();
     batch.put(Family::RaftMeta, keys::meta(GROUP, Meta::Applied), codec::encode_applied(&applied()));

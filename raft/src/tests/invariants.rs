@@ -76,7 +76,8 @@ async fn apply(state: &mut StateMachine, index: u64) -> io::Result<()> {
 async fn the_applied_index_neither_skips_nor_goes_back() {
     let dir = Folder::new();
     let log = open(&counter::store(dir.path()));
-    let (shared, machine) = (Arc::clone(&log.shared), Box::new(Counter::new(7)));
+    let shared = Arc::clone(&log.shared);
+    let machine = Box::new(Counter::new(7));
     let mut state = StateMachine::open(shared, machine, dir.path().to_owned(), Alive::new().0).unwrap();
     for index in 0..=2 {
         apply(&mut state, index).await.unwrap();

@@ -44,7 +44,8 @@ impl Drop for Folder {
             return;
         }
         // The lock is released after the database has closed.
-        let (lock, start) = (File::open(self.path().join("LOCK")).unwrap(), Instant::now());
+        let lock = File::open(self.path().join("LOCK")).unwrap();
+        let start = Instant::now();
         while lock.try_lock().is_err() {
             assert!(start.elapsed() < LONG, "the store stays open");
             std::thread::sleep(Duration::from_millis(5));
@@ -96,7 +97,8 @@ async fn all(log: &mut LogStore) -> Vec<(u64, u64)> {
     let found: Vec<_> = entries
         .iter()
         .map(|found| {
-            let (term, index) = (found.log_id.leader_id.term, found.log_id.index);
+            let term = found.log_id.leader_id.term;
+            let index = found.log_id.index;
             if let (Payload::Normal(found), Payload::Normal(made)) =
                 (&found.payload, entry(term, index).payload)
             {

@@ -30,7 +30,8 @@ struct Peer {
 
 impl Transport for Peer {
     fn call(&self, _: NodeId, _: Channel, request: Vec<Bytes>) -> Call {
-        let (empties, came) = (Arc::clone(&self.empties), Arc::clone(&self.came));
+        let empties = Arc::clone(&self.empties);
+        let came = Arc::clone(&self.came);
         Box::pin(async move {
             let (request, _) = wire::read_request(request.concat().into()).unwrap();
             let Rpc::Append(append) = request.call else { panic!("only entries are sent") };
@@ -68,7 +69,8 @@ impl Sender {
         let settings = crate::Settings { commit_notify_delay_ms, ..counter::settings(folder.path()) };
         let (shared, _log) =
             Shared::open(&store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
-        let (empties, came) = (Arc::new(Semaphore::new(0)), Arc::default());
+        let empties = Arc::new(Semaphore::new(0));
+        let came = Arc::default();
         let transport = Arc::new(Peer { empties: Arc::clone(&empties), came: Arc::clone(&came) });
         let client = Arc::new(PeerClient::new(NodeId(1), store, transport, settings.snapshots));
         let peer = Network { client, shared: Arc::clone(&shared) }.new_client(2, &()).await;

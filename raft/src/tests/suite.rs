@@ -56,7 +56,8 @@ struct Builds;
 impl StoreBuilder<Types, LogStore, Peer, Folder> for Builds {
     async fn build(&self) -> Result<(Folder, LogStore, Peer), StorageError<Types>> {
         let dir = Folder::new();
-        let (store, settings) = (counter::store(dir.path()), counter::settings(dir.path()));
+        let store = counter::store(dir.path());
+        let settings = counter::settings(dir.path());
         let (shared, log) =
             Shared::open(&store, GROUP, &settings, Alive::new().0, Default::default()).unwrap();
         shared.unchecked.store(true, std::sync::atomic::Ordering::Relaxed);

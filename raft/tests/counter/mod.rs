@@ -49,7 +49,8 @@ impl Counter {
 
     /// Creates a state machine that can be blocked once. It needs a multi-threaded runtime.
     pub fn with_hold(scope: u32) -> (Self, Hold) {
-        let ((begins, begun), (hold, let_go)) = (oneshot::channel(), mpsc::channel());
+        let (begins, begun) = oneshot::channel();
+        let (hold, let_go) = mpsc::channel();
         (Self { held: Some((begins, let_go)), ..Self::new(scope) }, Hold { begun, _until_dropped: hold })
     }
 

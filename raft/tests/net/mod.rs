@@ -42,7 +42,8 @@ struct End(NodeId, Arc<Net>);
 
 impl Transport for End {
     fn call(&self, to: NodeId, channel: Channel, request: Vec<Bytes>) -> Call {
-        let (from, net) = (self.0, Arc::clone(&self.1));
+        let from = self.0;
+        let net = Arc::clone(&self.1);
         let request = Bytes::from(request.concat());
         *net.sent.lock().unwrap().entry((from, to)).or_default() += request.len() as u64;
         Box::pin(async move {

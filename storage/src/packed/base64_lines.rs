@@ -61,7 +61,8 @@ fn width_of(line: &[u8]) -> Option<u8> {
 
 /// Decodes the lines with which `text` begins, and returns their length.
 fn decode(text: &[u8], width: usize, decoded: &mut Vec<u8>) -> usize {
-    let (mut rest, mut joined) = (text, Vec::with_capacity(BLOCK_LINES * width));
+    let mut rest = text;
+    let mut joined = Vec::with_capacity(BLOCK_LINES * width);
     decoded.clear();
     decoded.reserve(text.len());
     for lines in [BLOCK_LINES, if width.is_multiple_of(4) { 1 } else { 4 }] {

@@ -98,7 +98,8 @@ fn looks_random(content: &[u8]) -> bool {
     if content.get(..SAMPLED).is_none_or(<[u8]>::is_ascii) {
         return false;
     }
-    let (mut counts, mut equal_pairs) = ([0_usize; 256], 0);
+    let mut counts = [0_usize; 256];
+    let mut equal_pairs = 0;
     let parts = content.chunks(content.len() / SAMPLES).take(SAMPLES);
     for byte in parts.flat_map(|part| part.iter().take(SAMPLE_BYTES)) {
         if let Some(count) = counts.get_mut(usize::from(*byte)) {

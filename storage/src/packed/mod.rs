@@ -53,7 +53,8 @@ pub(crate) fn pack(chunk: &[u8], number: u64) -> Bytes {
 }
 
 fn segments(mut rest: &[u8], mut has_header: bool) -> Vec<u8> {
-    let (mut out, mut decoded) = (Vec::with_capacity(rest.len()), Vec::new());
+    let mut out = Vec::with_capacity(rest.len());
+    let mut decoded = Vec::new();
     let method = if rest.len() < ZSTANDARD_MIN_BYTES { LZ4 } else { ZSTANDARD };
     while !rest.is_empty() {
         let run = base64_lines::next_run(rest, &mut decoded);
@@ -98,8 +99,10 @@ struct Segment<'a> {
 
 impl<'a> Segment<'a> {
     fn take(rest: &mut &'a [u8]) -> Option<Segment<'a>> {
-        let (method, width) = (rest.try_get_u8().ok()?, rest.try_get_u8().ok()?);
-        let (len, checksum) = (offset(rest.try_get_uint(LENGTH_BYTES).ok()?), rest.try_get_u32().ok()?);
+        let method = rest.try_get_u8().ok()?;
+        let width = rest.try_get_u8().ok()?;
+        let len = offset(rest.try_get_uint(LENGTH_BYTES).ok()?);
+        let checksum = rest.try_get_u32().ok()?;
         let size = offset(rest.try_get_uint(LENGTH_BYTES).ok()?);
         let stored = rest.split_off(..size)?;
         (1..=len).contains(&size).then_some(Segment { method, width, len, checksum, stored })
@@ -142,7 +145,9 @@ pub(crate) fn unpack_range(mut value: &[u8], len: usize, wanted: &Range<usize>) 
     if value.len() >= len || len > CHUNK_BYTES {
         return None;
     }
-    let (mut needed, mut start, mut at) = (Vec::new(), 0, 0);
+    let mut needed = Vec::new();
+    let mut start = 0;
+    let mut at = 0;
     while !value.is_empty() {
         let segment = Segment::take(&mut value)?;
         let end = Some(at + segment.len).filter(|end| *end <= len)?;

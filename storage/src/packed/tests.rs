@@ -10,7 +10,8 @@ const FIXTURE: &str = include_str!("../tests/fixtures/packed_1.hex");
 
 /// A message with every kind of segment.
 fn message() -> Vec<u8> {
-    let (text, boundary) = (b"<p>Some text.</p>\r\n".repeat(300), b"--next\r\n\r\n");
+    let text = b"<p>Some text.</p>\r\n".repeat(300);
+    let boundary = b"--next\r\n\r\n";
     [HEADER, &text, &base64_lines(&text, 76), boundary, &base64_lines(&noise(1, 800), 72)].concat()
 }
 
@@ -53,7 +54,8 @@ fn a_chunk_that_does_not_shrink_is_not_packed() {
 
 #[test]
 fn the_header_and_the_text_are_unpacked_alone() {
-    let (chunk, value) = (message(), pack(&message(), 0));
+    let chunk = message();
+    let value = pack(&message(), 0);
     assert_eq!(unpack_range(&value, chunk.len(), &(0..HEADER.len())).unwrap().bytes, HEADER);
     let text = unpack_range(&value, chunk.len(), &(500..600)).unwrap();
     assert_eq!((text.start, text.bytes.len()), (HEADER.len(), 5700));
@@ -101,7 +103,8 @@ proptest! {
     ) {
         let chunk: Vec<u8> = runs.iter().flat_map(|(line, count)| line.repeat(*count).into_bytes()).collect();
         prop_assert!(survives_packing(&chunk));
-        let (value, [one, other]) = (pack(&chunk, 0), ends.map(|end| end.index(chunk.len() + 1)));
+        let value = pack(&chunk, 0);
+        let [one, other] = ends.map(|end| end.index(chunk.len() + 1));
         if value.len() < chunk.len() {
             let range = one.min(other)..one.max(other);
             let span = unpack_range(&value, chunk.len(), &range).unwrap();

@@ -55,7 +55,8 @@ fn read_in_part() {
                 (len + 9, len + 10),
             ] {
                 let got = blob.read(from as u64..to as u64).unwrap().concat();
-                let (from, to) = (from.min(len), to.min(len));
+                let from = from.min(len);
+                let to = to.min(len);
                 assert_eq!(got, whole[from..to.max(from)], "{from}..{to} of {len}");
             }
         }

@@ -83,7 +83,8 @@ fn incomplete_blobs_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let references = filled(&store);
-    let (database, chunk) = (store.database(), crate::blob::chunk_key);
+    let database = store.database();
+    let chunk = crate::blob::chunk_key;
     let blob = database.handle(Family::Blob);
     database.db().delete_cf(blob, chunk(&hash(1).into(), 1)).unwrap();
     database.db().put_cf(blob, chunk(&hash(2).into(), 0), [9; 40]).unwrap();

@@ -279,7 +279,8 @@ fn files_with_a_flipped_bit() {
             let name = PathBuf::from(file.file_name().unwrap());
             let len = fs::metadata(&file).unwrap().len();
             for _ in 0..30 {
-                let (place, bit) = (numbers.below(len), numbers.below(8));
+                let place = numbers.below(len);
+                let bit = numbers.below(8);
                 in_copy(dir.path(), &name, |dir, file| {
                     flip(file, place, bit);
                     check_copy(
@@ -422,7 +423,8 @@ fn watermark_gone_or_damaged() {
 /// file.
 fn in_tables(dir: &Path) -> (BlobHash, BlobHash) {
     let store = open(dir);
-    let (short, long) = (vec![Bytes::from_static(b"short")], vec![Bytes::from(noise(0, 9000))]);
+    let short = vec![Bytes::from_static(b"short")];
+    let long = vec![Bytes::from(noise(0, 9000))];
     let mut batch = Batch::new();
     for blob in [&short, &long] {
         batch.put_blob(BlobHash::of(blob), blob);

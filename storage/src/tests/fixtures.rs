@@ -36,7 +36,8 @@ fn large() -> Vec<Bytes> {
 
 /// Writes one row of each kind.
 fn write(store: &Store) {
-    let (message, large) = (message(), large());
+    let message = message();
+    let large = large();
     let mut batch = Batch::new();
     batch.put_blob(BlobHash::of(&message), &message);
     batch.hold_blobs(&[BlobHash::of(&message)], b"holder");
@@ -96,7 +97,8 @@ fn written_rows_match_the_fixture() {
 fn fixture_rows_are_readable() {
     let dir = tempfile::tempdir().unwrap();
     let store = planted(dir.path(), ROWS);
-    let (message_hash, large_hash) = (BlobHash::of(&message()), BlobHash::of(&large()));
+    let message_hash = BlobHash::of(&message());
+    let large_hash = BlobHash::of(&large());
     for (hash, pieces) in [(message_hash, message()), (large_hash, large())] {
         let blob = store.blob(&hash).unwrap().unwrap();
         assert_eq!(blob.all().unwrap().concat(), pieces.concat());

@@ -81,7 +81,8 @@ fn a_referenced_blob_is_fetched_later() {
 fn in_one_write_in_any_order() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let (first, second) = (NewBlob::of(vec![text(1, 99)]), NewBlob::of(vec![text(2, 99)]));
+    let first = NewBlob::of(vec![text(1, 99)]);
+    let second = NewBlob::of(vec![text(2, 99)]);
     commit_blobs(
         &store,
         &[absent(&first), first.clone(), absent(&first), second.clone(), absent(&second)],

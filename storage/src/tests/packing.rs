@@ -61,7 +61,8 @@ fn stored_chunks_pass_to_another_store_unchanged() {
             .collect()
     };
     for message in [Vec::new(), message(0, 5000), message(1, 700_000), vec![b'x'; crate::CHUNK_BYTES]] {
-        let (blob, mut writer) = (put(&sender, &message), receiver.spool().unwrap());
+        let blob = put(&sender, &message);
+        let mut writer = receiver.spool().unwrap();
         chunks(&sender, &blob).into_iter().for_each(|chunk| writer.push_stored(chunk).unwrap());
         let received = writer.finish().unwrap();
         assert_eq!((received.hash(), received.bytes_to_pack()), (blob.hash(), 0));
@@ -76,8 +77,8 @@ fn stored_chunks_pass_to_another_store_unchanged() {
 fn a_received_chunk_must_fit_its_place() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let (chunk, mut writer) =
-        (put(&store, &message(0, 5000)).stored_chunk(0).unwrap(), store.spool().unwrap());
+    let chunk = put(&store, &message(0, 5000)).stored_chunk(0).unwrap();
+    let mut writer = store.spool().unwrap();
     for len in [0, chunk.len - 1, chunk.len + 1, u64::MAX] {
         assert!(NewBlob::from_stored(StoredChunk { len, ..chunk.clone() }).is_err());
         assert!(writer.push_stored(StoredChunk { len, ..chunk.clone() }).is_err());
@@ -89,7 +90,8 @@ fn a_received_chunk_must_fit_its_place() {
 #[test]
 fn a_new_blob_is_read_from_memory_until_it_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
-    let (store, original) = (open(dir.path()), message(0, 30_000));
+    let store = open(dir.path());
+    let original = message(0, 30_000);
     let blob = put(&store, &original);
     store.keep_unpacked(&blob);
     overwrite(&store, &blob, b"never read");
@@ -103,9 +105,11 @@ fn a_new_blob_is_read_from_memory_until_it_is_deleted() {
 #[test]
 fn a_damaged_packed_chunk_is_reported_and_repaired() {
     let dir = tempfile::tempdir().unwrap();
-    let (store, original) = (open(dir.path()), message(1, 5000));
+    let store = open(dir.path());
+    let original = message(1, 5000);
     let blob = put(&store, &original);
-    let (value, stored) = (blob.stored_chunk(0).unwrap().value, store.blob(&blob.hash()).unwrap().unwrap());
+    let value = blob.stored_chunk(0).unwrap().value;
+    let stored = store.blob(&blob.hash()).unwrap().unwrap();
     let flipped = [0, 4, 6, value.len() / 2, value.len() - 1].map(|position| {
         let mut damaged = value.to_vec();
         damaged[position] ^= 0x10;

@@ -147,7 +147,8 @@ fn duplicates_replace_a_copy_that_no_read_has_found_corrupt() {
     drop(store);
     [2, 3].into_iter().for_each(|seed| flip(dir.path(), &text(seed, CHUNK_BYTES)[5000..5050]));
     let store = open(dir.path());
-    let (mut batch, twice) = (Batch::new(), spooled(&store, 3));
+    let mut batch = Batch::new();
+    let twice = spooled(&store, 3);
     [blob(2), twice.clone(), blob(3), twice].into_iter().for_each(|blob| batch.add_blob(blob));
     commit(&store, batch, Vec::new()).unwrap();
     assert_eq!(hashes.map(|hash| store.needs_repair(&hash)), [false; 2]);
@@ -243,7 +244,9 @@ fn a_collected_blob_is_not_listed_as_damaged() {
 }
 
 fn scrub(store: &Store, max_bytes: u64) -> (Scrubbed, usize) {
-    let (mut sum, mut steps, mut after) = (Scrubbed::default(), 0, None);
+    let mut sum = Scrubbed::default();
+    let mut steps = 0;
+    let mut after = None;
     while !sum.ended {
         // Resume from the saved position after each blob, as after a restart.
         let mut scrub = store.scrub(after);

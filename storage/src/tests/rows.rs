@@ -83,7 +83,8 @@ fn commits_keep_their_order_and_are_joined() {
         let mut batch = Batch::new();
         batch.put(Family::RaftLog, b"last", number.to_be_bytes());
         batch.merge_add(Family::SharedState, b"sum", 1);
-        let (told, finish) = (Arc::clone(&told), finish.clone());
+        let told = Arc::clone(&told);
+        let finish = finish.clone();
         store.commit(batch, vec![mark(number)], move |result| {
             result.unwrap();
             assert_eq!(told.fetch_add(1, Ordering::SeqCst) + 1, number);

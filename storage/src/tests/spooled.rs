@@ -103,8 +103,9 @@ fn a_new_blob_is_read_wherever_it_is() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let pieces = |seed| text(seed).chunks(70_001).map(Bytes::copy_from_slice).collect();
-    let (memory, taken, refused) =
-        (NewBlob::of(pieces(1)), spooled(&store, 2, LEN), spooled(&store, 1, 4000));
+    let memory = NewBlob::of(pieces(1));
+    let taken = spooled(&store, 2, LEN);
+    let refused = spooled(&store, 1, 4000);
     let read = |blob: &NewBlob, seed| {
         let text = text(seed);
         let chunk = CHUNK_BYTES;
@@ -410,7 +411,8 @@ fn partly_used_blob_files_are_compacted() {
         release(&store, hash, b"log");
     }
     assert_eq!(store.collect_garbage(100).unwrap().blobs, BLOBS / 4 * 3);
-    let (database, never) = (store.database(), AtomicBool::new(false));
+    let database = store.database();
+    let never = AtomicBool::new(false);
     assert!(Job::DropGarbage(BlobFiles::of(database).parts()).run(database, &never));
     let bytes = |store: &Store| blob_files(store).values().sum::<u64>();
     let end = Instant::now() + Duration::from_secs(120);

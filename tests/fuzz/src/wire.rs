@@ -56,7 +56,9 @@ fn assert_paired(response: &str) {
     if !data.iter().any(|name| text.starts_with(name)) {
         return;
     }
-    let (mut depth, mut quoted, mut escaped) = (0, false, false);
+    let mut depth = 0;
+    let mut quoted = false;
+    let mut escaped = false;
     for c in text.chars() {
         match c {
             _ if escaped => {

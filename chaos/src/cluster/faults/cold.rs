@@ -148,7 +148,8 @@ async fn kill_at(
     step: &str,
     offsets: &mut [u64],
 ) -> Result<Option<Number>, Stop> {
-    let (end, has_trap) = (Instant::now() + EVENT_WAIT, bucket.lock().trap.is_some());
+    let end = Instant::now() + EVENT_WAIT;
+    let has_trap = bucket.lock().trap.is_some();
     let is_step = |line: &String| line.contains("cold tier step") && line.contains(step);
     while Instant::now() < end {
         for (number, offset) in (1..).zip(offsets.iter_mut()) {

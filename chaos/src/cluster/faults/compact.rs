@@ -7,7 +7,8 @@ use crate::cluster::control;
 use crate::error::Stop;
 
 pub(super) async fn interrupted(mut scene: Scene) -> Result<(), Stop> {
-    let (cluster, data) = (scene.cluster.clone(), scene.cluster.data(scene.victim));
+    let cluster = scene.cluster.clone();
+    let data = scene.cluster.data(scene.victim);
     let strike = async {
         scene.pause_ms(100..2500).await;
         scene.member().await?.lose_power()

@@ -22,7 +22,8 @@ pub(super) async fn whole(mut scene: Scene) -> Result<(), Stop> {
 
 /// Drops packets in one direction, between the victim and either one or all other nodes.
 pub(super) async fn one_way(mut scene: Scene) -> Result<(), Stop> {
-    let (victim, others) = (scene.victim, scene.others());
+    let victim = scene.victim;
+    let others = scene.others();
     let others = match scene.random.within(0..3) {
         0 => vec![scene.other()],
         _ => others,

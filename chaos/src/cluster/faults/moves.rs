@@ -11,7 +11,8 @@ use crate::error::Stop;
 const ACCOUNTS: usize = 3;
 
 pub(super) async fn there_and_on(mut scene: Scene) -> Result<(), Stop> {
-    let (program, data) = (scene.cluster.program().to_owned(), scene.cluster.data(1));
+    let program = scene.cluster.program().to_owned();
+    let data = scene.cluster.data(1);
     let names = patiently(async || control::usernames(&program, &data).await).await?;
     for _ in 0..ACCOUNTS {
         let Some(name) = scene.random.pick(&names).cloned() else { return Ok(()) };

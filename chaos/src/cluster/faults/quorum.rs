@@ -25,7 +25,9 @@ pub(super) async fn lost_for_a_while(mut scene: Scene) -> Result<(), Stop> {
 }
 
 pub(super) async fn lost_for_good(mut scene: Scene) -> Result<(), Stop> {
-    let (cluster, survivor, first) = (scene.cluster.clone(), scene.victim, scene.other());
+    let cluster = scene.cluster.clone();
+    let survivor = scene.victim;
+    let first = scene.other();
     // A recovery loses what never reached the survivor, and the oracle forgives no loss. With one node
     // gone, every commit needs the survivor, so it only has to catch up once.
     cluster.member(first).await?.wipe()?;
@@ -44,7 +46,8 @@ pub(super) async fn lost_for_good(mut scene: Scene) -> Result<(), Stop> {
         cluster.member(number).await?.wipe()?;
     }
     scene.hold().await;
-    let (mut random, data) = (scene.random.fork(), cluster.data(survivor));
+    let mut random = scene.random.fork();
+    let data = cluster.data(survivor);
     {
         let mut member = cluster.member(survivor).await?;
         member.kill();

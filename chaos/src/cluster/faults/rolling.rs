@@ -25,7 +25,8 @@ pub(super) async fn restart(mut scene: Scene) -> Result<(), Stop> {
 /// Lets the nodes offer the newest cluster format one at a time, and takes the first back before the
 /// last does. The format must be activated at the end, and not before.
 pub(super) async fn upgrade(mut scene: Scene) -> Result<(), Stop> {
-    let (cluster, last) = (scene.cluster.clone(), scene.cluster.nodes);
+    let cluster = scene.cluster.clone();
+    let last = scene.cluster.nodes;
     let format = || patiently(async || control::format(cluster.program(), &cluster.data(last)).await);
     let unexpected = |format| Finding::Command {
         command: "estafette cluster status".into(),

@@ -30,7 +30,8 @@ pub(crate) async fn empty_and_join(scene: &mut Scene) -> Result<(), Stop> {
 /// Wipes the victim, joins it through `via` and starts it. Returns its old node ID, which is still
 /// a member.
 pub(super) async fn join_empty(scene: &mut Scene, via: Number) -> Result<u64, Stop> {
-    let (cluster, victim) = (scene.cluster.clone(), scene.victim);
+    let cluster = scene.cluster.clone();
+    let victim = scene.victim;
     let mut random = scene.random.fork();
     let old = patiently(async || {
         let status = cluster.status_but(victim).await;
@@ -49,7 +50,8 @@ pub(super) async fn join_empty(scene: &mut Scene, via: Number) -> Result<u64, St
 
 /// Starts the removal of the victim's old identity.
 pub(super) async fn leave_soon(scene: &Scene, via: Number, old: u64) -> Result<(), Stop> {
-    let (program, data) = (scene.cluster.program(), scene.cluster.data(via));
+    let program = scene.cluster.program();
+    let data = scene.cluster.data(via);
     patiently(async || control::leave_soon(program, &data, old).await).await
 }
 

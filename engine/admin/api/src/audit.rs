@@ -180,8 +180,9 @@ fn csv_rows(entries: &[wire::AuditEntry]) -> io::Result<Vec<u8>> {
     for entry in entries {
         let time = time::OffsetDateTime::from_unix_timestamp((entry.time_ms / 1000).cast_signed());
         let time = time.map(|t| format!("{}T{:02}:{:02}:{:02}Z", t.date(), t.hour(), t.minute(), t.second()));
-        let (time, sequence, changes) =
-            (time.unwrap_or_default(), entry.sequence.to_string(), entry.changes());
+        let time = time.unwrap_or_default();
+        let sequence = entry.sequence.to_string();
+        let changes = entry.changes();
         let domain = entry.domain.clone().unwrap_or_default();
         let cells =
             [&time, &sequence, &entry.actor, &entry.origin, &domain, &entry.action, &entry.object, &changes];

@@ -106,7 +106,8 @@ async fn list(api: &Api, caller: Caller, scope: Scope, query: &wire::ListQuery) 
 }
 
 async fn list_indexed(api: &Api, caller: Caller, scope: Scope, query: &wire::ListQuery) -> TicketPage {
-    let (search, limit) = (fold(query.search.trim()), extract::page_limit(query));
+    let search = fold(query.search.trim());
+    let limit = extract::page_limit(query);
     // The tickets of closed accounts are skipped like those that a search does not find.
     let is_delegate = caller.own().is_some_and(|id| api.directory().is_delegate(id));
     let page = tickets::Page {
@@ -119,7 +120,9 @@ async fn list_indexed(api: &Api, caller: Caller, scope: Scope, query: &wire::Lis
     let Answer::List(found) = api.mail.tickets(Query::Page(page)).await? else {
         return Err(ApiError::Unexpected);
     };
-    let (mut items, mut last, mut more) = (Vec::new(), None, found.len() == page.limit);
+    let mut items = Vec::new();
+    let mut last = None;
+    let mut more = found.len() == page.limit;
     let directory = api.directory();
     for ticket in found {
         let position: tickets::Position = (ticket.is_open, ticket.number);

@@ -208,7 +208,8 @@ async fn rotate(
     JsonBody(input): JsonBody<wire::WebhookRotation>,
 ) -> Result<Json<wire::WebhookSecret>, ApiError> {
     find(&api, caller, &id)?;
-    let ((sealed, secret), overlap_ms) = (new_secret(&api)?, input.overlap_ms.unwrap_or(OVERLAP_MS));
+    let (sealed, secret) = new_secret(&api)?;
+    let overlap_ms = input.overlap_ms.unwrap_or(OVERLAP_MS);
     let change = WebhookChange::Rotate { id: id.clone(), secret: sealed, overlap_ms };
     api.peers.change(caller.actor, caller.origin, change.into()).await?;
     Ok(Json(wire::WebhookSecret { webhook: details(&api, caller, &id)?, secret }))
@@ -225,6 +226,7 @@ async fn send_test(
         let message = "too many test events were sent; try again in a minute";
         return Err(Coded::new(StatusCode::TOO_MANY_REQUESTS, "too-many-webhook-tests", message).into());
     }
-    let (http, key) = (api.group.net.http(), api.peers.directory().data_key());
+    let http = api.group.net.http();
+    let key = api.peers.directory().data_key();
     Ok(Json(wire::WebhookTest { error: estafette_webhooks::send_test(&http, key, &webhook).await.err() }))
 }

@@ -357,8 +357,8 @@ impl Create {
             onboarding: self.onboarding.body(),
         };
         let created = client.send(&op::CreateAccount {}, &body)?;
-        let (username, password) =
-            (&created.account.account.username, with_password(created.password.as_deref()));
+        let username = &created.account.account.username;
+        let password = with_password(created.password.as_deref());
         context
             .output
             .done(&created, &format!("account {username} created for {}{password}", body.address))?;

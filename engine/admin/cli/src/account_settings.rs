@@ -165,14 +165,16 @@ impl Forward {
         let mut body = wire::Forward { to: self.to, keep_copy: self.keep_copy, enabled: !self.off };
         if self.on || self.off {
             let delivery = client.call(&op::ShowDelivery { account: account.clone() })?;
-            (body.to, body.keep_copy) = (delivery.forward.to, delivery.forward.keep_copy);
+            body.to = delivery.forward.to;
+            body.keep_copy = delivery.forward.keep_copy;
         }
         let details = client.send(&op::SetForward { account }, &body)?;
         if self.off {
             let sentence = format!("forwarding of {} is off; its list is kept", details.account.username);
             return context.output.done(&details, &sentence);
         }
-        let (username, to) = (&details.account.username, joined(&details.account.forward_to));
+        let username = &details.account.username;
+        let to = joined(&details.account.forward_to);
         let copy = if body.keep_copy { ", and a copy is kept" } else { "" };
         context.output.done(&details, &format!("mail for {username} is forwarded to {to}{copy}"))
     }

@@ -347,13 +347,16 @@ impl Restore {
         let Restore { backup: Choice { backup }, account, domain, folder, uid: uids, into, beside, .. } =
             self;
         if self.all {
-            let (new_uid_validity, allow_missing) = (self.new_uidvalidity, self.allow_missing);
+            let new_uid_validity = self.new_uidvalidity;
+            let allow_missing = self.allow_missing;
             return offline(
                 self.config,
                 OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing },
             );
         }
-        let (customer, with_purged, dry_run) = (self.customer, self.with_purged, self.dry_run);
+        let customer = self.customer;
+        let with_purged = self.with_purged;
+        let dry_run = self.dry_run;
         let request = wire::BackupRestore {
             location,
             backup,
@@ -476,7 +479,9 @@ fn print_remarks(context: &Context, result: &wire::BackupResult) -> Result<(), C
 
 fn print_job(context: &Context, job: &wire::BackupJob, lists_messages: bool) -> Result<(), CliError> {
     let wire::BackupResult { accounts, messages, present, documents, .. } = job.result;
-    let (result, output, backup) = (&job.result, context.output, optional(job.result.backup.as_ref()));
+    let result = &job.result;
+    let output = context.output;
+    let backup = optional(job.result.backup.as_ref());
     let counts = format!("accounts: {accounts}, messages: {messages}");
     let sentence = match job.kind {
         _ if result.dry_run => format!(

@@ -120,7 +120,8 @@ impl Order {
     ) -> Result<(), CliError> {
         let request = wire::CertificateRequest { name: self.name, renew, rollover };
         let page = api.send(&op::RequestCertificate {}, &request)?;
-        let (mut items, started) = (page.items, Instant::now());
+        let mut items = page.items;
+        let started = Instant::now();
         while self.wait && items.iter().any(|item| item.requested) && started.elapsed() < WAIT_TIMEOUT {
             std::thread::sleep(POLL_INTERVAL);
             let mut current = list(api, None)?;
@@ -133,8 +134,8 @@ impl Order {
         };
         let missing = joined(items.iter().filter(is_missing).map(|item| &item.id));
         if self.wait && !missing.is_empty() {
-            let (code, message) =
-                ("not-issued".to_owned(), format!("no certificate was obtained for {missing}"));
+            let code = "not-issued".to_owned();
+            let message = format!("no certificate was obtained for {missing}");
             return Err(CliError::Refused { code, message });
         }
         Ok(())

@@ -202,7 +202,8 @@ impl Client {
         if !response.status().is_success() {
             return self.collect(response).and(Err(CliError::InvalidResponse));
         }
-        let (mut body, mut size) = (response.into_body(), 0);
+        let mut body = response.into_body();
+        let mut size = 0;
         while let Some(frame) = self.runtime.block_on(body.frame()) {
             if let Some(bytes) = frame.map_err(|_| CliError::BrokenOff)?.data_ref() {
                 out.write_all(bytes)?;

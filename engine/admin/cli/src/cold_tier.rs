@@ -103,7 +103,8 @@ impl ColdTierCommand {
 
 /// Polls until every shard has served the request of `status`. A pass itself may take any time.
 fn wait(api: &mut Client, mut status: ColdTierStatus) -> Result<ColdTierStatus, CliError> {
-    let (request, mut last_reports) = (status.request, BTreeMap::new());
+    let request = status.request;
+    let mut last_reports = BTreeMap::new();
     while status.shards.iter().any(|shard| shard.request < request) {
         let mut silent = Vec::new();
         for shard in &status.shards {

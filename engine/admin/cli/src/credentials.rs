@@ -276,7 +276,8 @@ fn take_back(
     }));
     lines.extend(done.active_script.iter().map(|name| format!("review: the active Sieve script {name}")));
     lines.extend(done.recent_changes.iter().flatten().map(|entry| {
-        let (time, changes) = (timestamp(entry.time_ms), entry.changes());
+        let time = timestamp(entry.time_ms);
+        let changes = entry.changes();
         format!("changed: {time} {} by {} from {}: {changes}", entry.action, entry.actor, entry.origin)
     }));
     lines.extend(done.more_changes.then(|| "`estafette audit` shows the earlier changes".to_owned()));

@@ -79,7 +79,8 @@ const DOMAINS: [Column<wire::DeletedDomain>; 6] = [
 
 impl DeletedCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client()?, context.output);
+        let mut client = context.client()?;
+        let output = context.output;
         match self {
             DeletedCommand::List { kind, domain } => {
                 let query = wire::ListQuery { domain, ..Default::default() };

@@ -424,7 +424,8 @@ impl Create {
         };
         let created = client.send(&op::CreateDomain {}, &body)?;
         let wire::Credentials { username, password } = &created.administrator;
-        let (name, password) = (&body.name, with_password(password.as_deref()));
+        let name = &body.name;
+        let password = with_password(password.as_deref());
         context
             .output
             .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))?;

@@ -78,7 +78,8 @@ impl EraseCommand {
             }
         };
         confirm(&name, &format!("all data of {name}, and no backup will restore it"), given)?;
-        let (account, customer) = (is_account.then(|| name.clone()), (!is_account).then(|| name.clone()));
+        let account = is_account.then(|| name.clone());
+        let customer = (!is_account).then(|| name.clone());
         let body = wire::NewErasure { account, customer, confirm: name, id };
         let mut erasure = client.send(&op::BeginErasure {}, &body)?;
         let begun = format!("erasure {} has begun, and continues without this command", erasure.id);
@@ -96,7 +97,8 @@ impl EraseCommand {
 
 /// Prints the state of the nodes and the backups. Fails unless all nodes are done.
 fn report(context: &Context, client: &mut Client, erasure: wire::Erasure) -> Result<(), CliError> {
-    let (id, is_finished) = (erasure.id.clone(), erasure.finished_ms.is_some());
+    let id = erasure.id.clone();
+    let is_finished = erasure.finished_ms.is_some();
     let remains = client.call(&op::ShowErasureRemains { id: id.clone() });
     let sentence = match erasure.finished_ms {
         Some(time_ms) => format!("{id} is erased on all nodes since {}", timestamp(time_ms)),

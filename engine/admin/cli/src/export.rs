@@ -67,7 +67,8 @@ impl<W> Inspector<W> {
         while !bytes.is_empty() && self.damaged.is_none() {
             let (content, rest) = bytes.split_at(self.remaining.min(bytes.len()));
             let (header, rest) = rest.split_at((BLOCK_BYTES - self.header.len()).min(rest.len()));
-            (self.remaining, bytes) = (self.remaining - content.len(), rest);
+            self.remaining -= content.len();
+            bytes = rest;
             self.header.extend_from_slice(header);
             if self.header.len() == BLOCK_BYTES {
                 let header = tar::Header::from_byte_slice(&self.header);
@@ -86,7 +87,8 @@ impl<W> Inspector<W> {
 
     fn require_complete(&self) -> Result<(), CliError> {
         let Some(list) = self.damaged.as_deref().map(String::from_utf8_lossy) else { return Ok(()) };
-        let (file, shown) = (wire::ExportFormat::DAMAGE_LIST, list.rsplit_once('\n').unwrap_or_default().0);
+        let file = wire::ExportFormat::DAMAGE_LIST;
+        let shown = list.rsplit_once('\n').unwrap_or_default().0;
         let message = format!("the archive lacks the damaged messages that its file {file} lists:\n{shown}");
         Err(CliError::Refused { code: "damaged".to_owned(), message })
     }

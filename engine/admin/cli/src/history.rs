@@ -161,7 +161,8 @@ fn state(message: &wire::PastMessage) -> String {
 
 impl HistoryCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client()?, context.output);
+        let mut client = context.client()?;
+        let output = context.output;
         match self {
             HistoryCommand::Show { account } => {
                 let history = client.call(&op::ShowMailHistory { account })?;
@@ -218,7 +219,8 @@ fn list(
 
 impl Documents {
     fn list(&self, client: &mut Client) -> Result<Vec<wire::PastDocument>, CliError> {
-        let (search, mut all) = (self.search.clone().unwrap_or_default(), Vec::new());
+        let search = self.search.clone().unwrap_or_default();
+        let mut all = Vec::new();
         let mut query = wire::PastDocumentQuery { since_ms: self.since, search, ..Default::default() };
         loop {
             let page = client.query(&op::ListPastDocuments { account: self.account.clone() }, &query)?;

@@ -212,7 +212,8 @@ impl Settings {
 
 impl LdapCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client()?, context.output);
+        let mut client = context.client()?;
+        let output = context.output;
         match self {
             LdapCommand::Set(settings) => {
                 let customer = settings.customer.clone();

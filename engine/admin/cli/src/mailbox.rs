@@ -44,7 +44,8 @@ impl MailboxCommand {
             return print_json(&list);
         }
         context.output.list(&list.items, &COLUMNS)?;
-        let (used, quota) = (bytes(list.used_bytes), limit(list.quota_bytes.map(bytes)));
+        let used = bytes(list.used_bytes);
+        let quota = limit(list.quota_bytes.map(bytes));
         context.output.line(&format!("{} messages, {used} of {quota}", list.messages))
     }
 }

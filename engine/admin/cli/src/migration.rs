@@ -348,7 +348,8 @@ fn change_each(
     accounts: &[String],
     mut change: impl FnMut(String) -> Result<wire::AccountMigration, CliError>,
 ) -> Result<(), CliError> {
-    let (mut changed, mut refused) = (Vec::new(), Vec::new());
+    let mut changed = Vec::new();
+    let mut refused = Vec::new();
     for account in accounts {
         match change(account.clone()) {
             Err(CliError::Refused { message, .. }) if accounts.len() > 1 => {
@@ -477,7 +478,8 @@ impl Start {
 
 /// Waits for the queued accounts one after the other, and shows the progress of each.
 fn wait(client: &mut Client, rows: &[wire::MigrationStart]) -> Result<Vec<wire::AccountMigration>, CliError> {
-    let (bar, mut ended) = (bar(), Vec::new());
+    let bar = bar();
+    let mut ended = Vec::new();
     for row in rows.iter().filter(|row| row.error.is_none()) {
         ended.push(loop {
             let one = client.call(&op::ShowAccountMigration { account: row.account.clone() })?;

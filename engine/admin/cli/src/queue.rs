@@ -305,10 +305,14 @@ fn list(
     query: wire::QueueQuery,
 ) -> Result<(), CliError> {
     let Conditions { id, sender, account, destination, held } = conditions;
-    let (held, limit) = (held.then_some(true), Some(PAGE));
+    let held = held.then_some(true);
+    let limit = Some(PAGE);
     let mut query = wire::QueueQuery { id, sender, account, destination, held, limit, ..query };
-    let (mut pages, mut missing) = (context.output.pages(&COLUMNS), Vec::new());
-    let (mut count, mut held, mut size) = (0, 0, 0);
+    let mut pages = context.output.pages(&COLUMNS);
+    let mut missing = Vec::new();
+    let mut count = 0;
+    let mut held = 0;
+    let mut size = 0;
     loop {
         let page = client.query(&op::ListQueue {}, &query)?;
         pages.print(&page.items)?;

@@ -147,7 +147,8 @@ fn table<T: serde::Serialize>(context: &Context, rows: &[T], columns: &[Column<T
 
 impl ReportCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut api, output) = (context.client()?, context.output);
+        let mut api = context.client()?;
+        let output = context.output;
         match self {
             ReportCommand::List { selection, after } => {
                 let query = selection.query(after);

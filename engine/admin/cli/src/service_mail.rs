@@ -31,7 +31,8 @@ const FIELDS: [Column<wire::ServiceMail>; 4] = [
 
 impl ServiceMail {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, ServiceMail { address, name, language }) = (context.client()?, self);
+        let mut client = context.client()?;
+        let ServiceMail { address, name, language } = self;
         let address = address.map(|address| (!address.is_empty()).then_some(address));
         let update = wire::ServiceMailUpdate { address, name, language };
         let settings = match update == wire::ServiceMailUpdate::default() {

@@ -92,7 +92,8 @@ impl SessionCommand {
                     after: None,
                     limit: Some(PAGE),
                 };
-                let (mut items, mut unreachable) = (Vec::new(), BTreeSet::new());
+                let mut items = Vec::new();
+                let mut unreachable = BTreeSet::new();
                 loop {
                     let page = api.query(&op::ListSessions {}, &query)?;
                     query.after = page.next;

@@ -23,7 +23,8 @@ fn some_of<'a>(mut names: impl ExactSizeIterator<Item = &'a str>) -> String {
 
 fn slow_down(slow: &wire::QueueSlowDown) -> String {
     let scope = slow.subject.as_ref().map(|name| format!(" for {} {name}", slow.scope)).unwrap_or_default();
-    let (rate, until) = (slow.messages_per_minute, timestamp(slow.until_ms));
+    let rate = slow.messages_per_minute;
+    let until = timestamp(slow.until_ms);
     format!("slowed down{scope} to {rate} a minute until {until} UTC: {}", slow.reply)
 }
 

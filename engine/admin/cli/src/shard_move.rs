@@ -57,7 +57,9 @@ pub(super) fn start(
     no_wait: bool,
 ) -> Result<(), CliError> {
     let started = client.send(&op::StartMigration {}, &body)?;
-    let (account, from, to) = (&body.account, started.from, started.to);
+    let account = &body.account;
+    let from = started.from;
+    let to = started.to;
     if no_wait {
         return context.output.done(&started, &format!("{account} is migrating from shard {from} to {to}"));
     }

@@ -107,7 +107,8 @@ async fn clear(eraser: &Eraser, erasure: &Erasure) -> JobResult {
         return purge_customer(eraser, customer).await;
     }
     settle_directory(eraser).await?;
-    let (mail, copy) = (Arc::clone(&eraser.mail), erasure.clone());
+    let mail = Arc::clone(&eraser.mail);
+    let copy = erasure.clone();
     let read = move || ErasedNames::read(&StoreRows(mail.store()), mail.directory(), &copy);
     let names = Arc::new(spawn_blocking(read).await??);
     for group in groups {
@@ -157,7 +158,8 @@ async fn discard_failed_commands(eraser: &Eraser, id: GroupId, erasure: &Erasure
     let group = eraser.peers.raft().group(id).ok_or(estafette_raft::Error::Unavailable { group: id })?;
     group.read_barrier().await?;
     for command in commands_set_aside(eraser.mail.store(), id)? {
-        let (accounts, position) = (command.failure.subject.accounts, command.failure.position);
+        let accounts = command.failure.subject.accounts;
+        let position = command.failure.position;
         let own = accounts
             .iter()
             .filter(|id| erasure.members.contains_key(&Owner::Account(AccountId(**id))))
@@ -188,7 +190,8 @@ async fn clear_directory(eraser: &Eraser, subject: Owner, names: Arc<ErasedNames
     for pass in [RedactionPass::Others, RedactionPass::All] {
         let mut cursor = Vec::new();
         loop {
-            let (store, names) = (eraser.mail.store().clone(), Arc::clone(&names));
+            let store = eraser.mail.store().clone();
+            let names = Arc::clone(&names);
             let find = move || (names.redactions(&StoreRows(&store), pass, &mut cursor), cursor);
             let (entries, next) = spawn_blocking(find).await?;
             let Some(entries) = Some(entries?).filter(|entries| !entries.is_empty()) else { break };
@@ -202,7 +205,9 @@ async fn clear_directory(eraser: &Eraser, subject: Owner, names: Arc<ErasedNames
 /// Wipes the files once for all erasures that are due. `wiped` keeps a failure of the following steps
 /// from causing another wipe.
 async fn wipe(eraser: Arc<Eraser>, wiped: &mut BTreeSet<Owner>) -> JobResult {
-    let (own, members, mut due) = (eraser.peers.id(), eraser.peers.members(), BTreeSet::new());
+    let own = eraser.peers.id();
+    let members = eraser.peers.members();
+    let mut due = BTreeSet::new();
     let mut accounts = Vec::new();
     for erasure in eraser.directory().unfinished_erasures().filter(|one| one.cleared_ms.is_some()) {
         if members.iter().all(|node| erasure.wiped_nodes.contains(node)) {

@@ -230,7 +230,8 @@ fn all_domains(health: &Health) -> Vec<Arc<HostedDomain>> {
 
 /// The next batch: the unchecked domains from the newest, and then the most overdue. It blocks.
 fn most_due(health: &Health) -> Vec<Arc<HostedDomain>> {
-    let (domains, now_ms) = (all_domains(health), now_ms());
+    let domains = all_domains(health);
+    let now_ms = now_ms();
     let known = health.checks.dns.known.lock();
     let mut batch = BinaryHeap::new();
     for (index, domain) in domains.iter().enumerate() {
@@ -268,10 +269,12 @@ pub(super) async fn summary(health: &Arc<Health>) -> Arc<Summary> {
 
 /// Also forgets the results that are too old, such as those of deleted domains. It blocks.
 fn summarize(health: &Health) -> Summary {
-    let (domains, now_ms) = (all_domains(health), now_ms());
+    let domains = all_domains(health);
+    let now_ms = now_ms();
     let mut known = health.checks.dns.known.lock();
     known.retain(|_, checked| now_ms.abs_diff(checked.began_ms) < AGE_MAX_MS);
-    let (mut summary, mut latest) = (Summary::default(), None::<(&Checked, &Arc<HostedDomain>)>);
+    let mut summary = Summary::default();
+    let mut latest = None::<(&Checked, &Arc<HostedDomain>)>;
     for domain in domains.iter().rev() {
         let Some(checked) = known.get(&domain.id).filter(|checked| checked.holds_for(domain, now_ms)) else {
             continue;

@@ -25,7 +25,8 @@ pub(super) async fn checks(health: &Arc<Health>, domain: &Arc<HostedDomain>) -> 
     let storage_full = health.directory().is_storage_full(domain.id);
     let dead_destinations = health.directory().with_dead_destinations(domain.id);
 
-    let (mut list, page) = (List::default(), |rest: &str| format!("/domains/{}/{rest}", domain.name));
+    let mut list = List::default();
+    let page = |rest: &str| format!("/domains/{}/{rest}", domain.name);
     list.add(
         "domain-storage",
         Critical,

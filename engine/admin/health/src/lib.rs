@@ -268,7 +268,9 @@ impl List {
     fn add(&mut self, code: &str, severity: HealthSeverity, remedy: &str, outcome: Outcome) -> Step<'_> {
         let message = english(code, &outcome);
         let Outcome { status, count, names, detail } = outcome;
-        let (code, remedy, setup) = (code.to_owned(), remedy.to_owned(), false);
+        let code = code.to_owned();
+        let remedy = remedy.to_owned();
+        let setup = false;
         self.0.push(wire::HealthCheck {
             code,
             status,

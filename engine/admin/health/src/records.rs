@@ -57,7 +57,8 @@ impl DomainRecords {
 
     /// Describes what the domain or domain alias `name` should publish, given its DKIM keys.
     pub fn setup(&self, name: &Domain, keys: Vec<DkimKey>) -> Setup {
-        let (domain, public) = (name.to_ascii(), &self.public);
+        let domain = name.to_ascii();
+        let public = &self.public;
         let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
         Setup {
             mx_hosts: public.mx_hosts(),
@@ -78,7 +79,8 @@ impl DomainRecords {
 
     /// The published records are judged as this server judges those of others.
     fn mx_keys(&self, host: String) -> Option<MxKeys> {
-        let (keys, base) = (self.certificates.served_keys(&host)?, host.clone());
+        let keys = self.certificates.served_keys(&host)?;
+        let base = host.clone();
         let records = [keys.current].into_iter().chain(keys.next).collect();
         let check = move |published: &[Tlsa]| {
             let record =
@@ -99,8 +101,8 @@ impl DomainRecords {
         let directory = self.directory.read();
         let describe = |service| {
             let domain = directory.domain_named(name)?.id;
-            let (host, working) =
-                (directory.own_host(domain, service)?, directory.working_host(domain, service));
+            let host = directory.own_host(domain, service)?;
+            let working = directory.working_host(domain, service);
             (host.as_str().split_once('.')?.1 == name.as_str()).then(|| OwnHost {
                 service,
                 name: host.to_ascii(),

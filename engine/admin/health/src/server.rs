@@ -52,7 +52,8 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
             ["control", "shared-state"].map(String::from).into_iter().chain(shards).collect();
         (groups, directory.sending_holds().count(), directory.counts().0 > 0)
     };
-    let (cluster, mut list) = (Cluster { reports, silent }, List::default());
+    let cluster = Cluster { reports, silent };
+    let mut list = List::default();
     cluster.service(&mut list, &groups);
     let waiting = Outcome::naming(&stuck.destinations).if_complete(stuck.is_complete);
     list.add("queue", Warning, "/operator/queue", waiting);
@@ -174,7 +175,8 @@ impl Cluster {
 
     fn jobs(&self, list: &mut List) {
         let is_other = |name: &str| name != LISTING_JOB && !BACKUP_JOBS.contains(&name);
-        let (mut names, mut detail) = (BTreeSet::new(), None);
+        let mut names = BTreeSet::new();
+        let mut detail = None;
         for report in &self.reports {
             for (name, error) in report.failing_jobs.iter().filter(|(name, _)| is_other(name)) {
                 names.insert(name);
@@ -207,7 +209,8 @@ pub(super) struct Certificates {
 async fn survey_certificates(health: &Arc<Health>) -> Arc<Option<Certificates>> {
     let records = Arc::clone(&health.records);
     let judge = move || {
-        let (service, host) = (&records.certificates, records.public.hostname());
+        let service = &records.certificates;
+        let host = records.public.hostname();
         Certificates::judge(&service.list_in_use(), (!service.is_certified(host)).then_some(host), now_ms())
     };
     health

@@ -11,7 +11,8 @@ const NOW_MS: u64 = 10_000 * HOUR_MS;
 
 fn node(node: u64) -> Report {
     let disk = Some(wire::DiskSpace { free_bytes: 500, total_bytes: 1000, min_free_bytes: 10 });
-    let (version, leaders) = ("1".to_owned(), vec![("control".to_owned(), 1)]);
+    let version = "1".to_owned();
+    let leaders = vec![("control".to_owned(), 1)];
     Report { node, version, accepts_mail: true, is_writable: true, disk, leaders, ..Report::default() }
 }
 
@@ -78,7 +79,8 @@ fn the_cold_tier_is_judged_by_the_reports_of_its_shards() {
     status.problems.clear();
     status.state = wire::ColdTierState::Starting;
     assert_eq!(judged(&status, HealthStatus::Unknown), ["cold-tier"]);
-    (status.unreadable_messages, status.problems) = (2, vec!["a pack is missing".to_owned()]);
+    status.unreadable_messages = 2;
+    status.problems = vec!["a pack is missing".to_owned()];
     assert_eq!(judged(&status, HealthStatus::Failed), ["cold-mail", "cold-tier"]);
 }
 

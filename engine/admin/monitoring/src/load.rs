@@ -35,7 +35,8 @@ struct Period {
 
 /// Measures the present load. It blocks.
 fn sample(health: &Health) -> wire::LoadSample {
-    let (store, shards) = (health.mail.store(), health.mail.shards());
+    let store = health.mail.store();
+    let shards = health.mail.shards();
     let led = shards
         .all()
         .into_iter()

@@ -52,7 +52,8 @@ fn record_failed_command(command: FailedCommand) {
 }
 
 fn record_job(job: JobStatus) {
-    let (labels, seconds) = ([("name", job.name)], |ms: Option<u64>| ms.unwrap_or(0) as f64 / 1000.0);
+    let labels = [("name", job.name)];
+    let seconds = |ms: Option<u64>| ms.unwrap_or(0) as f64 / 1000.0;
     counter!("estafette_job_runs_total", &labels).absolute(job.runs);
     counter!("estafette_job_failures_total", &labels).absolute(job.failures);
     counter!("estafette_job_panics_total", &labels).absolute(job.panics);

@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn the_last_report_of_each_node_counts_until_it_expires() {
-        let (reports, now) = (Reports::default(), Instant::now());
+        let reports = Reports::default();
+        let now = Instant::now();
         reports.insert(NodeId(2), vec![(ONE, 900)], now);
         reports.insert(NodeId(2), vec![(ONE, 10), (OTHER, 1)], now);
         reports.insert(NodeId(3), vec![(ONE, 5)], now + Duration::from_secs(3));
@@ -152,7 +153,8 @@ mod tests {
 
     #[test]
     fn an_oversized_report_is_ignored() {
-        let (reports, now) = (Reports::default(), Instant::now());
+        let reports = Reports::default();
+        let now = Instant::now();
         reports.insert(NodeId(2), vec![(ONE, 1); ADDRESSES_MAX + 1], now);
         assert!(at(&reports, now).is_empty());
     }

@@ -94,7 +94,8 @@ pub async fn is_dispensable(mail: &MailStore) -> bool {
 }
 
 async fn has_quorum_without_us(mail: &MailStore, group: &Group) -> bool {
-    let (raft, voting) = (mail.peers().raft(), group.status().voter_ids());
+    let raft = mail.peers().raft();
+    let voting = group.status().voter_ids();
     let others = voting.iter().filter(|node| **node != mail.peers().id());
     let answers = join_all(others.map(|node| raft.status_at(*node, group.id()))).await;
     let running =

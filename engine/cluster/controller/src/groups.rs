@@ -38,7 +38,8 @@ impl ClusterController {
     #[crate::boxed]
     pub async fn open_shards(&self) -> Result<(), Error> {
         let placements = self.peers.directory().read().placements();
-        let (wanted, raft) = (wanted(self, &placements), self.peers.raft());
+        let wanted = wanted(self, &placements);
+        let raft = self.peers.raft();
         for (shard, nodes) in &placements {
             let group = GroupId::shard(shard.0);
             self.mail.shards().set_replicas(*shard, nodes, || raft.remote(group));
@@ -67,7 +68,8 @@ impl ClusterController {
 async fn open(cluster: &ClusterController, shard: ShardId) -> Result<(), Error> {
     let bootstraps = cluster.peers.directory().read().bootstrap_node(shard) == Some(cluster.peers.id());
     let machine = Box::new(cluster.mail.shard_machine(shard));
-    let (raft, id) = (cluster.peers.raft(), GroupId::shard(shard.0));
+    let raft = cluster.peers.raft();
+    let id = GroupId::shard(shard.0);
     let group = if bootstraps { raft.open(id, machine).await? } else { raft.join(id, machine).await? };
     // A replica that did not bootstrap its group may be behind.
     if bootstraps || !cluster.peers.is_joined() {

@@ -22,7 +22,8 @@ pub(crate) fn key_hash(key: &[u8]) -> [u8; 32] {
 }
 
 fn authority(directory: &View) -> Option<(ClusterId, Result<Authority, estafette_node::Error>)> {
-    let (data_key, directory) = (directory.data_key(), directory.read());
+    let data_key = directory.data_key();
+    let directory = directory.read();
     let cluster = directory.cluster()?;
     let id = ClusterId(cluster.id);
     let certificate = cluster.authority_certificate.clone();

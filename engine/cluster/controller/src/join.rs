@@ -95,7 +95,8 @@ async fn admit_known(
     let nodes = peers.directory().read().nodes().map(|node| (node.id.0, node.address.clone())).collect();
     peers.sync_nodes();
     tracing::info!(%node, %from, "node admitted");
-    let (authority, data_key) = (authority.certificate().to_vec(), peers.directory().data_key().clone());
+    let authority = authority.certificate().to_vec();
+    let data_key = peers.directory().data_key().clone();
     Ok(JoinResponse { node: node.0, certificate, authority, peers: nodes, data_key })
 }
 
@@ -121,7 +122,8 @@ pub async fn join(
     sealing: &Sealing,
     token: &JoinToken,
 ) -> Result<Joined, Error> {
-    let (cluster, has_store) = (ClusterId(token.cluster), data.join("store").exists());
+    let cluster = ClusterId(token.cluster);
+    let has_store = data.join("store").exists();
     may_start(data)?;
     match NodeIdentity::read(data)? {
         Some(identity) if identity.cluster() == Some(cluster) && !has_store => {
@@ -197,7 +199,8 @@ fn discard_store(data: &Path, store: Store) -> std::io::Result<()> {
 /// Tries the token's members in order until one admits the node. A rejection is reported in
 /// preference to a connection failure.
 async fn request_admission(token: &JoinToken, request: Bytes) -> Result<JoinResponse, Error> {
-    let (mut refused, mut unreachable) = (None, None);
+    let mut refused = None;
+    let mut unreachable = None;
     for address in &token.addresses {
         let join_request = request_join(
             address,
@@ -233,8 +236,10 @@ mod tests {
 
     #[tokio::test]
     async fn joining_is_idempotent_until_the_first_start() {
-        let (folder, id) = (tempfile::tempdir().unwrap(), ClusterId([7; 16]));
-        let (authority, key) = (Authority::create(id).unwrap(), NodeKey::create().unwrap());
+        let folder = tempfile::tempdir().unwrap();
+        let id = ClusterId([7; 16]);
+        let authority = Authority::create(id).unwrap();
+        let key = NodeKey::create().unwrap();
         let certificate =
             authority.certify(NodeName(3), key.public_key().unwrap(), CERTIFICATE_LIFE).unwrap();
         let authority = authority.certificate().to_vec();

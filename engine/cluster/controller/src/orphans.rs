@@ -39,7 +39,8 @@ async fn scan(
     // The barrier keeps the scan from missing recent accounts. Without a leader, the local rows are
     // scanned.
     let _ = mail.shards().read_barrier(shard).await;
-    let (mut after, mut result) = (None, Ok(Done));
+    let mut after = None;
+    let mut result = Ok(Done);
     loop {
         let store = mail.store().clone();
         let Some(found) = blocking(mail.store(), move || next_account(&store, shard, after)).await?? else {

@@ -115,7 +115,8 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
         moved |= reconcile_group(cluster, group, &everywhere, reconciler).await;
     }
-    let (placements, moving) = (cluster.peers.directory().read().placements(), cluster.shards_with_moves());
+    let placements = cluster.peers.directory().read().placements();
+    let moving = cluster.shards_with_moves();
     for (shard, replicas) in &placements {
         let voters: BTreeSet<NodeId> = replicas.iter().copied().collect();
         // This node runs the shard moves, which need the rows of both shards.
@@ -315,7 +316,8 @@ mod tests {
     /// The placements up to `wanted`, where every placed node becomes a voter unless it is in
     /// `unreachable`.
     fn steps(placed: &[u64], wanted: &[u64], unreachable: &[u64]) -> Vec<BTreeSet<u64>> {
-        let (mut at, wanted) = (nodes(placed), nodes(wanted));
+        let mut at = nodes(placed);
+        let wanted = nodes(wanted);
         let mut voting: BTreeSet<NodeId> = at.iter().copied().collect();
         let mut steps = Vec::new();
         while at != wanted {

@@ -56,7 +56,8 @@ async fn fetch_missing(
     throttle: Arc<Throttle>,
     after: &mut Option<BlobHash>,
 ) -> JobResult {
-    let (store, from) = (mail.store().clone(), after.take());
+    let store = mail.store().clone();
+    let from = after.take();
     let missing = next_batch(blocking(mail.store(), move || store.missing(from, BATCH_BLOBS)).await??);
     *after = missing.last().copied();
     #[cfg(feature = "planted")]

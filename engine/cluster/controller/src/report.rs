@@ -174,7 +174,8 @@ fn shard_move_reports(cluster: &ClusterController) -> Vec<Migration> {
             let at = AccountRef { shard, account: moving.account };
             read::account_row(cluster.mail.store(), at).ok().flatten()
         };
-        let (source, target) = (row(moving.from), row(moving.to));
+        let source = row(moving.from);
+        let target = row(moving.to);
         let is_incoming = |state| matches!(state, AccountState::Arriving | AccountState::Ready);
         let target = target.filter(|row| is_incoming(row.state));
         let both = [moving.from, moving.to];

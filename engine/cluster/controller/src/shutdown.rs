@@ -63,7 +63,8 @@ impl Shutdown {
     }
 
     async fn until_none_is_draining(&self) {
-        let (mut since, mut told) = (Instant::now(), false);
+        let mut since = Instant::now();
+        let mut told = false;
         loop {
             let peers = self.peers.network().nodes();
             let stages = join_all(peers.iter().map(|node| self.stage_of(*node))).await;
@@ -121,8 +122,10 @@ mod tests {
 
     #[test]
     fn the_grace_period_follows_from_the_other_stages() {
-        let (serves, busy, done, away) =
-            (Some(Stage::Running), Some(Stage::Draining), Some(Stage::Drained), None::<Stage>);
+        let serves = Some(Stage::Running);
+        let busy = Some(Stage::Draining);
+        let done = Some(Stage::Drained);
+        let away = None::<Stage>;
         assert_eq!(grace_period(&[]), Some(Duration::ZERO), "a standalone node");
         assert_eq!(grace_period(&[serves, serves]), Some(ALL_RUNNING_GRACE));
         assert_eq!(grace_period(&[serves, done]), Some(SOME_RUNNING_GRACE));

@@ -53,7 +53,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_burst_is_spread_over_time() {
-        let (throttle, began) = (Throttle::new(1_000_000), Instant::now());
+        let throttle = Throttle::new(1_000_000);
+        let began = Instant::now();
         tokio::time::sleep(Duration::from_secs(9)).await;
         for turn in 1..=4 {
             let made_up = began + Duration::from_secs(9) - CREDIT;
@@ -70,9 +71,11 @@ mod tests {
         assert_eq!(pay(200, 200 * mib), None);
         assert_eq!(pay(0, mib), None);
         for rate in [1024, 4096 * 1024, 16 * 1024 * mib] {
-            let (mut rest, mut pauses) = (256 * 1024_u64, 0);
+            let mut rest = 256 * 1024_u64;
+            let mut pauses = 0;
             while let Some((_, paid)) = pay(rest, rate) {
-                (rest, pauses) = (rest.saturating_sub(paid), pauses + 1);
+                rest = rest.saturating_sub(paid);
+                pauses += 1;
             }
             assert!(pauses <= 6 * 256 * 1024 / rate + 2, "{pauses} pauses at {rate}");
         }

@@ -21,7 +21,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 pub async fn activate_format(peers: &Peers) -> Result<(), Error> {
     let members =
         || peers.directory().read().nodes().map(|node| node.id).chain([peers.id()]).collect::<Vec<_>>();
-    let (active, nodes) = (peers.directory().read().format(), members());
+    let active = peers.directory().read().format();
+    let nodes = members();
     if active >= FORMAT_NEWEST {
         return Ok(());
     }

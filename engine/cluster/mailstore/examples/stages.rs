@@ -71,7 +71,8 @@ fn main() {
         eprintln!("stages STAGE BYTES MESSAGES");
         return;
     };
-    let (bytes, messages): (usize, usize) = (bytes.parse().unwrap(), messages.parse().unwrap());
+    let bytes: usize = bytes.parse().unwrap();
+    let messages: usize = messages.parse().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path(), Settings::default()).unwrap();
     for number in 0..messages {

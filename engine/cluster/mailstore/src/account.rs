@@ -111,7 +111,8 @@ impl MailStore {
 
     /// Wakes this node's watches of an account, after a change that is not in its change log.
     pub fn wake_account(&self, at: AccountRef) {
-        let (topic, modseq) = (Topic::Account(at.account), estafette_types::ModSeq(0));
+        let topic = Topic::Account(at.account);
+        let modseq = estafette_types::ModSeq(0);
         self.watchers.wake(&mut vec![Notification { topic, modseq, shard: at.shard }]);
     }
 
@@ -279,7 +280,8 @@ struct Feedback {
 
 impl Feedback {
     fn add(&mut self, old: &Email, new: &Email) {
-        let (was_in, is_in) = (old.mailboxes(), new.mailboxes());
+        let was_in = old.mailboxes();
+        let is_in = new.mailboxes();
         if let Some(from) = was_in.iter().find(|mailbox| !is_in.contains(mailbox)).or(was_in.first()) {
             for (to, uid) in new.copies.iter().filter(|(mailbox, _)| !was_in.contains(mailbox)) {
                 self.moved.entry((*from, *to)).or_default().insert(*uid);

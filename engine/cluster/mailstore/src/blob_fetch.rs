@@ -118,7 +118,9 @@ impl MailStore {
         at: AccountRef,
         blobs: Vec<BlobHash>,
     ) -> Result<(Vec<BlobHash>, Vec<ColdEmail>), Error> {
-        let (mut seen, mut missing, mut cold) = (BTreeSet::new(), Vec::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut missing = Vec::new();
+        let mut cold = Vec::new();
         for hash in blobs.into_iter().filter(|hash| !self.store.can_read(hash) && seen.insert(*hash)) {
             match self.find_cold(at, &hash)? {
                 Some(email) => cold.push(email),
@@ -132,7 +134,8 @@ impl MailStore {
         if missing.is_empty() || !self.peers.is_joined() {
             return Ok(());
         }
-        let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
+        let mail = Arc::clone(self);
+        let runtime = tokio::runtime::Handle::current();
         // A task is cancelled at shutdown, whereas a timer on this thread would panic.
         let task = runtime.spawn(async move { mail.fetch_batch(missing, BATCH_TIMEOUT).await });
         while_idle(|| runtime.block_on(task)).unwrap_or(Err(Error::FetchFailed))
@@ -182,7 +185,8 @@ impl MailStore {
         hash: BlobHash,
         throttle: &(dyn Fn(u64) -> Instant + Sync),
     ) -> Result<Option<NewBlob>, Error> {
-        let (progress, has_failed) = (Progress(Mutex::new(Instant::now())), &AtomicBool::new(false));
+        let progress = Progress(Mutex::new(Instant::now()));
+        let has_failed = &AtomicBool::new(false);
         let received = &|bytes| progress.at(throttle(bytes));
         let from = |node| async move {
             self.peers.raft().fetch(GroupId::CONTROL, hash, &[node], received).await.unwrap_or_else(|error| {
@@ -289,8 +293,9 @@ mod tests {
 
     /// Returns the times in ms at which two nodes are tried, if parts arrive `pause_ms` apart.
     async fn attempts(pause_ms: u64, parts: u32) -> Vec<u128> {
-        let (began, progress, attempts) =
-            (Instant::now(), Progress(Mutex::new(Instant::now())), Mutex::new(Vec::new()));
+        let began = Instant::now();
+        let progress = Progress(Mutex::new(Instant::now()));
+        let attempts = Mutex::new(Vec::new());
         let fetch = async |node: NodeId| {
             attempts.lock().push(began.elapsed().as_millis());
             for _ in 0..parts {

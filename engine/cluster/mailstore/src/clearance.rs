@@ -206,7 +206,8 @@ mod tests {
 
     #[test]
     fn an_author_is_not_charged_for_the_forward_of_another_account() {
-        let (author, other) = (AccountId(1), AccountId(2));
+        let author = AccountId(1);
+        let other = AccountId(2);
         let last = Forwarder { account: Some(other), domain: None };
         let [named, forwarded] = ["a@x.example", "b@x.example"].map(|text| Address::parse(text).unwrap());
         let hops = Forwarders { accounts: vec![other], last, ..Forwarders::default() };

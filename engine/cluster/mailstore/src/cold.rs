@@ -154,7 +154,8 @@ impl MailStore {
         if emails.is_empty() {
             return Ok(());
         }
-        let (mail, runtime) = (Arc::clone(self), tokio::runtime::Handle::current());
+        let mail = Arc::clone(self);
+        let runtime = tokio::runtime::Handle::current();
         let task = runtime.spawn(async move {
             let mut fetch = Box::pin(mail.fetch_for_client(at, emails));
             if let Ok(result) = tokio::time::timeout(SHORT_WAIT, &mut fetch).await {
@@ -198,7 +199,9 @@ impl MailStore {
         if is_backward {
             next.reverse();
         }
-        let (mut emails, mut bytes, mut frames) = (Vec::<ColdEmail>::new(), 0_u64, BTreeSet::new());
+        let mut emails = Vec::<ColdEmail>::new();
+        let mut bytes = 0_u64;
+        let mut frames = BTreeSet::new();
         for read::Message { row, .. } in next {
             bytes = bytes.saturating_add(row.size);
             if bytes > FETCH_BYTES || frames.len() >= AHEAD_FRAMES_MAX {

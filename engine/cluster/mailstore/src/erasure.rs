@@ -75,7 +75,8 @@ impl MailStore {
     }
 
     async fn clear_queue(&self, shard: ShardId, erasure: &Erasure, names: &ErasedNames) -> Result<(), Error> {
-        let (client, mut page) = (QueueClient::new(self.shards.clone()), self.queue_page(shard, None).await?);
+        let client = QueueClient::new(self.shards.clone());
+        let mut page = self.queue_page(shard, None).await?;
         while let Some(&(last, _)) = page.last() {
             let mut commands = Vec::new();
             for (id, entry) in page {
@@ -91,7 +92,8 @@ impl MailStore {
     /// The authors and forwarders of the mail in the queue of a local shard, and the accounts that its
     /// notices concern.
     pub(crate) async fn queued_senders(&self, shard: ShardId) -> Result<BTreeSet<AccountId>, Error> {
-        let (mut senders, mut page) = (BTreeSet::new(), self.queue_page(shard, None).await?);
+        let mut senders = BTreeSet::new();
+        let mut page = self.queue_page(shard, None).await?;
         while let Some(&(last, _)) = page.last() {
             for (_, entry) in page {
                 senders.extend(entry.author().into_iter().chain(entry.control.about));
@@ -108,7 +110,8 @@ impl MailStore {
         erasure: &Erasure,
         names: Arc<ErasedNames>,
     ) -> Result<(), Error> {
-        let (shards, store) = (&self.shards, self.store.clone());
+        let shards = &self.shards;
+        let store = self.store.clone();
         let mut accounts = blocking(move || Ok(message_log::accounts(&store, shard)?)).await?;
         accounts.retain(|id| erasure.members.contains_key(&Owner::Account(*id)));
         for account in accounts {
@@ -116,8 +119,9 @@ impl MailStore {
         }
         let mut cursor = Vec::new();
         loop {
-            let (store, names, domains) =
-                (self.store.clone(), Arc::clone(&names), erasure.domains().collect());
+            let store = self.store.clone();
+            let names = Arc::clone(&names);
+            let domains = erasure.domains().collect();
             let find = move || {
                 let erased = Erased { domains: &domains, has_address: &|address| names.has(address) };
                 Ok((erased.next_command(&store, shard, &mut cursor)?, cursor))
@@ -141,7 +145,8 @@ impl MailStore {
         // A step of the indexer that has read the deleted rows must not write after the removal.
         self.peers.jobs().wait_for_run("search-index").await;
         self.peers.jobs().wait_for_run("search-index-cold").await;
-        let (store, directory) = (self.store.clone(), self.directory().clone());
+        let store = self.store.clone();
+        let directory = self.directory().clone();
         blocking(move || {
             let mut after = None;
             while let Some(at) = estafette_search_index::next_indexed(&store, after)? {

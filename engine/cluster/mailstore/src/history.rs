@@ -40,7 +40,8 @@ impl MailStore {
     /// Returns the number of accounts that failed.
     pub(crate) async fn expire_shard(&self, shard: ShardId) -> Result<u64, Error> {
         self.shards.read_barrier(shard).await?;
-        let (mut after, mut failed) = (None, 0);
+        let mut after = None;
+        let mut failed = 0;
         while self.shards.leads(shard) {
             let store = self.store.clone();
             let Some(found) = blocking(move || Ok(read::next_account(&store, shard, after)?)).await? else {
@@ -58,7 +59,8 @@ impl MailStore {
     }
 
     async fn expire_account(&self, at: AccountRef) -> Result<(), Error> {
-        let (store, retention) = (self.store.clone(), self.locator().retention(at.account));
+        let store = self.store.clone();
+        let retention = self.locator().retention(at.account);
         if !blocking(move || Ok(retention.is_exceeded(&store, at, now_ms())?)).await? {
             return Ok(());
         }

@@ -34,7 +34,9 @@ type MakeAction = Box<dyn FnMut(Vec<NewMessage>, Option<u64>) -> Action + Send>;
 
 /// Splits a batch into at least one entry.
 fn split(contents: Vec<Content>, (messages_max, bytes_max): (usize, u64)) -> Vec<Vec<Content>> {
-    let (mut entries, mut entry, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut entry = Vec::new();
+    let mut bytes = 0;
     for content in contents {
         if entry.len() >= messages_max || bytes >= bytes_max {
             entries.push(std::mem::take(&mut entry));
@@ -49,7 +51,9 @@ fn split(contents: Vec<Content>, (messages_max, bytes_max): (usize, u64)) -> Vec
 
 /// Hashes, parses and packs each message while it is in the processor's cache.
 fn prepare(contents: Vec<Content>) -> Result<(Vec<NewMessage>, Vec<NewBlob>), Error> {
-    let (mut messages, mut blobs, mut hashes) = (Vec::new(), Vec::new(), HashSet::new());
+    let mut messages = Vec::new();
+    let mut blobs = Vec::new();
+    let mut hashes = HashSet::new();
     for (body, flags, date_ms) in contents {
         let blob = NewBlob::of(vec![body]);
         messages.push(NewMessage::of(&blob, flags, date_ms)?);
@@ -112,12 +116,15 @@ impl MailStore {
         contents: Vec<Content>,
         mut action: MakeAction,
     ) -> Result<Vec<(u32, Response)>, Error> {
-        let (limits, claimant) = (self.entry_limits(at.account), self.peers.claimant(at.account));
+        let limits = self.entry_limits(at.account);
+        let claimant = self.peers.claimant(at.account);
         let prepared_max = if limits.is_some() { 1 } else { SOLE_ENTRIES_PREPARED };
         let mut rest_bytes: u64 = contents.iter().map(|(body, ..)| body.len() as u64).sum();
         let is_large = rest_bytes >= LARGE_BATCH_BYTES;
         let mut rest = split(contents, limits.unwrap_or(SOLE_ENTRY)).into_iter();
-        let (mut prepared, mut position, mut responses) = (VecDeque::new(), 0_u32, Vec::new());
+        let mut prepared = VecDeque::new();
+        let mut position = 0_u32;
+        let mut responses = Vec::new();
         for _ in 0..rest.len() {
             let place = IMPORTS.acquire(claimant).await;
             while prepared.len() < prepared_max {

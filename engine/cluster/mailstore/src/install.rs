@@ -52,7 +52,8 @@ impl Installation {
     /// As [`Installation::send`].
     #[crate::boxed]
     pub async fn finish(&self, row: AccountRow) -> Result<(), Error> {
-        let (of, whole) = (self.of, Some(AccountRow { state: AccountState::Sealed, ..row }.encode()));
+        let of = self.of;
+        let whole = Some(AccountRow { state: AccountState::Sealed, ..row }.encode());
         self.step(Action::Install { of, after: self.batches, rows: Vec::new(), whole }, Vec::new()).await?;
         self.step(Action::Adopt { of }, Vec::new()).await
     }

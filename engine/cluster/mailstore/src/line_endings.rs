@@ -27,7 +27,8 @@ impl LineEndings {
         if !self.may_change(&pieces) {
             return pieces;
         }
-        let (mut converter, mut scanner) = (CrlfConverter::default(), Scanner::new());
+        let mut converter = CrlfConverter::default();
+        let mut scanner = Scanner::new();
         pieces.iter().map(|piece| converter.convert(piece, &mut scanner)).collect()
     }
 }
@@ -40,7 +41,8 @@ mod tests {
     fn assert_converted(input: &str, expected: &str) {
         for size in 1..=input.len() {
             let pieces: Vec<Bytes> = input.as_bytes().chunks(size).map(Bytes::copy_from_slice).collect();
-            let (mut converter, mut scanner) = (CrlfConverter::default(), Scanner::new());
+            let mut converter = CrlfConverter::default();
+            let mut scanner = Scanner::new();
             let streamed: Vec<Bytes> =
                 pieces.iter().map(|one| converter.convert(one, &mut scanner)).collect();
             assert_eq!(String::from_utf8_lossy(&streamed.concat()), expected, "pieces of {size}");
@@ -61,7 +63,8 @@ mod tests {
     fn binary_content_is_unchanged() {
         let before =
             "Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Transfer-Encoding: BINARY\n\n";
-        let (content, after) = ("\n\0\n\r\n--a\n\n", "--b\n\ntext\n--b--\n");
+        let content = "\n\0\n\r\n--a\n\n";
+        let after = "--b\n\ntext\n--b--\n";
         let crlf = |text: &str| text.replace('\n', "\r\n");
         assert_converted(
             &[before, content, after].concat(),

@@ -146,7 +146,8 @@ impl AccountLocator {
     #[crate::boxed]
     pub async fn read_barrier(&self, at: AccountRef) -> Result<AccountRef, Error> {
         self.require_data(at.account).await?;
-        let (deadline, mut backoff) = (self.shards.deadline(), BACKOFF);
+        let deadline = self.shards.deadline();
+        let mut backoff = BACKOFF;
         let mut at = self.of(at.account).unwrap_or(at);
         loop {
             self.shards.read_barrier(at.shard).await?;
@@ -256,7 +257,8 @@ impl AccountLocator {
         if action.format() > FORMAT_FIRST && action.format() > self.directory.read().format() {
             return Err(Error::FormatNotActive(action.format()));
         }
-        let (mut at, mut backoff) = (self.of(at.account).unwrap_or(at), BACKOFF);
+        let mut at = self.of(at.account).unwrap_or(at);
+        let mut backoff = BACKOFF;
         let mut command = self.shards.command(at, action)?;
         command.request = request.or(command.request);
         command.retention = command.action.concerns_history().then(|| self.retention(at.account));
@@ -340,7 +342,8 @@ impl AccountLocator {
             let home = directory.kept_account(shard_move.account).and_then(|account| account.shard);
             (directory.shard_move_of(shard_move.account).is_none(), home)
         };
-        let (account, of) = (shard_move.account, shard_move_id(shard_move));
+        let account = shard_move.account;
+        let of = shard_move_id(shard_move);
         let source = AccountRef { shard: shard_move.from, account };
         if !is_over || home != Some(source.shard) {
             return Ok(());
@@ -461,7 +464,8 @@ mod tests {
     #[test]
     fn fixups_after_a_shard_move() {
         use AccountState::{Arriving, Ready, Sealed};
-        let (unseal, adopt) = (Fixup::Do(Action::Unseal { of: OF }), Fixup::Do(Action::Adopt { of: OF }));
+        let unseal = Fixup::Do(Action::Unseal { of: OF });
+        let adopt = Fixup::Do(Action::Adopt { of: OF });
         let clear = Fixup::Remove(Action::Clear { of: OF });
         // Finished.
         let later = Fixup::RemoveLater(Action::Clear { of: OF });

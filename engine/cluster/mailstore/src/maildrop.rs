@@ -179,7 +179,9 @@ impl MaildropSession {
             let seen = rows.iter().filter(|message| message.row.flags.has(SystemFlags::SEEN));
             let uids = batch.difference(&seen.map(|message| message.uid).collect());
             if !uids.is_empty() {
-                let (mailbox, change, flags) = (inbox.mailbox, FlagChange::Add, SystemFlags::SEEN.into());
+                let mailbox = inbox.mailbox;
+                let change = FlagChange::Add;
+                let flags = SystemFlags::SEEN.into();
                 self.execute(inbox, Action::Store { mailbox, uids, change, flags, unchanged_since: None })
                     .await?;
             }

@@ -67,7 +67,8 @@ impl MailStore {
         &self,
         work: impl FnOnce(&Store, &AtomicBool) -> Result<T, estafette_storage::Error> + Send + 'static,
     ) -> Result<T, Error> {
-        let (store, guard) = (self.store.clone(), StopOnDrop(Arc::default()));
+        let store = self.store.clone();
+        let guard = StopOnDrop(Arc::default());
         let stop = Arc::clone(&guard.0);
         // A thread cannot get its priority back, so that of the pool only waits.
         let lowered = move || {

@@ -116,7 +116,9 @@ impl NewQueueEntry {
         let forwarders = remote
             .filter_map(|(index, to)| Some((index, self.clearance.recipients.get(&to.address)?.clone()?)))
             .collect();
-        let (generated, author, about) = (self.generated, self.clearance.author, self.about);
+        let generated = self.generated;
+        let author = self.clearance.author;
+        let about = self.about;
         let hold = self.clearance.is_held.then(|| Hold { reason: ACCOUNT_HOLD.to_owned(), since_ms: 0 });
         Entry {
             message: self.message,

@@ -47,8 +47,10 @@ async fn sample(mail: Arc<MailStore>, oldest: &mut OldestByShard) -> JobResult {
 }
 
 fn record(mail: &MailStore, previous: &OldestByShard) -> Result<OldestByShard, Error> {
-    let (store, shards) = (mail.store(), mail.shards());
-    let (mut total, mut oldest) = (Counters::default(), OldestByShard::new());
+    let store = mail.store();
+    let shards = mail.shards();
+    let mut total = Counters::default();
+    let mut oldest = OldestByShard::new();
     for shard in shards.led() {
         let counters = read::counters(store, shard)?;
         total.add_all(&counters);
@@ -73,7 +75,8 @@ fn find_oldest(store: &Store, shard: ShardId, previous: Option<Oldest>) -> Resul
     {
         return Ok(Some(previous));
     }
-    let (mut oldest, mut after) = (None, None);
+    let mut oldest = None;
+    let mut after = None;
     loop {
         let page = read::list(store, shard, after, PAGE_ENTRIES)?;
         oldest = page.iter().map(|(id, entry)| (entry.created_ms, *id)).chain(oldest).min();

@@ -356,8 +356,9 @@ impl MailStore {
             }
         }
         let view = self.store.view();
-        let (store, index, directory) =
-            (self.store.clone(), Arc::clone(&self.quarantines), self.directory().clone());
+        let store = self.store.clone();
+        let index = Arc::clone(&self.quarantines);
+        let directory = self.directory().clone();
         let work = move || -> Result<Response, Error> {
             let at = |account| AccountRef { shard, account };
             Ok(match query {

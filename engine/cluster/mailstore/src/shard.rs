@@ -92,7 +92,8 @@ impl ShardMachine {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let commands = unpack(commands)?;
-        let (mut responses, mut delivered) = (Vec::with_capacity(commands.len()), Vec::new());
+        let mut responses = Vec::with_capacity(commands.len());
+        let mut delivered = Vec::new();
         for command in commands {
             let (account, response) = self.mailbox(context, command, tx)?;
             if !matches!(response, Response::Refused(_)) {
@@ -611,7 +612,8 @@ mod tests {
         use estafette_mailbox::Topic;
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(&folder.path().join("store"), Default::default()).unwrap();
-        let (watchers, count) = (Arc::new(Watchers::default()), Arc::new(Count(0.into())));
+        let watchers = Arc::new(Watchers::default());
+        let count = Arc::new(Count(0.into()));
         let _watches = [(Topic::Account(AccountId(1)), 1), (Topic::AllAccounts, 10)]
             .map(|(topic, token)| watchers.watch(topic, count.clone(), token));
         ShardMachine::new(SHARD, watchers, Arc::default()).load(&store.view()).unwrap();

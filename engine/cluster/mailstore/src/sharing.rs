@@ -87,8 +87,8 @@ impl MailStore {
         let Some(at) = self.account_ref(team) else { return Ok(()) };
         let seen = Flags { system: SystemFlags::SEEN, ..Flags::default() };
         let (message, blob) = blocking(move || Ok((NewMessage::of(&blob, seen, None)?, blob))).await?;
-        let (id, target) =
-            (DeliveryId { message: queue_id, recipient: SENT_COPY }, Target::Use(SpecialUse::Sent));
+        let id = DeliveryId { message: queue_id, recipient: SENT_COPY };
+        let target = Target::Use(SpecialUse::Sent);
         let action = Action::Deliver { id, target, message, quota: self.quota(team) };
         match self.execute(at, action, vec![blob]).await? {
             (_, Response::Refused(refusal)) => Err(refusal.into()),

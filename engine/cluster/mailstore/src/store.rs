@@ -93,7 +93,8 @@ impl MailStore {
         cold_reader: Option<Arc<dyn ColdReader>>,
     ) -> Arc<MailStore> {
         let shards = Shards::new(timeouts);
-        let (directory, control) = (peers.directory().clone(), peers.control().clone());
+        let directory = peers.directory().clone();
+        let control = peers.control().clone();
         let mail = Arc::new(MailStore {
             locator: AccountLocator::new(settings, store.clone(), directory, control, shards.clone()),
             store,

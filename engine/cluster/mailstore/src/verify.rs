@@ -116,7 +116,8 @@ pub fn verify(
     directory: &Directory,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Report, Error> {
-    let (mut report, mut references) = (Report::default(), Vec::new());
+    let mut report = Report::default();
+    let mut references = Vec::new();
     for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
         check_commands(view, directory, group, &mut report);
     }

@@ -272,7 +272,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         assert!(NodeIdentity::read(folder.path()).unwrap().is_none());
         let cluster = ClusterId([7; 16]);
-        let (authority, key) = (Authority::create(cluster).unwrap(), NodeKey::create().unwrap());
+        let authority = Authority::create(cluster).unwrap();
+        let key = NodeKey::create().unwrap();
         let public = key.public_key().unwrap();
         let certificate = authority.certify(NodeName(3), public, CERTIFICATE_LIFE).unwrap();
         let identity = NodeIdentity::new(

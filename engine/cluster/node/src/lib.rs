@@ -211,7 +211,8 @@ impl Peers {
 
     /// Like [`Peers::replicas_of`], with the nodes in this node's zone first.
     pub fn nearest_replicas_of(&self, shard: ShardId) -> Vec<NodeId> {
-        let (mut replicas, own) = (self.replicas_of(shard), self.id());
+        let mut replicas = self.replicas_of(shard);
+        let own = self.id();
         let directory = self.directory.read();
         let zone = |id| directory.node(id).map(|node| &node.zone);
         replicas.sort_by_key(|node| zone(*node) != zone(own));

@@ -103,7 +103,8 @@ impl Peers {
     /// Revokes the leases of an account unless they are valid, and returns whether it has any.
     fn check_leases(&self, account: AccountId) -> bool {
         let is_valid = self.is_on_old_server(account);
-        let (held, keys) = (self.leases.held.lock(), (account, 0)..=(account, u64::MAX));
+        let held = self.leases.held.lock();
+        let keys = (account, 0)..=(account, u64::MAX);
         if !is_valid {
             for (_, revocation) in held.range(keys.clone()) {
                 revocation.send_replace(true);

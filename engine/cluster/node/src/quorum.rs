@@ -72,7 +72,8 @@ impl Peers {
         let voters = self.control.group().status().voter_ids();
         let missing: Vec<String> =
             voters.iter().filter(|node| !self.reaches(**node)).map(ToString::to_string).collect();
-        let (all, reachable) = (voters.len(), voters.len() - missing.len());
+        let all = voters.len();
+        let reachable = voters.len() - missing.len();
         match all {
             0 => "the leader of the cluster to add it".to_owned(),
             _ if reachable > all / 2 => "the election of a leader".to_owned(),

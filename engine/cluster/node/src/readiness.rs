@@ -78,7 +78,8 @@ impl Peers {
     /// Asks the leader to confirm the local directory, and returns whether it did.
     #[crate::boxed]
     async fn confirm_directory(&self) -> bool {
-        let (began, group) = (Instant::now(), self.control.group());
+        let began = Instant::now();
+        let group = self.control.group();
         let own = group.status();
         let is_confirmed = match own.failure {
             None => self.directory_barrier().await.is_ok(),

@@ -138,7 +138,8 @@ impl Sealing {
     pub fn install(&self, data: &Path, key: &DataKey) -> Result<(), Error> {
         self.write_file(data, DATA_KEY_FILE, &estafette_record::encode(key))?;
         // The setting may name the generated key, and a credential may be a copy of it.
-        let (local, used) = (data.join(LOCAL_KEY_FILE), [self.path(data), self.key_file.clone()]);
+        let local = data.join(LOCAL_KEY_FILE);
+        let used = [self.path(data), self.key_file.clone()];
         let inode = |path: &Path| path.metadata().ok().map(|about| (about.dev(), about.ino()));
         if local.exists() && used.iter().all(|path| inode(path) != inode(&local)) {
             destroy(&local).map_err(|source| Error::File { path: local, source })?;
@@ -195,7 +196,8 @@ pub fn write_private(path: &Path, content: &[u8]) -> Result<(), Error> {
         return Ok(());
     }
     let write = || {
-        let (folder, part) = (path.parent().unwrap_or(path), path.with_extension("part"));
+        let folder = path.parent().unwrap_or(path);
+        let part = path.with_extension("part");
         if !folder.exists() {
             fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
             File::open(folder.join(".."))?.sync_all()?;

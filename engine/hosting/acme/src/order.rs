@@ -100,14 +100,16 @@ impl<'a> Authority<'a> {
             other => other,
         })?;
         let credentials = serde_json::to_string(&credentials).map_err(|error| self.problem(error.into()))?;
-        let (authority, credentials) = (settings.directory.clone(), data_key.seal(credentials.as_bytes()));
+        let authority = settings.directory.clone();
+        let credentials = data_key.seal(credentials.as_bytes());
         self.commit(CertificateChange::SetAccount { authority, credentials }).await?;
         tracing::info!(account = account.id(), "ACME account registered");
         Ok(account)
     }
 
     async fn binding(&self) -> Result<Option<ExternalAccountKey>, Problem> {
-        let (id, path) = (&self.service.settings.eab_key_id, &self.service.settings.eab_key_file);
+        let id = &self.service.settings.eab_key_id;
+        let path = &self.service.settings.eab_key_file;
         if id.is_empty() {
             return Ok(None);
         }
@@ -129,7 +131,8 @@ impl<'a> Authority<'a> {
         let (key, next_key) = self.service.keys_for_order(name, is_server).map_err(local)?;
         let mut parameters = CertificateParams::new([name.to_owned()]).map_err(local)?;
         parameters.distinguished_name = DistinguishedName::new();
-        let (request, key) = (parameters.serialize_request(&key).map_err(local)?, key.serialize_pem());
+        let request = parameters.serialize_request(&key).map_err(local)?;
+        let key = key.serialize_pem();
         let timed =
             tokio::time::timeout(ORDER_TIMEOUT, Box::pin(self.run_order(account, name, request.der()))).await;
         let chain = timed.unwrap_or_else(|_| Err(self.problem(AcmeError::Timeout(None))))?;

@@ -39,13 +39,15 @@ pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
 }
 
 async fn run(service: Arc<CertificateService>, checked: &mut Checked) -> JobResult {
-    let (domains, reader) = (service.peers.directory().read().domains_with_hosts(), Arc::clone(&service));
+    let domains = service.peers.directory().read().domains_with_hosts();
+    let reader = Arc::clone(&service);
     let survey = move || {
         domains.into_iter().map(|id| (id, (reader.certified_names(id), reader.proxied_name(id)))).collect()
     };
     let current: HashMap<DomainId, Candidates> = tokio::task::spawn_blocking(survey).await?;
     checked.retain(|id, (_, names)| current.get(id) == Some(&*names));
-    let (now, last_ms) = (now_ms(), |id: &DomainId| checked.get(id).map_or(0, |(time_ms, _)| *time_ms));
+    let now = now_ms();
+    let last_ms = |id: &DomainId| checked.get(id).map_or(0, |(time_ms, _)| *time_ms);
     let mut due: Vec<_> =
         current.into_iter().filter(|(id, _)| last_ms(id) + CHECK_INTERVAL_MS <= now).collect();
     if due.is_empty() {
@@ -106,7 +108,8 @@ impl CertificateService {
     ) -> Result<(), Error> {
         let before = self.peers.directory().read().domain(domain).map(|record| record.working_hosts.clone());
         let Some(before) = before else { return Ok(()) };
-        let (resolver, mut hosts) = (self.net.resolver().uncached(), Vec::new());
+        let resolver = self.net.resolver().uncached();
+        let mut hosts = Vec::new();
         for name in self.certified_names(domain) {
             let ascii = name.to_ascii();
             match resolver.ips(&ascii).await {

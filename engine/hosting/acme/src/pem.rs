@@ -49,7 +49,8 @@ pub(crate) fn inspect(
     if names.is_empty() {
         return Err(invalid("the certificate has no DNS name among its subject alternative names"));
     }
-    let (not_before_ms, not_after_ms) = (to_ms(not_before), to_ms(not_after));
+    let not_before_ms = to_ms(not_before);
+    let not_after_ms = to_ms(not_after);
     if not_after_ms <= now_ms {
         return Err(invalid("the certificate has expired"));
     }

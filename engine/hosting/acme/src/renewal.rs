@@ -68,10 +68,12 @@ async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
     if current == state.seen && now_ms() < state.next_ms {
         return Ok(NotDue);
     }
-    (state.seen, state.next_ms) = (current, now_ms() + SURVEY_INTERVAL_MS);
+    state.seen = current;
+    state.next_ms = now_ms() + SURVEY_INTERVAL_MS;
     let recorded = record_names(&service).await;
     service.source.evict();
-    let (started, surveyor) = (Instant::now(), Arc::clone(&service));
+    let started = Instant::now();
+    let surveyor = Arc::clone(&service);
     let survey = tokio::task::spawn_blocking(move || surveyor.survey()).await?;
     let rest = (started.elapsed() * REST_FACTOR).saturating_sub(TICK);
     record_metrics(&survey, now_ms());
@@ -149,7 +151,8 @@ impl Renewer {
     /// Returns the first of the `due` names that point at the server.
     async fn check_dns<'a>(&mut self, service: &CertificateService, due: &[Entry<'a>]) -> Vec<Entry<'a>> {
         let wanted = ORDERS_MAX.min(self.budget.available(now_ms()));
-        let (own, mut ready) = (own_addresses(service).await.0, Vec::new());
+        let own = own_addresses(service).await.0;
+        let mut ready = Vec::new();
         let started = Instant::now();
         for batch in due.chunks(LOOKUPS_MAX) {
             let mut checks = Vec::new();
@@ -282,7 +285,8 @@ pub(crate) async fn own_addresses(service: &CertificateService) -> (BTreeSet<IpA
         names.insert(node.hostname.clone());
         names.extend(node.certificate_names.iter().cloned());
     }
-    let (resolver, mut lookups) = (service.net.resolver().uncached(), Vec::new());
+    let resolver = service.net.resolver().uncached();
+    let mut lookups = Vec::new();
     for name in &names {
         lookups.push(resolver.ips(name));
     }

@@ -66,7 +66,8 @@ impl CertificateService {
             return Err(Error::Disabled);
         }
         let domain = self.peers.directory().read().domain_named(name).map(|domain| domain.id);
-        let (name, now_ms) = (name.to_ascii(), now_ms());
+        let name = name.to_ascii();
+        let now_ms = now_ms();
         let mut hosts = self.survey();
         hosts.retain(|candidate, host| {
             let of_domain = domain.is_some() && host.domain == domain;
@@ -142,7 +143,8 @@ fn validity(expires_ms: u64, now_ms: u64) -> CertificateState {
 
 fn describe(name: String, host: &Host, now_ms: u64) -> Certificate {
     let record = host.record.as_deref();
-    let (certificate, failure) = (host.certificate(), record.and_then(|record| record.failure.as_ref()));
+    let certificate = host.certificate();
+    let failure = record.and_then(|record| record.failure.as_ref());
     let in_progress = record.is_some_and(|record| record.requested || record.challenge.is_some());
     let state = match (certificate, host.cause()) {
         (Some(certificate), _) => validity(certificate.not_after_ms, now_ms),

@@ -94,7 +94,8 @@ impl CertificateService {
             let names = DOMAIN_LABELS.iter().map(|label| format!("{label}.{domain}"));
             for name in names.filter(|name| name.len() <= NAME_MAX_BYTES && !self.has_file_for(name)) {
                 let host = survey.entry(name).or_default();
-                (host.domain, host.is_managed) = (Some(id), true);
+                host.domain = Some(id);
+                host.is_managed = true;
             }
         }
         for record in records {

@@ -11,7 +11,8 @@ const START_MS: u64 = 1_893_456_000_000;
 /// A chain and a key that are valid from [`START_MS`] for `days`.
 fn certificate(names: &[&str], days: u8) -> (String, String) {
     let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-    let (mut parameters, key) = (CertificateParams::new(names).unwrap(), KeyPair::generate().unwrap());
+    let mut parameters = CertificateParams::new(names).unwrap();
+    let key = KeyPair::generate().unwrap();
     parameters.not_before = date_time_ymd(2030, 1, 1);
     parameters.not_after = date_time_ymd(2030, 1, 1 + days);
     (parameters.self_signed(&key).unwrap().pem(), key.serialize_pem())
@@ -43,7 +44,8 @@ fn unusable_certificates_are_explained() {
 
 /// Returns the minutes at which a name that always fails is ordered, if `is_tried` decides.
 fn attempts(minutes: u64, is_tried: impl Fn(&CertifiedHost, u64) -> bool) -> Vec<u64> {
-    let (mut record, mut tried) = (CertifiedHost::default(), Vec::new());
+    let mut record = CertifiedHost::default();
+    let mut tried = Vec::new();
     for minute in 0..minutes {
         let now_ms = START_MS + minute * MINUTE_MS;
         if is_tried(&record, now_ms) {
@@ -74,7 +76,8 @@ fn a_rate_limit_holds_against_requests() {
 
 #[test]
 fn at_most_300_orders_are_placed_in_three_hours() {
-    let (mut budget, mut orders) = (Budget::default(), 0);
+    let mut budget = Budget::default();
+    let mut orders = 0;
     for now_ms in (START_MS..START_MS + 3 * HOUR_MS).step_by(500) {
         if budget.available(now_ms) > 0 {
             budget.spend(now_ms);

@@ -83,7 +83,8 @@ pub(crate) fn password_login(directory: &Directory, listener: &str, name: &str) 
 impl Authenticator {
     /// Returns the login and its proof if `password` is an app password that `listener` accepts.
     pub(crate) fn app_login(&self, listener: &str, name: &str, password: &str) -> Option<(Login, Proof)> {
-        let (protocol, digest) = (protocol(listener)?, secrets::digest(password));
+        let protocol = protocol(listener)?;
+        let digest = secrets::digest(password);
         let directory = self.peers.directory().read();
         let login = directory.login(name)?;
         let mut all = directory.app_passwords(login.account.id).iter();

@@ -45,7 +45,8 @@ impl Authenticator {
         let pair =
             (!self.settings().exempt_networks.contain(client)).then(|| (client_network(client), subject));
         let bytes = CHECK_BYTES + name.len() + secret_bytes;
-        let (auth, name) = (Arc::clone(self), name.to_owned());
+        let auth = Arc::clone(self);
+        let name = name.to_owned();
         Arc::new(Attempt { auth, listener, name, client, subject, pair, bytes })
     }
 }
@@ -85,7 +86,8 @@ impl<T> Drop for Running<'_, T> {
     fn drop(&mut self) {
         // A check that has panicked cannot be resumed.
         let Some(check) = self.check.take().filter(|_| !std::thread::panicking()) else { return };
-        let (attempt, unclaimed) = (Arc::clone(self.attempt), self.unclaimed);
+        let attempt = Arc::clone(self.attempt);
+        let unclaimed = self.unclaimed;
         let memory = (attempt.bytes <= ABANDONED_MAX_BYTES)
             .then(|| attempt.auth.abandoned.try_acquire(attempt.claimant(), attempt.bytes));
         let (Some(Ok(memory)), Ok(runtime)) = (memory, Handle::try_current()) else {

@@ -278,7 +278,8 @@ mod tests {
 
     #[test]
     fn a_verified_credential_hits_until_it_expires() {
-        let (cache, now) = (cache(300, 10), Instant::now());
+        let cache = cache(300, 10);
+        let now = Instant::now();
         let zoe = login(1, Some("hash"));
         assert!(!contains(&cache, &zoe, "kilo7 bravo", now));
         insert(&cache, &zoe, "kilo7 bravo", now);
@@ -292,7 +293,8 @@ mod tests {
 
     #[test]
     fn any_other_credential_misses() {
-        let (cache, now) = (cache(300, 10), Instant::now());
+        let cache = cache(300, 10);
+        let now = Instant::now();
         insert(&cache, &login(1, Some("hash")), "kilo7 bravo", now);
         assert!(!contains(&cache, &login(1, Some("hash")), "kilo7 brav", now), "another password");
         assert!(!contains(&cache, &login(1, Some("hash2")), "kilo7 bravo", now), "another stored hash");
@@ -305,7 +307,8 @@ mod tests {
 
     #[test]
     fn unknown_names_and_accounts_without_a_password_are_not_cached() {
-        let (cache, now) = (cache(300, 10), Instant::now());
+        let cache = cache(300, 10);
+        let now = Instant::now();
         cache.insert(cache.credential(None, "x"), now);
         insert(&cache, &login(1, None), "", now);
         assert_eq!(cache.len(), 0);
@@ -315,8 +318,8 @@ mod tests {
     /// A shorter placeholder would let the hashing time reveal whether a name exists.
     #[test]
     fn the_placeholder_is_as_long_as_a_stored_hash() {
-        let (memory_kib, passes) =
-            (Settings::default().argon2_memory_kib(), Settings::default().argon2_passes);
+        let memory_kib = Settings::default().argon2_memory_kib();
+        let passes = Settings::default().argon2_passes;
         let hasher = Hasher::new(Parameters { memory_kib, passes, lanes: 1 }).unwrap();
         assert_eq!(hasher.hash("kilo7 bravo").unwrap().as_str().len(), PLACEHOLDER_HASH.len());
         let cache = cache(300, 10);
@@ -328,7 +331,8 @@ mod tests {
 
     #[test]
     fn the_capacity_is_bounded() {
-        let (cache, now) = (cache(300, 16), Instant::now());
+        let cache = cache(300, 16);
+        let now = Instant::now();
         for id in 1..=1000 {
             insert(&cache, &login(id, Some("hash")), "kilo7 bravo", now);
             assert!(cache.len() <= 16);
@@ -338,14 +342,17 @@ mod tests {
 
     #[test]
     fn two_processes_do_not_have_the_same_key() {
-        let (one, two, zoe) = (cache(300, 10), cache(300, 10), login(1, Some("hash")));
+        let one = cache(300, 10);
+        let two = cache(300, 10);
+        let zoe = login(1, Some("hash"));
         assert_ne!(*one.credential(Some(&zoe), "a").tag, *two.credential(Some(&zoe), "a").tag);
     }
 
     #[test]
     fn the_cache_can_be_disabled() {
         for cache in [cache(0, 10), cache(300, 0)] {
-            let (zoe, now) = (login(1, Some("hash")), Instant::now());
+            let zoe = login(1, Some("hash"));
+            let now = Instant::now();
             insert(&cache, &zoe, "kilo7 bravo", now);
             assert!(!contains(&cache, &zoe, "kilo7 bravo", now) && cache.len() == 0);
         }
@@ -353,7 +360,8 @@ mod tests {
 
     #[test]
     fn account_changes_evict_one_entry_and_domain_changes_those_of_the_domain() {
-        let (cache, now) = (cache(300, 10), Instant::now());
+        let cache = cache(300, 10);
+        let now = Instant::now();
         let account = AccountId(1);
         let fill = || {
             cache.evict_all();

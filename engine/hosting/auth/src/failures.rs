@@ -254,7 +254,8 @@ mod tests {
             FailureCommand::Reset(Selection { address: None, account: Some(AccountId(7)) }),
         ];
         for mut case in estafette_fixture::boundaries::cases(100) {
-            let (mut machine, mut tx) = (FailureMachine::default(), store.transaction());
+            let mut machine = FailureMachine::default();
+            let mut tx = store.transaction();
             for sample in script.iter().cycle().take(14) {
                 let context = Context { time_ms: case.time_ms(), index: 1, ordinal: 0, seed: [0; 16] };
                 machine.apply(&context, &case.vary(sample).encode(), &[], &mut tx).unwrap();

@@ -48,7 +48,8 @@ impl WrongCodes {
     fn reserve(&self, guessed: Guessed, window: u64, limit: u32) -> bool {
         let (present, counts) = &mut *self.0.lock();
         if *present != window {
-            (*present, *counts) = (window, HashMap::new());
+            *present = window;
+            *counts = HashMap::new();
         }
         let count = counts.entry(guessed).or_default();
         let is_allowed = *count < limit;
@@ -93,7 +94,8 @@ impl Attempt {
         guessed: Guessed,
         code: Zeroizing<String>,
     ) -> Delayed<Result<Guarded, Error>> {
-        let (auth, mut failure) = (&self.auth, None);
+        let auth = &self.auth;
+        let mut failure = None;
         if !auth.wrong_codes.reserve(guessed, auth.window(), auth.settings().failures_per_address) {
             self.conclude(&Outcome::RateLimited);
             return (Ok(Guarded::RateLimited), Duration::ZERO);
@@ -156,7 +158,8 @@ impl Authenticator {
         code: &str,
         client: IpAddr,
     ) -> BoxFuture<'static, Result<Guarded, Error>> {
-        let (name, subject) = (account.username.as_str(), Subject::Account(account.id));
+        let name = account.username.as_str();
+        let subject = Subject::Account(account.id);
         let attempt = self.begin(WEB_LISTENER, name, subject, client, code.len());
         let check =
             Arc::clone(&attempt).check_code((account.id, account.password_ms), code.to_owned().into());
@@ -170,7 +173,8 @@ impl Authenticator {
         password: &str,
         client: IpAddr,
     ) -> BoxFuture<'static, Guarded> {
-        let (name, subject) = (account.username.as_str(), Subject::Account(account.id));
+        let name = account.username.as_str();
+        let subject = Subject::Account(account.id);
         let Some(target) = Target::of(&self.peers.directory().read(), account) else {
             return self.guard_hash(name, subject, account.password_hash.clone(), password, client);
         };
@@ -237,7 +241,8 @@ mod tests {
 
     #[test]
     fn wrong_codes_count_for_one_password_and_one_window() {
-        let (codes, ann) = (WrongCodes::default(), (AccountId(1), 5));
+        let codes = WrongCodes::default();
+        let ann = (AccountId(1), 5);
         assert_eq!([(); 3].map(|()| codes.reserve(ann, 0, 2)), [true, true, false]);
         codes.release(ann);
         assert_eq!([(); 2].map(|()| codes.reserve(ann, 0, 2)), [true, false]);

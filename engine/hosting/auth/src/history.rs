@@ -35,7 +35,8 @@ pub(crate) struct Attempts(Mutex<State>);
 
 impl Attempts {
     pub(crate) fn record(&self, account: AccountId, attempt: SignInAttempt, now_ms: u64) {
-        let (key, mut state) = ((account, attempt), self.0.lock());
+        let key = (account, attempt);
+        let mut state = self.0.lock();
         if !state.unwritten.contains_key(&key) {
             let limit = if attempt.result == SignInResult::Success { KINDS_MAX } else { FAILURE_KINDS_MAX };
             if state.unwritten.len() >= limit {
@@ -45,14 +46,16 @@ impl Attempts {
         }
         let empty = SignIn { attempt, first_ms: now_ms, last_ms: now_ms, count: 0 };
         let entry = state.unwritten.entry(key).or_default().get_or_insert(empty);
-        (entry.last_ms, entry.count) = (now_ms, entry.count.saturating_add(1));
+        entry.last_ms = now_ms;
+        entry.count = entry.count.saturating_add(1);
     }
 
     /// Takes the attempts that are due, and forgets the kinds that were not repeated.
     pub(crate) fn take_due(&self, now_ms: u64) -> Batch {
         let mut state = self.0.lock();
         let later = state.due.split_off(&now_ms.saturating_add(1));
-        let (mut batch, mut again) = (Batch::new(), Vec::new());
+        let mut batch = Batch::new();
+        let mut again = Vec::new();
         for key in std::mem::replace(&mut state.due, later).into_values().flatten() {
             match state.unwritten.get_mut(&key).and_then(Option::take) {
                 Some(entry) => {
@@ -124,8 +127,10 @@ mod tests {
 
     #[test]
     fn a_client_that_polls_every_minute_is_written_twice_an_hour() {
-        let (attempts, account) = (Attempts::default(), AccountId(7));
-        let (protocol, result) = (SignInProtocol::Pop3, SignInResult::Success);
+        let attempts = Attempts::default();
+        let account = AccountId(7);
+        let protocol = SignInProtocol::Pop3;
+        let result = SignInResult::Success;
         let attempt = SignInAttempt { protocol, client: [192, 0, 2, 1].into(), result };
         let mut counts = Vec::new();
         for minute in 0..200 {

@@ -398,7 +398,8 @@ impl Authenticator {
                 return self.verify_by_ldap(&target, password).await == Some(true);
             }
             let login = Login { account: Arc::clone(account), block: None };
-            let (hasher, password) = (self.hasher(), Zeroizing::new(password.to_owned()));
+            let hasher = self.hasher();
+            let password = Zeroizing::new(password.to_owned());
             let verify = move || hasher.verify(login.password_hash(), &password);
             self.hashes.run(self.peers.claimant(account.id), verify).await.unwrap_or(false)
         })
@@ -430,7 +431,8 @@ impl Authenticator {
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
         let attempt = self.begin(listener, authcid, self.subject(authcid), client, password.len());
-        let (own, secret) = (Arc::clone(&attempt), Zeroizing::new(password.to_owned()));
+        let own = Arc::clone(&attempt);
+        let secret = Zeroizing::new(password.to_owned());
         let check = || -> Check {
             Box::pin(async move {
                 let (outcome, proof) = own.auth.check_any(listener, &own.name, &secret, own.pair).await;
@@ -652,7 +654,8 @@ impl Authenticator {
         password: &str,
         mut credential: Credential,
     ) -> Outcome {
-        let (hasher, cache) = (self.hasher(), Arc::clone(&self.verified));
+        let hasher = self.hasher();
+        let cache = Arc::clone(&self.verified);
         let password = Zeroizing::new(password.to_owned());
         let verify = move || {
             credential.reduce(&hasher);

@@ -234,7 +234,8 @@ fn reaching<K: Ord>(counters: impl Iterator<Item = (K, u32)>, limit: u32) -> imp
     let mut groups: BTreeMap<K, (u32, u32)> = BTreeMap::new();
     for (key, count) in counters {
         let (members, sum) = groups.entry(key).or_default();
-        (*members, *sum) = (members.saturating_add(1), sum.saturating_add(count));
+        *members = members.saturating_add(1);
+        *sum = sum.saturating_add(count);
     }
     groups.into_iter().filter(move |(_, (members, _))| *members >= limit).map(|(key, (_, sum))| (key, sum))
 }

@@ -170,8 +170,8 @@ impl Authenticator {
         let known = directory.passkeys(account).iter().filter(|key| key.host == site.host);
         let excluded = known.filter_map(stored).map(|key| key.cred_id().clone()).collect();
         drop(directory);
-        let (handle, name) =
-            (Uuid::from_bytes(self.user_handle(account)), if name.is_empty() { login } else { name });
+        let handle = Uuid::from_bytes(self.user_handle(account));
+        let name = if name.is_empty() { login } else { name };
         let (request, state) =
             site.webauthn.start_passkey_registration(handle, login, name, Some(excluded))?;
         let mut options = serde_json::to_value(request.public_key)?;

@@ -78,7 +78,9 @@ mod tests {
 
     #[test]
     fn a_full_table_evicts_from_the_largest_customer() {
-        let (mut table, now, hash) = (Retained::new(10), Instant::now(), blake3::hash(b""));
+        let mut table = Retained::new(10);
+        let now = Instant::now();
+        let hash = blake3::hash(b"");
         let until = now + Duration::from_secs(1);
         let keys = |customer, count| (0..count).map(move |id| (Some(CustomerId(customer)), AccountId(id)));
         for key in keys(1, 3).chain(keys(2, 100)).chain(keys(3, 2)).chain(keys(2, 100)) {

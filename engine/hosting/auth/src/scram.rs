@@ -131,7 +131,8 @@ impl Authenticator {
         let attempt = self.begin(listener, &given.authcid, self.subject(&given.authcid), peer.remote.ip(), 0);
         let check = || -> Check {
             let Some((login, proof, challenge)) = self.find_verifier(listener, given) else {
-                let (auth, pair) = (Arc::clone(self), attempt.pair);
+                let auth = Arc::clone(self);
+                let pair = attempt.pair;
                 return Box::pin(async move { (auth.reject_proof(pair).await, Proof::Password) });
             };
             signature = Some(challenge);
@@ -159,7 +160,8 @@ impl Authenticator {
 
     /// Checks a proof against the verifiers that `listener` accepts, and returns the server's signature.
     fn find_verifier(&self, listener: &str, given: &ClientProof) -> Option<(Login, Proof, Challenge)> {
-        let (protocol, directory) = (protocol(listener)?, self.peers.directory().read());
+        let protocol = protocol(listener)?;
+        let directory = self.peers.directory().read();
         let login = directory.login(&given.authcid);
         let id = login.as_ref().map_or(AccountId(0), |login| login.account.id);
         let mut candidates = directory
@@ -237,7 +239,8 @@ impl Authenticator {
                 return;
             }
             let Some(parameters) = self.scram_parameters().await else { return };
-            let (salt, password) = (account_salt(&parameters, account), Zeroizing::new(password.to_owned()));
+            let salt = account_salt(&parameters, account);
+            let password = Zeroizing::new(password.to_owned());
             let derived = self
                 .hashes
                 .run(self.peers.claimant(account), move || {

@@ -303,7 +303,8 @@ impl SessionLogin {
         self.log_out();
         self.admit(directory, account, (proof, check))?;
         feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
-        let (key, account) = ((account.id, peer.session.0), Arc::clone(account));
+        let key = (account.id, peer.session.0);
+        let account = Arc::clone(account);
         let info = SessionInfo {
             id: peer.session,
             account,

@@ -66,7 +66,8 @@ pub fn decode(text: &str) -> Option<TotpSecret> {
 /// Builds the `otpauth:` URI that an authenticator app reads from a QR code.
 pub fn uri(secret: &TotpSecret, issuer: &str, login: &str) -> Option<String> {
     // A colon separates the two parts of the label.
-    let (issuer, login) = (issuer.replace(':', " "), login.replace(':', " "));
+    let issuer = issuer.replace(':', " ");
+    let login = login.replace(':', " ");
     builder(secret).with_issuer(Some(issuer)).with_account_name(login).build_noncompliant().to_url().ok()
 }
 

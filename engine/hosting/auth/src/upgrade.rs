@@ -32,7 +32,8 @@ impl Authenticator {
         if !current.is_some_and(|current| current == old && current.is_imported()) {
             return Ok(Done);
         }
-        let (hasher, text) = (self.hasher(), password.clone());
+        let hasher = self.hasher();
+        let text = password.clone();
         let hash =
             self.hashes.run(self.peers.claimant(account), move || hasher.upgrade(&old, &text)).await??;
         let change = Change::Credential(CredentialChange::UpgradePassword(account, hash.clone()));

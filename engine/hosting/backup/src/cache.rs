@@ -85,7 +85,8 @@ pub(crate) struct Cache {
 
 impl Cache {
     pub(crate) fn open(folder: &Path) -> Result<Cache, Error> {
-        let (cache_bytes, open_files) = (BLOCK_CACHE_BYTES, OPEN_FILES);
+        let cache_bytes = BLOCK_CACHE_BYTES;
+        let open_files = OPEN_FILES;
         let settings = Settings { cache_bytes, open_files, min_free_bytes: 0, ..Settings::default() };
         // Opening a store resets gauges that describe the node's own store.
         let open =

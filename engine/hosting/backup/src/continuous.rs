@@ -88,7 +88,8 @@ impl Passes {
     }
 
     fn pass(&mut self, backups: &Backups) -> Result<(), Error> {
-        let (began, time_ms) = (Instant::now(), now_ms());
+        let began = Instant::now();
+        let time_ms = now_ms();
         if self.run.as_ref().is_some_and(|run| !run.cache.store.dir().exists()) {
             self.close();
         }
@@ -111,8 +112,8 @@ impl Passes {
     }
 
     fn save(&mut self, backups: &Backups) -> Result<(), Error> {
-        let (known, open) =
-            (self.stamp.take(), || backups.environment.open(&wire::BackupLocation::default()));
+        let known = self.stamp.take();
+        let open = || backups.environment.open(&wire::BackupLocation::default());
         let run = match &mut self.run {
             Some(run) if known.is_some() => run,
             Some(run) => {

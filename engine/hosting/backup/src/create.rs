@@ -82,8 +82,8 @@ fn placement(directory: &Directory) -> Placement {
 impl Catalogue {
     fn of(directory: &Directory) -> Catalogue {
         let owners = directory.kept_accounts().filter_map(|account| {
-            let (name, awaits_data) =
-                (directory.address_or_username(&account), directory.awaits_data(account.id));
+            let name = directory.address_or_username(&account);
+            let awaits_data = directory.awaits_data(account.id);
             let at = AccountRef { shard: account.shard?, account: account.id };
             Some((at, Owner { name, created_ms: account.created_ms, awaits_data }))
         });
@@ -112,7 +112,8 @@ struct Moment {
 }
 
 fn moment(live: &Live, base: &Base) -> Result<Moment, Error> {
-    let (peers, since) = (live.mail.peers(), |group: Group| base.cursors.get(&group).copied());
+    let peers = live.mail.peers();
+    let since = |group: Group| base.cursors.get(&group).copied();
     for _ in 0..ATTEMPTS_MAX {
         live.wait(peers.directory_barrier())??;
         let (view, own) = live.follow_own(since(None))?;
@@ -186,7 +187,8 @@ pub(crate) fn save(
     if !is_changed && occasion == Occasion::Continuous {
         return Ok(Base { cursors, ..base.clone() });
     }
-    let (mut parts, mut altered) = (Arc::clone(&base.parts), BTreeSet::new());
+    let mut parts = Arc::clone(&base.parts);
+    let mut altered = BTreeSet::new();
     if !Arc::ptr_eq(&catalogue, &base.catalogue) {
         altered = follow_directory(run, &base.catalogue, &catalogue, Arc::make_mut(&mut parts))?;
     }
@@ -219,7 +221,8 @@ fn forget_incomplete(
     catalogue: &Catalogue,
     parts: &mut BTreeMap<Slot, Saved>,
 ) -> Vec<AccountRef> {
-    let (names, mut accounts) = (BTreeSet::from_iter(lost.iter().map(|(name, _)| name)), Vec::new());
+    let names = BTreeSet::from_iter(lost.iter().map(|(name, _)| name));
+    let mut accounts = Vec::new();
     parts.retain(|slot, saved| match slot {
         _ if !names.contains(&saved.part.name) => true,
         Slot::Account(at) if catalogue.owners.get(at).is_some_and(|owner| owner.awaits_data) => true,
@@ -283,7 +286,8 @@ impl<'a> Update<'a, '_> {
         altered: &BTreeSet<AccountRef>,
     ) -> Result<(), Error> {
         for (number, range) in followed.ranges.iter().enumerate() {
-            let (catalogue, changes) = (self.catalogue, range.changes.as_slice());
+            let catalogue = self.catalogue;
+            let changes = range.changes.as_slice();
             let name = match (group, range.family) {
                 (Some(shard), Family::Row) if changes.first() == Some(&range.keys) => {
                     self.all_accounts(shard, &range.keys)?;
@@ -303,8 +307,8 @@ impl<'a> Update<'a, '_> {
                 (None, Family::Directory) => "the directory".to_owned(),
                 (None, _) => "the shared state".to_owned(),
             };
-            let (slot, tree) =
-                (Slot::Range(group, number), Tree::new(name, range.family, range.keys.clone(), None));
+            let slot = Slot::Range(group, number);
+            let tree = Tree::new(name, range.family, range.keys.clone(), None);
             let old = self.take(slot);
             let part = self.saver.update(self.from, tree, old, changes)?;
             self.parts.insert(slot, Saved { part, messages: 0, bytes: 0 });
@@ -327,7 +331,8 @@ impl<'a> Update<'a, '_> {
 
     fn account(&mut self, at: AccountRef, changes: &[Keys]) -> Result<(), Error> {
         let Some(owner) = self.owner(at) else { return Ok(()) };
-        let (old, mut row) = (self.take(Slot::Account(at)), None);
+        let old = self.take(Slot::Account(at));
+        let mut row = None;
         self.from.scan(Family::Row, backup::head_range(at), &mut |key, value| {
             row = backup::complete_account(key, value);
             Ok(())
@@ -341,13 +346,15 @@ impl<'a> Update<'a, '_> {
 
     /// Reads a shard in one scan, which needs few requests if another node has the shard.
     fn all_accounts(&mut self, shard: ShardId, keys: &Keys) -> Result<(), Error> {
-        let (catalogue, from) = (self.catalogue, self.from);
+        let catalogue = self.catalogue;
+        let from = self.from;
         for at in catalogue.within(shard, keys) {
             if self.owner(at).is_some() {
                 self.take(Slot::Account(at));
             }
         }
-        let (mut current, mut open) = (None, None);
+        let mut current = None;
+        let mut open = None;
         from.scan(Family::Row, keys.clone(), &mut |key, value| {
             let at = backup::account_of(key);
             if std::mem::replace(&mut current, at) != at {

@@ -84,7 +84,8 @@ pub(crate) fn record(repository: &Repository, directory: &View) -> Result<(), Er
 
 /// Names the erasures that none of `backups` holds, but whose data may remain in packs.
 pub(crate) fn unswept(run: &Run, backups: &[Found]) -> Result<Vec<String>, Error> {
-    let (repository, mut due) = (&run.repository, Vec::new());
+    let repository = &run.repository;
+    let mut due = Vec::new();
     for name in names(repository, ERASURES)?.difference(&names(repository, SWEPT)?) {
         match read(repository, name) {
             Ok(erased) if backups.iter().any(|backup| erased.is_in(backup)) => {}
@@ -113,7 +114,8 @@ fn moved_away(directory: &Directory, subject: Owner, erased: &BTreeSet<(Owner, u
 /// Begins the repository's erasures again in a restored store. The node finishes them after its start.
 /// Returns false if it has reported a problem.
 pub(crate) fn repeat(run: &Run, store: &Store) -> Result<bool, Error> {
-    let (mut erased, earlier_problems) = (BTreeSet::new(), run.progress.lock().problem_count);
+    let mut erased = BTreeSet::new();
+    let earlier_problems = run.progress.lock().problem_count;
     for name in names(&run.repository, ERASURES)? {
         match read(&run.repository, &name) {
             Err(error) if error.is_damage() => run.problem(format!("{ERASURES}/{name}"), error),
@@ -141,7 +143,8 @@ pub(crate) fn repeat(run: &Run, store: &Store) -> Result<bool, Error> {
         }
         let change = Change::Erasure(one.owner, ErasureStep::Begin(one.created_ms));
         let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-        let (at, mut tx) = (At { time_ms: now_ms(), index: 0, seed: [0; 16] }, store.transaction());
+        let at = At { time_ms: now_ms(), index: 0, seed: [0; 16] };
+        let mut tx = store.transaction();
         let name = one.names.first().map_or("", String::as_str);
         let others = moved_away(&directory, one.owner, &erased).join(", ");
         if !others.is_empty() {
@@ -166,12 +169,14 @@ pub(crate) fn repeat(run: &Run, store: &Store) -> Result<bool, Error> {
 
 /// Predicts the nightly run that deletes each of `backups`, which are sorted newest first.
 fn expiries(settings: &Settings, mut backups: Vec<wire::Backup>) -> BTreeMap<String, u64> {
-    let (mut expiries, count) = (BTreeMap::new(), backups.len());
+    let mut expiries = BTreeMap::new();
+    let count = backups.len();
     let Some((first_ms, model)) = schedule::next_ms(settings, now_ms()).zip(backups.first().cloned()) else {
         return expiries;
     };
     for time_ms in (0..PREDICTED_NIGHTS).map(|night| first_ms + night * DAY_MS) {
-        let (id, state) = (time_ms.to_string(), wire::BackupState::Verified);
+        let id = time_ms.to_string();
+        let state = wire::BackupState::Verified;
         backups.insert(0, wire::Backup { id, time_ms, state, ..model.clone() });
         let kept = kept(&Vec::from_iter(&backups), settings.keep_daily, settings.keep_weekly);
         let expired = backups.extract_if(.., |backup| !kept.contains(&backup.id));
@@ -236,7 +241,8 @@ impl Backups {
     /// If the repository cannot be written.
     #[crate::boxed]
     pub async fn record_erasures(&self) -> Result<(), Error> {
-        let (environment, directory) = (self.environment.clone(), self.live.mail.directory().clone());
+        let environment = self.environment.clone();
+        let directory = self.live.mail.directory().clone();
         let write = move || match environment.open(&wire::BackupLocation::default()) {
             Err(Error::NotConfigured) => Ok(()),
             repository => record(&repository?, &directory),

@@ -118,7 +118,9 @@ impl<'a> Record<'a> {
     pub(crate) fn read_all(mut bytes: &'a [u8]) -> Option<Vec<Record<'a>>> {
         let mut records = Vec::new();
         while !bytes.is_empty() {
-            let (key, value, blob) = (field(&mut bytes)?, field(&mut bytes)?, field(&mut bytes)?);
+            let key = field(&mut bytes)?;
+            let value = field(&mut bytes)?;
+            let blob = field(&mut bytes)?;
             let blob = if blob.is_empty() { None } else { Some(blob.try_into().ok()?) };
             records.push(Record { key, value, blob });
         }
@@ -164,10 +166,12 @@ pub(crate) fn put_item(pack: &mut Vec<u8>, is_node: bool, pieces: &[impl AsRef<[
 pub(crate) type Items = HashMap<Id, (bool, Bytes)>;
 
 pub(crate) fn items(pack: &Bytes) -> Option<Items> {
-    let (mut rest, mut items) = (pack.strip_prefix(&[VERSION])?, Items::new());
+    let mut rest = pack.strip_prefix(&[VERSION])?;
+    let mut items = Items::new();
     while let Some((flag, tail)) = rest.split_first() {
         rest = tail;
-        let (is_node, item) = (*flag == 1, field(&mut rest)?);
+        let is_node = *flag == 1;
+        let item = field(&mut rest)?;
         let id = if is_node { node_id(item) } else { blake3::hash(item).into() };
         items.insert(id, (is_node, pack.slice_ref(item)));
     }

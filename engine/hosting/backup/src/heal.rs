@@ -43,14 +43,16 @@ pub(crate) fn serve(backups: &Arc<Backups>) {
 
 /// Copies blobs from the repository to the local store, and returns those that it has found.
 pub(crate) fn copy(run: &Run, live: &Live, wanted: &[BlobHash]) -> Result<Vec<BlobHash>, Error> {
-    let (mut walk, mut found) = (Walk::new(run), Vec::new());
+    let mut walk = Walk::new(run);
+    let mut found = Vec::new();
     wanted.iter().try_for_each(|hash| walk.want_blob(0, &hash.0))?;
     let commit = |blobs: Vec<NewBlob>| {
         let is_stored =
             blobs.is_empty() || (live.mail.accepts_mail() && live.wait(live.mail.store_fetched(blobs))?);
         if is_stored { Ok(()) } else { Err(Error::from(estafette_mailstore::Error::DiskFull)) }
     };
-    let (mut blobs, mut bytes) = (Vec::new(), 0);
+    let mut blobs = Vec::new();
+    let mut bytes = 0;
     walk.blobs(|id, item| {
         let Some(item) = item else { return Ok(()) };
         found.push(BlobHash(*id));
@@ -76,7 +78,8 @@ pub(crate) struct Current {
 /// Reads those of the blobs that are cold, and makes the ones local whose pack is damaged or missing.
 /// A bucket that does not respond says nothing about its packs.
 fn cold_blobs(run: &Run, live: &Live, current: Current, blobs: &[BlobHash]) -> Result<(), Error> {
-    let (mail, mut damaged) = (&live.mail, Vec::new());
+    let mail = &live.mail;
+    let mut damaged = Vec::new();
     let found =
         blobs.iter().filter_map(|hash| cold::find(&run.cache.store, current.staged, hash).transpose());
     let mut emails = found.collect::<Result<Vec<_>, _>>()?;
@@ -134,7 +137,8 @@ pub(crate) fn blobs(
             continue;
         }
         copy(run, live, &broken)?;
-        let (count, left) = (broken.len(), repair_from_peers(live, broken)?);
+        let count = broken.len();
+        let left = repair_from_peers(live, broken)?;
         run.progress.lock().repaired += count.saturating_sub(left.len()) as u64;
         left.into_iter().for_each(|hash| report_unrepaired(run, hash));
     }

@@ -39,7 +39,8 @@ impl Restored {
 fn skipped_ms(mut all: Vec<Restored>, since_ms: u64) -> u64 {
     all.sort_unstable();
     // The time of each restore, and the highest sum until then.
-    let (mut sums, mut highest) = (Vec::<(u64, u64)>::new(), 0);
+    let mut sums = Vec::<(u64, u64)>::new();
+    let mut highest = 0;
     for one in all.into_iter().filter(|one| one.time_ms >= since_ms) {
         let before = sums.iter().rfind(|(time_ms, _)| *time_ms <= one.state_ms).map_or(0, |(_, sum)| *sum);
         highest = before.saturating_add(one.margin_ms).max(highest);

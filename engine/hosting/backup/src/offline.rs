@@ -116,7 +116,8 @@ impl Offline {
         data: &Path,
         wanted: &Refill<'_>,
     ) -> Result<(BTreeSet<AccountId>, wire::BackupResult), Error> {
-        let (progress, mut filled) = (Progress::default(), BTreeSet::new());
+        let progress = Progress::default();
+        let mut filled = BTreeSet::new();
         self.run(location, data, &progress, |run| wanted.run(run, backup).map(|accounts| filled = accounts))?;
         Ok((filled, progress.lock().clone()))
     }
@@ -157,7 +158,8 @@ impl Offline {
 }
 
 fn job(kind: wire::BackupJobKind, work: impl FnOnce(&Progress) -> Result<(), Error>) -> wire::BackupJob {
-    let (mut job, progress) = (crate::service::new_job(String::new(), kind), Progress::default());
+    let mut job = crate::service::new_job(String::new(), kind);
+    let progress = Progress::default();
     crate::service::end_job(&mut job, &work(&progress));
     job.result = progress.lock().clone();
     job

@@ -136,7 +136,8 @@ impl Sweep {
         if self.small.len() >= SMALL_PACKS_MIN {
             self.sparse.append(&mut self.small);
         }
-        let (mut packs, mut total) = (Vec::new(), 0);
+        let mut packs = Vec::new();
+        let mut total = 0;
         while let Some((pack, bytes)) =
             self.sparse.pop_if(|_| total < REPACK_BYTES && packs.len() < REPACK_PACKS)
         {
@@ -182,9 +183,11 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
 
 /// Marks the items of the backups in the scratch space. Trees that are marked already are not read.
 fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
-    let (mut buffer, mut contents, mut walk) =
-        (Buffer::new(&run.cache.store), Walk::new(run), Walk::new(run));
-    (contents.skipped, walk.skipped) = (Some(marks), Some(marks));
+    let mut buffer = Buffer::new(&run.cache.store);
+    let mut contents = Walk::new(run);
+    let mut walk = Walk::new(run);
+    contents.skipped = Some(marks);
+    walk.skipped = Some(marks);
     let mut unreadable = Vec::new();
     for Found { summary, manifest } in backups {
         match manifest {
@@ -223,7 +226,9 @@ fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
 /// The marked items that would be read from this pack, and their percentage of its bytes.
 fn needed(run: &Run, marks: u32, pack: &PackId) -> Result<(Vec<Id>, u64), Error> {
     run.repository.tick()?;
-    let (mut needed, mut used, mut total) = (Vec::new(), 0, 1);
+    let mut needed = Vec::new();
+    let mut used = 0;
+    let mut total = 1;
     for (id, len) in run.cache.entries(pack)? {
         total += u64::from(len);
         if run.cache.store.read(SCRATCH, &mark_key(marks, &id))?.is_some()
@@ -249,7 +254,8 @@ fn delete(run: &mut Run, pack: &PackId) -> Result<(), Error> {
 fn repack(run: &mut Run, marks: u32, packs: &[PackId]) -> Result<(), Error> {
     let wanted = packs.iter().map(|pack| Ok((pack, needed(run, marks, pack)?.0)));
     let wanted = wanted.collect::<Result<Vec<_>, Error>>()?;
-    let (mut writer, mut copied) = (Writer::new(&run.repository, &mut run.cache), Vec::new());
+    let mut writer = Writer::new(&run.repository, &mut run.cache);
+    let mut copied = Vec::new();
     for (pack, ids) in wanted {
         let items = match run.repository.pack(pack) {
             Err(error) if !error.is_damage() => return Err(error),

@@ -56,7 +56,8 @@ impl Rebuild {
     pub(crate) fn run(&self, run: &mut Run) -> Result<(), Error> {
         let manifest = run.select(self.backup.as_deref().or(Some(LATEST)))?;
         require_format(&manifest)?;
-        let (unfinished, finished) = (self.data.join("store.unfinished"), self.data.join("store"));
+        let unfinished = self.data.join("store.unfinished");
+        let finished = self.data.join("store");
         let discard = || unless(ErrorKind::NotFound, std::fs::remove_dir_all(&unfinished));
         discard().map_err(Error::file(&unfinished))?;
         let honours_erasures = self.build(run, &manifest, &unfinished).inspect_err(|_| drop(discard()))?;
@@ -74,7 +75,8 @@ impl Rebuild {
 
     /// Returns whether all erasures could be repeated.
     fn build(&self, run: &Run, manifest: &Manifest, folder: &Path) -> Result<bool, Error> {
-        let (parts, store) = (run.parts(manifest)?, Store::open(folder, self.storage.clone())?);
+        let parts = run.parts(manifest)?;
+        let store = Store::open(folder, self.storage.clone())?;
         store.set_waiting(false);
         let mut walk = Walk::new(run);
         write_rows(&mut walk, &parts, &store)?;
@@ -101,7 +103,8 @@ impl Rebuild {
         let how = crate::margins::reserve(run, how, manifest.time_ms.saturating_add(manifest.duration_ms))?;
         reopen(run, &store, how)?;
         let honours_erasures = crate::erasure::repeat(run, &store)?;
-        let (mut directory, mut tx) = (Directory::load(&StoreRows(&store))?, store.transaction());
+        let mut directory = Directory::load(&StoreRows(&store))?;
+        let mut tx = store.transaction();
         let shards = directory.shards().to_vec();
         for id in directory.reset_webhooks(now_ms(), &mut TransactionRows(&mut tx))? {
             run.left_out(format!("webhook {id}"), "sends nothing until `estafette webhook rotate` is run");
@@ -134,7 +137,8 @@ fn reopen(run: &Run, store: &Store, how: Reopening) -> Result<(), Error> {
     let directory = Directory::load(&StoreRows(store))?;
     for account in directory.kept_accounts() {
         let Some(at) = account.shard.map(|shard| AccountRef { shard, account: account.id }) else { continue };
-        let (row, mut tx) = (estafette_mailbox::read::account(store, at)?, store.transaction());
+        let row = estafette_mailbox::read::account(store, at)?;
+        let mut tx = store.transaction();
         if directory.awaits_data(at.account) {
             if row.is_none() {
                 run.problem(directory.address_or_username(&account), "still awaits its data");
@@ -167,7 +171,8 @@ pub(crate) fn write_rows(walk: &mut Walk<'_>, parts: &[Part], store: &Store) -> 
     let mut buffer = Buffer::new(store);
     walk.nodes(|walk, number, _, node| {
         let (Node::Rows(rows), Some(part)) = (node, parts.get(number as usize)) else { return Ok(()) };
-        let (family, batch) = (family(part)?, buffer.batch()?);
+        let family = family(part)?;
+        let batch = buffer.batch()?;
         let is_directory = family == Family::Directory && part.range == estafette_directory::key_range();
         for row in rows.iter().filter(|row| !is_directory || !is_membership_key(row.key)) {
             batch.put(family, [part.prefix(), row.key].concat(), row.value);
@@ -183,7 +188,8 @@ pub(crate) fn write_rows(walk: &mut Walk<'_>, parts: &[Part], store: &Store) -> 
 
 /// A blob that cannot be read is recorded as missing, so that reading its message fails.
 pub(crate) fn write_blobs(walk: &mut Walk<'_>, store: &Store) -> Result<(), Error> {
-    let (mut batch, mut bytes) = (Batch::new(), 0);
+    let mut batch = Batch::new();
+    let mut bytes = 0;
     walk.blobs(|id, item| {
         let hash = BlobHash(*id);
         // A copy, because a slice would keep its whole pack in memory.

@@ -32,7 +32,8 @@ impl Refill<'_> {
     /// Returns the accounts that are now as they were in the backup, where some may have had no rows.
     pub(crate) fn run(&self, run: &mut Run, id: &str) -> Result<BTreeSet<AccountId>, Error> {
         let manifest = run.select(Some(id))?;
-        let (all, mut walk) = (run.parts(&manifest)?, Walk::new(run));
+        let all = run.parts(&manifest)?;
+        let mut walk = Walk::new(run);
         write_rows(&mut walk, all.get(..1).unwrap_or_default(), &run.cache.store)?;
         if !walk.broken.is_empty() {
             return Err(Error::Problems(
@@ -43,7 +44,8 @@ impl Refill<'_> {
         let known = self.accounts.iter().map(|at| at.account);
         let mut filled: BTreeSet<_> =
             known.filter(|id| then.is_kept(*id) && !then.awaits_data(*id)).collect();
-        let (parts, mut walk) = (self.select(all), Walk::new(run));
+        let parts = self.select(all);
+        let mut walk = Walk::new(run);
         write_rows(&mut walk, &parts, self.store)?;
         write_blobs(&mut walk, self.store)?;
         walk.report(&parts);
@@ -66,7 +68,8 @@ impl Refill<'_> {
             tx.put(Family::Directory, key, value);
         }
         self.store.apply(tx)?;
-        let (rows, mut tx) = (StoreRows(self.store), self.store.transaction());
+        let rows = StoreRows(self.store);
+        let mut tx = self.store.transaction();
         let recalled = Directory::load(&rows)?.recall_erased_names(&StoreRows(&run.cache.store))?;
         Identities::store(recalled, now_ms(), &rows, &mut TransactionRows(&mut tx))?;
         self.store.apply(tx)?;
@@ -91,8 +94,10 @@ fn ranges(shards: &[ShardId]) -> Vec<(Family, Keys)> {
 
 /// Reads the directory of a backup, and all rows and blobs of `shards`. Fails at any damage.
 pub(crate) fn verify_shards(run: &mut Run, id: &str, shards: &[ShardId]) -> Result<(), Error> {
-    let (manifest, ranges) = (run.select(Some(id))?, ranges(shards));
-    let (parts, mut walk) = (run.parts(&manifest)?, Walk::new(run));
+    let manifest = run.select(Some(id))?;
+    let ranges = ranges(shards);
+    let parts = run.parts(&manifest)?;
+    let mut walk = Walk::new(run);
     let is_wanted = |part: &Part| match part.account {
         Some(_) => scope(part).is_some_and(|shard| shards.contains(&ShardId(shard))),
         None => part.family().is_some_and(|family| ranges.contains(&(family, part.range.clone()))),

@@ -141,8 +141,10 @@ impl Environment {
             None if self.settings.key_file.as_os_str().is_empty() => return Err(Error::NoKey),
             None => Key::read(&self.settings.key_file)?,
         };
-        let (name, cancelled) = (name.trim_end_matches('/').to_owned(), Arc::clone(&self.cancelled));
-        let (lock, written_bytes) = (Mutex::default(), AtomicU64::new(0));
+        let name = name.trim_end_matches('/').to_owned();
+        let cancelled = Arc::clone(&self.cancelled);
+        let lock = Mutex::default();
+        let written_bytes = AtomicU64::new(0);
         let readers = crate::run::threads();
         let repository = Repository { name, readers, target, key, cancelled, lock, written_bytes };
         repository.check_key()?;
@@ -212,7 +214,8 @@ impl Repository {
         }
         let mut lock = self.lock.lock();
         let Some((object, renewed_ms)) = lock.as_mut() else { return Ok(()) };
-        let (now, lease) = (now_ms(), lease(object));
+        let now = now_ms();
+        let lease = lease(object);
         let is_due = (lease.renewal_ms..lease.given_up_ms).contains(&now.saturating_sub(*renewed_ms));
         if is_due {
             self.target.put(object, Vec::new()).map_err(|error| self.failure(object, &error))?;
@@ -234,7 +237,8 @@ impl Repository {
             hex::encode(random::<4>()?),
             if is_exclusive { EXCLUSIVE } else { ".shared" }
         );
-        let (own, began_ms) = (format!("{LOCKS}/{name}"), now_ms());
+        let own = format!("{LOCKS}/{name}");
+        let began_ms = now_ms();
         HELD.lock().insert(own.clone());
         *self.lock.lock() = Some((own.clone(), began_ms));
         let lock = Lock(Arc::clone(self));

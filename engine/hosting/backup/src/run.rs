@@ -57,7 +57,8 @@ impl Run {
         progress: &Progress,
     ) -> Result<Run, Error> {
         let name = hex::encode(blake3::hash(repository.name.as_bytes()).as_bytes().split_at(8).0) + suffix;
-        let (cache, repository) = (Cache::open(&caches.join(name))?, Arc::new(repository));
+        let cache = Cache::open(&caches.join(name))?;
+        let repository = Arc::new(repository);
         let owner = owner(&caches.join(OWNER_FILE))?;
         Ok(Run {
             repository,
@@ -131,7 +132,8 @@ impl Run {
     pub(crate) fn parts(&self, manifest: &Manifest) -> Result<Vec<Part>, Error> {
         let unknown = || Error::Missing(format!("the pack with the table of contents of {}", manifest.id));
         // Each node has its path from the root, by which the parts are put in order.
-        let (mut level, mut found) = (BTreeMap::from([(manifest.parts, Vec::new())]), BTreeMap::new());
+        let mut level = BTreeMap::from([(manifest.parts, Vec::new())]);
+        let mut found = BTreeMap::new();
         for _ in 0..LEVELS_MAX {
             let mut packs = BTreeMap::<PackId, Vec<(Id, Vec<u32>)>>::new();
             for (id, path) in std::mem::take(&mut level) {
@@ -173,7 +175,8 @@ fn owner(file: &Path) -> Result<String, Error> {
 
 /// Fails unless this version understands the rows of a backup.
 pub(crate) fn require_format(manifest: &Manifest) -> Result<(), Error> {
-    let (found, own) = (manifest.store_format, u64::from(estafette_storage::FORMAT));
+    let found = manifest.store_format;
+    let own = u64::from(estafette_storage::FORMAT);
     let other = || format!("the backup has data format {found}, not {own}; use the version that made it");
     if found == own { Ok(()) } else { Err(Error::Invalid(other())) }
 }

@@ -81,7 +81,8 @@ pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
 }
 
 async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
-    let (peers, next) = (backups.live.mail.peers(), next_ms(&backups.environment.settings, now_ms()));
+    let peers = backups.live.mail.peers();
+    let next = next_ms(&backups.environment.settings, now_ms());
     // A member that has lost its disk must not make an empty server the cluster's newest backup.
     if peers.awaits_cluster() || !state.listing.begin(next, LISTING_INTERVAL) {
         return Ok(NotDue);

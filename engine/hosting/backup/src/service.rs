@@ -171,14 +171,16 @@ impl Job {
 }
 
 pub(crate) fn new_job(id: String, kind: Kind) -> wire::BackupJob {
-    let (state, result) = (State::Queued, wire::BackupResult::default());
+    let state = State::Queued;
+    let result = wire::BackupResult::default();
     wire::BackupJob { id, kind, state, created_ms: now_ms(), code: None, error: None, result }
 }
 
 pub(crate) fn end_job(job: &mut wire::BackupJob, result: &Result<(), Error>) {
     let error = result.as_ref().err();
     job.state = if error.is_some() { State::Failed } else { State::Done };
-    (job.code, job.error) = (error.map(|error| error.code().to_owned()), error.map(Error::to_string));
+    job.code = error.map(|error| error.code().to_owned());
+    job.error = error.map(Error::to_string);
 }
 
 /// The backup service of a node.
@@ -216,7 +218,9 @@ impl Drop for Cancel {
 impl Backups {
     /// Creates the service, inside a tokio runtime. Its caches are in the data directory `data`.
     pub fn new(settings: &Settings, data: &Path, mail: &Arc<MailStore>, net: &Net) -> Arc<Backups> {
-        let (settings, net, runtime) = (settings.clone(), net.clone(), Handle::current());
+        let settings = settings.clone();
+        let net = net.clone();
+        let runtime = Handle::current();
         let backups = Arc::new(Backups {
             live: Live {
                 mail: Arc::clone(mail),
@@ -282,7 +286,8 @@ impl Backups {
     /// [`Error::NotConfigured`], [`Error::Busy`] or [`Error::Remote`].
     #[crate::boxed]
     pub async fn submit(self: Arc<Self>, task: Task, by: Requester) -> Result<wire::BackupJob, Error> {
-        let (peers, node) = (self.live.mail.peers(), self.node_for(&task.kind_and_location().1).await);
+        let peers = self.live.mail.peers();
+        let node = self.node_for(&task.kind_and_location().1).await;
         if node == peers.id() {
             return self.submit_here(task, by);
         }
@@ -376,7 +381,8 @@ impl Backups {
         location: wire::BackupLocation,
         only: Option<AccountId>,
     ) -> Result<wire::BackupList, Error> {
-        let (environment, is_own) = (self.environment.clone(), location == wire::BackupLocation::default());
+        let environment = self.environment.clone();
+        let is_own = location == wire::BackupLocation::default();
         let list = self.listings.run(self.claimant(only), move || environment.open(&location)?.describe());
         let list = list.await.map_err(|_| Error::Cancelled)?;
         if is_own {
@@ -404,8 +410,11 @@ impl Backups {
             return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, current_ms, ..list };
         }
         for backup in &mut list.items {
-            (backup.duration_ms, backup.accounts, backup.messages, backup.bytes, backup.written_bytes) =
-                (0, 0, 0, 0, 0);
+            backup.duration_ms = 0;
+            backup.accounts = 0;
+            backup.messages = 0;
+            backup.bytes = 0;
+            backup.written_bytes = 0;
         }
         let error = list.error.map(|_| "the backups cannot be read now; ask the operator".to_owned());
         wire::BackupList { items: list.items, jobs: list.jobs, error, ..Default::default() }
@@ -443,7 +452,8 @@ impl Backups {
 
     /// Runs the job of an account when its customer's turn comes.
     async fn run_confined(self: Arc<Self>, job: Arc<Job>, place: Permit) {
-        let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
+        let backups = Arc::clone(&self);
+        let running = Arc::clone(&job);
         let work = move || {
             running.status.lock().state = State::Running;
             backups.execute(&running)
@@ -473,7 +483,8 @@ impl Backups {
             end_job(&mut job.status.lock(), &Err(Error::Cancelled));
             return Ok(Done);
         }
-        let (backups, running) = (Arc::clone(&self), Arc::clone(&job));
+        let backups = Arc::clone(&self);
+        let running = Arc::clone(&job);
         let result = alone.run(move || backups.execute(&running)).await;
         drop(alone);
         let result = result.inspect_err(|_| log(&job, &Err(Error::Cancelled)))?;
@@ -498,8 +509,8 @@ impl Backups {
     pub(crate) async fn supply(self: Arc<Self>, wanted: Vec<BlobHash>) -> Option<Vec<BlobHash>> {
         let permit = self.is_configured().then(|| self.running.try_acquire(Claimant::SERVER, 1))?.ok()?;
         let read = move || {
-            let (repository, mut found) =
-                (self.environment.open(&wire::BackupLocation::default())?, Vec::new());
+            let repository = self.environment.open(&wire::BackupLocation::default())?;
+            let mut found = Vec::new();
             let first = self.first_cache.try_lock();
             let caches = if first.is_some() { self.caches.clone() } else { self.caches.join(SECOND_CACHE) };
             Run::with(repository, &caches, &Progress::default(), |run| {
@@ -515,8 +526,8 @@ impl Backups {
     }
 
     fn create(&self, run: &mut Run, occasion: Occasion) -> Result<(), Error> {
-        let (mut base, configured) =
-            (self.base.lock(), self.environment.settings.repository.trim_end_matches('/'));
+        let mut base = self.base.lock();
+        let configured = self.environment.settings.repository.trim_end_matches('/');
         // Beside the first pass, the first backup would upload all mail a second time.
         let is_first = run.repository.name == configured && run.repository.backups()?.is_empty();
         let _turn = is_first.then(|| self.turn.lock());
@@ -564,7 +575,8 @@ impl Backups {
             Task::Import(request) => return image::import(&on_image, &self.live, &job.by, request),
             _ => {}
         }
-        let (settings, live) = (&self.environment.settings, &self.live);
+        let settings = &self.environment.settings;
+        let live = &self.live;
         let periods = |daily: Option<u32>, weekly: Option<u32>| Retention::Periods {
             daily: daily.unwrap_or(settings.keep_daily),
             weekly: weekly.unwrap_or(settings.keep_weekly),
@@ -627,7 +639,8 @@ fn log(job: &Job, result: &Result<(), Error>) {
     for wire::BackupProblem { object, reason } in problems {
         tracing::warn!(kind, object, reason, "problem in a backup job");
     }
-    let (actor, task) = (job.by.actor, &job.task);
+    let actor = job.by.actor;
+    let task = &job.task;
     match result {
         Ok(()) => tracing::info!(?task, ?actor, backup, messages, written_bytes, "backup job finished"),
         Err(error) => tracing::error!(?task, ?actor, backup, %error, "backup job failed"),

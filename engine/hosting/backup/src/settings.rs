@@ -72,7 +72,8 @@ impl Settings {
     /// The time of the nightly backup in ms after midnight UTC.
     pub(crate) fn time_of_day_ms(&self) -> Option<u64> {
         let (hours, minutes) = self.time.split_once(':')?;
-        let (hours, minutes): (u64, u64) = (hours.parse().ok()?, minutes.parse().ok()?);
+        let hours: u64 = hours.parse().ok()?;
+        let minutes: u64 = minutes.parse().ok()?;
         (hours < 24 && minutes < 60).then(|| (hours * 60 + minutes) * 60_000)
     }
 }

@@ -122,7 +122,8 @@ impl Snapshots {
                 self.0.lock().insert(name, (view, Some(Instant::now())));
             }
             Request::Follow(name, shard, since) => {
-                let (store, ranges) = (mail.store().clone(), mail.shard_machine(shard).ranges());
+                let store = mail.store().clone();
+                let ranges = mail.shard_machine(shard).ranges();
                 let position = store.journal_position()?;
                 let (view, applied) = view_of(mail, shard).await?;
                 self.0.lock().insert(name, (view, Some(Instant::now())));
@@ -168,7 +169,8 @@ async fn view_of(mail: &MailStore, shard: ShardId) -> Result<(View, LogPosition)
 }
 
 fn page(view: &View, family: Family, range: Range<Vec<u8>>) -> Result<Vec<u8>, Error> {
-    let (mut rows, mut page) = (view.scan(family, range, Direction::Forward)?, Vec::new());
+    let mut rows = view.scan(family, range, Direction::Forward)?;
+    let mut page = Vec::new();
     while page.len() < PAGE_BYTES {
         let Some(row) = rows.next_with(|key, value| Record { key, value, blob: None }.write(&mut page))
         else {
@@ -243,8 +245,8 @@ impl Live {
 
     /// Like [`Live::snapshot`], with the changes since an earlier snapshot.
     pub(crate) fn follow(&self, shard: ShardId, since: Option<Cursor>) -> Result<Followed, Error> {
-        let (position, ranges) =
-            (self.mail.store().journal_position()?, self.mail.shard_machine(shard).ranges());
+        let position = self.mail.store().journal_position()?;
+        let ranges = self.mail.shard_machine(shard).ranges();
         let failure = match self.wait(view_of(&self.mail, shard))? {
             Ok(view) => return self.compare(view, position, since, ranges),
             Err(error) => error,
@@ -291,7 +293,8 @@ impl Live {
         mut failure: Error,
         open: impl Fn(u64) -> Request,
     ) -> Result<(Snapshot, NodeId, ByteVec), Error> {
-        let (name, mut nodes) = (u64::from_be_bytes(random()?), self.mail.peers().replicas_of(shard));
+        let name = u64::from_be_bytes(random()?);
+        let mut nodes = self.mail.peers().replicas_of(shard);
         nodes.sort_by_key(|node| Some(*node) != preferred);
         for node in nodes {
             let response = match self.wait(call(&self.mail, node, &open(name)))? {
@@ -359,7 +362,8 @@ impl Snapshot {
         wanted: &mut Vec<Id>,
         mut visit: impl FnMut(Id, &[Bytes]) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let (mail, mut left) = (&self.live.mail, emails.to_vec());
+        let mail = &self.live.mail;
+        let mut left = emails.to_vec();
         left.retain(|email| wanted.contains(&email.blob.0));
         while let Some(ColdEmail { blob, location, .. }) = left.first().copied() {
             let read = || mail.blob(&blob).ok()?.all().ok();
@@ -388,7 +392,8 @@ impl Snapshot {
         wanted: Vec<Id>,
         mut visit: impl FnMut(Id, &[Bytes]) -> Result<(), Error>,
     ) -> Result<Vec<BlobHash>, Error> {
-        let (mail, mut absent) = (&self.live.mail, Vec::new());
+        let mail = &self.live.mail;
+        let mut absent = Vec::new();
         for hash in wanted.into_iter().map(BlobHash) {
             match mail.store().blob(&hash)?.and_then(|blob| content(&NewBlob::stored(&blob))) {
                 Some(pieces) => visit(hash.0, &pieces)?,
@@ -423,7 +428,8 @@ fn content(blob: &NewBlob) -> Option<Vec<Bytes>> {
 
 impl Drop for Snapshot {
     fn drop(&mut self) {
-        let (mail, name) = (Arc::clone(&self.live.mail), self.name);
+        let mail = Arc::clone(&self.live.mail);
+        let name = self.name;
         match &self.place {
             Place::Local(_) => drop(self.live.snapshots.0.lock().remove(&name)),
             Place::Remote(node, renewal) => {

@@ -124,7 +124,8 @@ pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
 }
 
 fn put_file(root: &Path, object: &str, bytes: &[u8]) -> io::Result<()> {
-    let (path, unfinished) = (root.join(object), root.join(format!("{object}{UNFINISHED}")));
+    let path = root.join(object);
+    let unfinished = root.join(format!("{object}{UNFINISHED}"));
     // The parent of the root is not created, because its absence may mean an unmounted disk.
     for folder in [root, path.parent().unwrap_or(root)] {
         if unless(ErrorKind::AlreadyExists, DirBuilder::new().mode(0o700).create(folder))?.is_some() {

@@ -93,8 +93,11 @@ pub(crate) struct Saver<'a> {
 
 impl<'a> Saver<'a> {
     pub(crate) fn new(run: &'a mut Run, manifest: Manifest) -> Saver<'a> {
-        let (repository, progress, marks) = (&run.repository, &run.progress, Buffer::new(&run.cache.store));
-        let (writer, written_before) = (Writer::new(repository, &mut run.cache), repository.written_bytes());
+        let repository = &run.repository;
+        let progress = &run.progress;
+        let marks = Buffer::new(&run.cache.store);
+        let writer = Writer::new(repository, &mut run.cache);
+        let written_before = repository.written_bytes();
         let (earlier, lost) = Default::default();
         Saver { repository, progress, writer, marks, written_before, earlier, manifest, lost }
     }
@@ -128,7 +131,8 @@ impl<'a> Saver<'a> {
         let manifest = Manifest { duration_ms, written_bytes, ..self.manifest };
         self.repository.write(&format!("{BACKUPS}/{}", manifest.id), &format::encode(VERSION, &manifest))?;
         let mut result = self.progress.lock();
-        (result.accounts, result.messages) = (manifest.accounts, manifest.messages);
+        result.accounts = manifest.accounts;
+        result.messages = manifest.messages;
         result.backup = Some(manifest.id);
         Ok(self.lost)
     }
@@ -229,7 +233,8 @@ impl<'a> Saver<'a> {
 
     /// Stores those blobs that the repository lacks. Returns whether it has all of them now.
     fn blobs(&mut self, from: &Snapshot, tree: &Tree) -> Result<bool, Error> {
-        let (part, mut wanted) = (tree.part.name.as_str(), Vec::new());
+        let part = tree.part.name.as_str();
+        let mut wanted = Vec::new();
         for id in &tree.blobs {
             if !wanted.contains(id) && !self.writer.has(id)? {
                 wanted.push(*id);
@@ -251,7 +256,8 @@ impl<'a> Saver<'a> {
     }
 
     fn push(&mut self, levels: &mut Levels, branch: Branch) -> Result<(), Error> {
-        let (level, is_cut) = (branch.level, branch.id[0].is_multiple_of(LIST_IDS));
+        let level = branch.level;
+        let is_cut = branch.id[0].is_multiple_of(LIST_IDS);
         levels.resize(levels.len().max(level + 1), Vec::new());
         let Some(waiting) = levels.get_mut(level) else { return Ok(()) };
         waiting.push(branch);

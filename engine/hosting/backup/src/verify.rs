@@ -34,7 +34,8 @@ pub(crate) fn verify(run: &mut Run, backup: Option<&str>, depth: Depth) -> Resul
         run.repository.write(&format!("{CHECKS}/{}", check.id), &format::encode(VERSION, &check))?;
     }
     let mut result = run.progress.lock();
-    (result.accounts, result.messages) = (manifest.accounts, manifest.messages);
+    result.accounts = manifest.accounts;
+    result.messages = manifest.messages;
     drop(result);
     run.conclude(if is_intact {
         "the backup can be restored, but the repository had damage"

@@ -39,7 +39,9 @@ impl<'a> Writer<'a> {
         let (uploads, packs) = crossbeam_channel::bounded::<(PackId, Pack)>(0);
         let failure = Arc::new(Mutex::new(None));
         let start = |_| {
-            let (packs, repository, failure) = (packs.clone(), Arc::clone(repository), Arc::clone(&failure));
+            let packs = packs.clone();
+            let repository = Arc::clone(repository);
+            let failure = Arc::clone(&failure);
             std::thread::spawn(move || {
                 for (id, pack) in packs {
                     let indexed = repository.write_index(&id, &pack.entries);

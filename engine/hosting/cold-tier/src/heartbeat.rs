@@ -97,7 +97,8 @@ impl ColdTier {
 
     /// Returns `None` on a new or rebuilt node, and if the file is damaged.
     async fn last_heartbeat(&self) -> Result<Option<LastHeartbeat>, Error> {
-        let (path, node) = (self.mail.store().dir().join(FILE), self.mail.peers().id());
+        let path = self.mail.store().dir().join(FILE);
+        let node = self.mail.peers().id();
         let read = move || match std::fs::read(&path) {
             Ok(bytes) => Ok(LastHeartbeat::parse(&String::from_utf8_lossy(&bytes), node.0)),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -108,7 +109,8 @@ impl ColdTier {
 
     /// Returns the time of the original's last heartbeat, if this node is a copy.
     async fn original(&self, record: ColdTierRecord) -> Result<Option<u64>, Error> {
-        let (objects, cluster) = (self.objects()?, record.id);
+        let objects = self.objects()?;
+        let cluster = record.id;
         let in_bucket = match self.last_heartbeat().await? {
             Some(LastHeartbeat { id, .. }) => objects.get_heartbeat(Heartbeat { cluster, id }).await?,
             // Only peers can have filled an emptied store, and they know whether they are copies.
@@ -143,7 +145,8 @@ impl ColdTier {
         let last = self.last_heartbeat().await?;
         let id = last.map_or_else(random, |last| Ok(last.id))?;
         let last_ms = last.map_or(0, |last| last.time_ms).max(after_ms);
-        let (time_ms, path) = (now_ms().max(last_ms.saturating_add(1)), self.mail.store().dir().join(FILE));
+        let time_ms = now_ms().max(last_ms.saturating_add(1));
+        let path = self.mail.store().dir().join(FILE);
         let write = move || estafette_node::write_private(&path, format!("{time_ms} {id}").as_bytes());
         spawn_blocking(write).await.map_err(|_| Error::Interrupted)??;
         self.objects()?.put_heartbeat(Heartbeat { cluster: record.id, id }, time_ms).await

@@ -50,8 +50,10 @@ impl fmt::Display for PackName {
 
 impl PackName {
     pub(crate) fn parse(text: &str) -> Option<PackName> {
-        let (mut parts, hex) = (text.split(['/', '-']), |digits| u64::from_str_radix(digits, 16).ok());
-        let (cluster, account) = (hex(parts.next()?)?, AccountId(parts.next()?.parse().ok()?));
+        let mut parts = text.split(['/', '-']);
+        let hex = |digits| u64::from_str_radix(digits, 16).ok();
+        let cluster = hex(parts.next()?)?;
+        let account = AccountId(parts.next()?.parse().ok()?);
         let pack = PackId { time_ms: parts.next()?.parse().ok()?, random: hex(parts.next()?)? };
         Some(PackName { cluster, account, pack }).filter(|name| name.to_string() == text)
     }
@@ -188,8 +190,8 @@ impl Objects {
         cluster: u64,
         account: AccountId,
     ) -> Result<BTreeMap<PackId, u64>, Error> {
-        let (mut listing, mut packs) =
-            (self.packs_in(format!("{cluster:016x}/{}", account.0)), BTreeMap::new());
+        let mut listing = self.packs_in(format!("{cluster:016x}/{}", account.0));
+        let mut packs = BTreeMap::new();
         while let Some((name, bytes)) = listing.next().await? {
             packs.insert(name.pack, bytes);
         }

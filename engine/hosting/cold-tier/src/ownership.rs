@@ -53,7 +53,8 @@ impl ColdTier {
     async fn choose_prefix(&self) -> Result<(), Error> {
         self.mail.peers().directory_barrier().await?;
         if self.record().is_none() {
-            let (id, owner_ms) = (random()?, now_ms());
+            let id = random()?;
+            let owner_ms = now_ms();
             self.objects()?.put_marker(id, owner_ms).await?;
             self.mail.peers().system_change(Change::ColdTier(ColdTierChange::Init { id, owner_ms })).await?;
         }
@@ -139,7 +140,8 @@ impl ColdTier {
 
     /// Whether all other nodes may use the packs. No other cluster can then have had a quorum.
     pub(crate) async fn others_are_originals(&self, record: ColdTierRecord) -> bool {
-        let (peers, mut others) = (self.mail.peers(), self.mail.peers().members());
+        let peers = self.mail.peers();
+        let mut others = self.mail.peers().members();
         others.retain(|node| *node != peers.id());
         let (problems, silent) = peers.call_all(PROBE, others, &record).await;
         silent.is_empty() && !problems.is_empty() && problems.iter().all(Option::is_none)
@@ -151,7 +153,8 @@ impl ColdTier {
         call: PeerCall<ColdTierRecord, Option<String>>,
         record: ColdTierRecord,
     ) -> Result<(), Error> {
-        let (peers, mut others) = (self.mail.peers(), self.mail.peers().members());
+        let peers = self.mail.peers();
+        let mut others = self.mail.peers().members();
         others.retain(|node| *node != peers.id() && peers.reaches(*node));
         let (problems, _) = peers.call_all(call, others, &record).await;
         problems.into_iter().flatten().next().map_or(Ok(()), |problem| Err(Error::Peer(problem)))

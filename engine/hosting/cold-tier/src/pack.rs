@@ -35,8 +35,8 @@ impl Key {
     }
 
     fn seal(&self, frame_start: u64, content: &[u8]) -> Option<Vec<u8>> {
-        let ((cipher, nonce), mut frame) =
-            (self.cipher(frame_start)?, zstd::bulk::compress(content, LEVEL).ok()?);
+        let (cipher, nonce) = self.cipher(frame_start)?;
+        let mut frame = zstd::bulk::compress(content, LEVEL).ok()?;
         cipher.seal_in_place_append_tag(nonce, Aad::empty(), &mut frame).ok().map(|()| frame)
     }
 
@@ -55,9 +55,12 @@ fn decompress(frame: &[u8]) -> Option<Bytes> {
 /// Returns a pack, and the location of each message in it. Returns `None` if a library fails.
 pub(crate) fn write(key: &Key, pack: PackId, messages: &[Bytes]) -> Option<(Bytes, Vec<Location>)> {
     let pack_bytes = messages.iter().map(|message| message.len() as u64).sum();
-    let (mut out, mut locations, mut rest) = (Vec::new(), Vec::new(), messages.iter().peekable());
+    let mut out = Vec::new();
+    let mut locations = Vec::new();
+    let mut rest = messages.iter().peekable();
     while rest.peek().is_some() {
-        let (mut content, mut offsets) = (Vec::new(), Vec::new());
+        let mut content = Vec::new();
+        let mut offsets = Vec::new();
         while let Some(message) =
             rest.next_if(|next| content.is_empty() || content.len() + next.len() <= FRAME_BYTES)
         {

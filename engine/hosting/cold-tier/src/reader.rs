@@ -130,7 +130,9 @@ impl Drop for Request {
 impl Request {
     /// Waits for memory, and then fetches the emails.
     async fn run(self) -> Result<(), ColdError> {
-        let (reader, account, range) = (Arc::clone(&self.reader), self.account, pack::range_of(&self.emails));
+        let reader = Arc::clone(&self.reader);
+        let account = self.account;
+        let range = pack::range_of(&self.emails);
         let Some(largest) = self.emails.iter().max_by_key(|email| email.size).copied() else { return Ok(()) };
         let failed = move |error: Error| {
             tracing::warn!(account = account.0, %error, "cannot fetch old mail");
@@ -150,7 +152,8 @@ impl Request {
         }
         let bytes = bytes.map_err(failed)?;
         let unpack = permit.run(move || {
-            let (request, mut outcome) = (self, Ok(()));
+            let request = self;
+            let mut outcome = Ok(());
             for (email, message) in pack::read(&reader.key(name), &bytes, &request.emails) {
                 let Some(message) = message else {
                     outcome = Err(ColdError::Damaged);
@@ -171,7 +174,8 @@ fn ranges(mut emails: Vec<ColdEmail>) -> Vec<Vec<ColdEmail>> {
     let mut ranges: Vec<Vec<ColdEmail>> = Vec::new();
     for email in emails {
         let continues = |others: &&mut Vec<ColdEmail>| {
-            let (range, next) = (pack::range_of(others), email.location);
+            let range = pack::range_of(others);
+            let next = email.location;
             others.first().is_some_and(|first| first.location.pack == next.pack)
                 && next.frame_start.saturating_sub(range.end) <= GAP_MAX_BYTES
                 && next.frame_end.saturating_sub(range.start) <= RANGE_MAX_BYTES
@@ -192,7 +196,9 @@ impl Reader {
         wanted: &[ColdEmail],
         ahead: Vec<ColdEmail>,
     ) -> Vec<(BlobHash, Outcome)> {
-        let (mut pending, mut seen, mut requests) = (self.pending.lock(), HashSet::new(), Vec::new());
+        let mut pending = self.pending.lock();
+        let mut seen = HashSet::new();
+        let mut requests = Vec::new();
         let is_new =
             |email: &ColdEmail| !pending.contains_key(&(account, email.blob)) && seen.insert(email.blob);
         let new = wanted.iter().copied().chain(ahead).filter(is_new).collect();

@@ -72,7 +72,8 @@ impl ColdTier {
             let found = ids.into_iter().filter_map(|id| cold::email(tier.mail.store(), at, id).transpose());
             Ok(found.collect::<Result<Vec<_>, _>>()?)
         });
-        let (mut emails, name) = (find.await?, self.name(at.account, pack)?);
+        let mut emails = find.await?;
+        let name = self.name(at.account, pack)?;
         emails.retain(|email| email.location.pack == pack);
         emails.sort_by_key(|email| email.location);
         if emails.is_empty() {
@@ -81,7 +82,8 @@ impl ColdTier {
         let bytes = self.get_or_give_up(name, pack::range_of(&emails)).await?;
         let read =
             self.blocking(move |tier| Ok(Vec::from_iter(pack::read(&tier.key(name), &bytes, &emails))));
-        let (mut intact, mut damaged) = (Vec::new(), Vec::new());
+        let mut intact = Vec::new();
+        let mut damaged = Vec::new();
         for (email, message) in read.await? {
             match message {
                 Some(message) => intact.push((email, message)),
@@ -118,7 +120,8 @@ impl ColdTier {
         at: AccountRef,
         emails: Vec<ColdEmail>,
     ) -> Result<Vec<ColdEmail>, Error> {
-        let (mut found, mut left) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut left = Vec::new();
         for copies in emails.chunk_by(|one, next| one.blob == next.blob) {
             let Some(first) = copies.first() else { continue };
             match self.find_copy(first.blob).await? {
@@ -157,7 +160,9 @@ impl ColdTier {
             if !self.mail.accepts_mail() {
                 return Err(estafette_mailstore::Error::DiskFull.into());
             }
-            let (mut emails, mut blobs, mut bytes) = (Vec::new(), Vec::<NewBlob>::new(), 0);
+            let mut emails = Vec::new();
+            let mut blobs = Vec::<NewBlob>::new();
+            let mut bytes = 0;
             while let Some((email, message)) =
                 rest.next_if(|_| emails.len() < COMMAND_EMAILS && bytes < COMMAND_BYTES)
             {

@@ -24,7 +24,8 @@ fn sum(shards: &[ColdShard], field: fn(&ColdShard) -> u64) -> u64 {
 
 impl ColdTier {
     fn led_reports(&self) -> Vec<ColdShard> {
-        let (led, node) = (self.mail.shards().led(), Some(self.mail.peers().id().0));
+        let led = self.mail.shards().led();
+        let node = Some(self.mail.peers().id().0);
         let mut reports = self.reports.lock();
         reports.retain(|shard, _| led.contains(shard));
         led.iter()
@@ -47,9 +48,12 @@ impl ColdTier {
     /// Describes the whole cluster's cold tier as of the latest passes. It needs no quorum.
     #[crate::boxed]
     pub async fn status(&self) -> ColdTierStatus {
-        let (peers, record, mut nodes) = (self.mail.peers(), self.record(), self.mail.peers().members());
+        let peers = self.mail.peers();
+        let record = self.record();
+        let mut nodes = self.mail.peers().members();
         nodes.retain(|node| (self.is_configured() || record.is_some()) && peers.reaches(*node));
-        let (mut problems, mut reports) = (Vec::new(), Vec::new());
+        let mut problems = Vec::new();
+        let mut reports = Vec::new();
         for (problem, AsJson(led)) in peers.call_all(STATUS, nodes, &()).await.0 {
             problems.extend(problem);
             reports.extend(led);

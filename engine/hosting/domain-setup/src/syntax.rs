@@ -48,7 +48,8 @@ pub fn is_spf(text: &str) -> bool {
 /// # Errors
 /// The first term that is malformed.
 pub fn spf_terms(text: &str) -> Result<Vec<Term<'_>>, &str> {
-    let (mut terms, mut redirect) = (Vec::new(), None);
+    let mut terms = Vec::new();
+    let mut redirect = None;
     for text in text.split(' ').skip(1).filter(|text| !text.is_empty()) {
         let is_name = |name: &str| {
             name.starts_with(|c: char| c.is_ascii_alphabetic())

@@ -76,7 +76,8 @@ async fn spf_is_judged_by_its_effect() {
 async fn with_a_relay_host_spf_must_include_its_record() {
     let relayed = Setup { senders: Vec::new(), spf_include: Some("spf.example".to_owned()), ..setup() };
     let relay = ("spf.example", "TXT \"v=spf1 ip4:192.0.2.1\"");
-    let (with, without) = ("TXT \"v=spf1 include:spf.example ~all\"", "TXT \"v=spf1 ~all\"");
+    let with = "TXT \"v=spf1 include:spf.example ~all\"";
+    let without = "TXT \"v=spf1 ~all\"";
     assert_result(
         &checked(&relayed, DnsPurpose::Spf, &[relay, ("example.org", with)]).await,
         DnsStatus::Ok,

@@ -19,7 +19,8 @@ pub(crate) fn copy_of<'a>(folder: &'a MirroredFolder, message: &Listed) -> Optio
 
 /// The first difference between a message and its copy, apart from the size.
 pub(crate) fn difference(cursor: &Cursor<'_>, folder: &MirroredFolder, message: &Listed) -> Option<Phrase> {
-    let (uid, flags) = (message.uid.to_string(), &message.flags);
+    let uid = message.uid.to_string();
+    let flags = &message.flags;
     let Some(copy) = copy_of(folder, message).and_then(|one| one.copy) else {
         return Some(phrase!("copy-missing", uid = uid));
     };
@@ -36,7 +37,8 @@ impl Transfer<'_> {
     /// Returns the first differences in folders, UIDVALIDITY, UIDs, sizes, flags and POP3 unique IDs.
     #[crate::boxed]
     pub(crate) async fn compare(&self) -> Result<Vec<Phrase>, Error> {
-        let (mut session, mut all) = (Session::new(*self), Vec::new());
+        let mut session = Session::new(*self);
+        let mut all = Vec::new();
         let mut survey = session.survey().await?;
         for key in self.gone_folders(&mut session, &mut survey).await?.into_iter().take(DIFFERENCES_MAX) {
             all.extend(self.surplus_folder(key).await?);
@@ -91,7 +93,9 @@ impl Transfer<'_> {
         if let Some(found) = self.folder_difference(&cursor).await? {
             return Ok(vec![found]);
         }
-        let (key, mut found, mut may_fetch) = (self.folder_key(folder, &cursor.status), Vec::new(), true);
+        let key = self.folder_key(folder, &cursor.status);
+        let mut found = Vec::new();
+        let mut may_fetch = true;
         while found.len() < DIFFERENCES_MAX {
             let Some(window) = session.window(&mut cursor).await? else { break };
             let Some(copy) = self.copies(key, window.uids.clone()).await? else { break };

@@ -249,7 +249,9 @@ impl Importer {
         };
         let last =
             ImapProgress { error: outcome.err().map(|error| error.to_string()), ..progress.into_inner() };
-        let (account, added, error) = (job.account.0, last.added, last.error.as_deref());
+        let account = job.account.0;
+        let added = last.added;
+        let error = last.error.as_deref();
         tracing::info!(account, host = job.source.host, added, error, "IMAP import ended");
         while !self.report(&job, true, last.clone()).await {
             sleep(REPORT_INTERVAL).await;

@@ -68,7 +68,8 @@ impl Keys {
     }
 
     async fn write(&self, id: &KeyId, key: Key) -> io::Result<()> {
-        let (folder, path) = (self.folder.clone(), self.path(id));
+        let folder = self.folder.clone();
+        let path = self.path(id);
         let sealed = self.peers.directory().data_key().seal(key.as_slice()).into_bytes();
         let write = move || {
             std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
@@ -86,7 +87,8 @@ impl Keys {
         let failed = || Error::Key(io::Error::other("the random number generator or the cipher failed"));
         let mut key = Key::default();
         getrandom::fill(key.as_mut_slice()).map_err(|_| failed())?;
-        let (key_id, mut ciphertext) = (blake3::hash(key.as_slice()).into(), password.as_bytes().to_vec());
+        let key_id = blake3::hash(key.as_slice()).into();
+        let mut ciphertext = password.as_bytes().to_vec();
         cipher(&key)
             .and_then(|cipher| cipher.seal_in_place_append_tag(nonce(), Aad::empty(), &mut ciphertext).ok())
             .ok_or_else(failed)?;

@@ -29,7 +29,8 @@ pub(crate) struct Pop3(Stream);
 /// or size; `None` if the line is malformed.
 pub fn listing_entry(line: &[u8]) -> Option<(u32, &str)> {
     let mut words = str::from_utf8(line).ok()?.split_ascii_whitespace();
-    let (number, value) = (words.next()?.parse().ok()?, words.next()?);
+    let number = words.next()?.parse().ok()?;
+    let value = words.next()?;
     let is_valid = value.len() <= UNIQUE_ID_MAX_BYTES && value.bytes().all(|byte| byte.is_ascii_graphic());
     is_valid.then_some((number, value))
 }
@@ -134,7 +135,8 @@ impl Pop3 {
 
     /// Reads the lines of a multi-line response, and discards those that begin after `max_bytes`.
     async fn text(&mut self, max_bytes: u64) -> Result<Vec<u8>, Error> {
-        let (mut text, mut is_start) = (Vec::new(), true);
+        let mut text = Vec::new();
+        let mut is_start = true;
         loop {
             let line = self.line().await?;
             let unstuffed = line.strip_prefix(b".").filter(|_| is_start);

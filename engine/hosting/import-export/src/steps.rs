@@ -103,7 +103,8 @@ pub async fn source_folders(mail: &Arc<MailStore>, account: AccountId) -> Result
 /// [`Error::Refused`], for example if a later pass has begun; as [`MailStore::execute`].
 #[crate::boxed]
 pub async fn apply(mail: &Arc<MailStore>, account: AccountId, mirror: Mirror) -> Result<Mirrored, Error> {
-    let (at, folder) = (mail.account_ref(account).ok_or(Refusal::NoAccount)?, mirror.folder);
+    let at = mail.account_ref(account).ok_or(Refusal::NoAccount)?;
+    let folder = mirror.folder;
     let execute = |mirror| mail.execute(at, Action::Mirror(Box::new(mirror)), Vec::new());
     let opened = match &mirror.step {
         MirrorStep::Open(open) if open.uid_validity.is_some() => Some(open.name.clone()),

@@ -42,7 +42,8 @@ pub(crate) struct Lacking {
 /// Hashes the letters and digits of the header at the start of `message`. Servers differ in their
 /// treatment of line ends, white space and 8-bit bytes.
 pub fn header_digest(message: &[u8]) -> [u8; 32] {
-    let (mut text, mut counts) = (Vec::new(), true);
+    let mut text = Vec::new();
+    let mut counts = true;
     for line in message.split(|byte| *byte == b'\n').take_while(|line| line.iter().any(|b| *b != b'\r')) {
         if !matches!(line.first(), Some(b' ' | b'\t')) {
             let name = line.split(|byte| *byte == b':').next().unwrap_or_default();
@@ -136,7 +137,8 @@ impl Transfer<'_> {
     ) -> Result<Vec<Message>, Error> {
         let mut free: BTreeSet<(String, u32)> =
             std::mem::take(ids).into_iter().map(|(number, id)| (id, number)).collect();
-        let (mut copies, mut next) = (Vec::new(), Some(1));
+        let mut copies = Vec::new();
+        let mut next = Some(1);
         while let Some(from) = next {
             let found = self.copies(inbox, from..=u32::MAX).await?.map(|folder| folder.messages);
             let found = found.unwrap_or_default();

@@ -80,7 +80,8 @@ async fn run(services: Arc<Services>, senders: &mut Senders) -> JobResult {
 fn begin_turns(services: &Arc<Services>, Senders { all, turns }: &mut Senders) {
     let directory = services.peers.directory().read();
     all.retain(|id, idle| idle.is_none() || directory.webhook(id).is_some());
-    let ((next_sequence, _), now_ms) = (directory.audit_bounds(), now_ms());
+    let (next_sequence, _) = directory.audit_bounds();
+    let now_ms = now_ms();
     for webhook in directory.webhooks().filter(|webhook| is_served(&directory, webhook)) {
         let place = all.entry(webhook.id.clone()).or_insert_with(|| Some(Sender::new(webhook)));
         // A change may have repaired the webhook, so it ends all pauses.

@@ -81,7 +81,8 @@ impl Schedule {
         let had_retries = !progress.retries.is_empty();
         progress.retries.retain(|_, kind| webhook.subscribes_to(*kind));
         if has_new_url || (had_retries && progress.retries.is_empty()) {
-            (progress.failing_since_ms, progress.last_error) = (None, None);
+            progress.failing_since_ms = None;
+            progress.last_error = None;
         }
         *self = Schedule { progress, ..Schedule::new(&webhook.progress) };
     }
@@ -146,7 +147,8 @@ impl Schedule {
         let (reason, is_rejected) = match outcome {
             Outcome::Delivered => {
                 self.finish(at);
-                (self.outage, self.progress.delivered_ms) = (None, Some(now_ms));
+                self.outage = None;
+                self.progress.delivered_ms = Some(now_ms);
                 if self.progress.retries.is_empty() {
                     self.progress.failing_since_ms = None;
                 }
@@ -184,7 +186,9 @@ impl Schedule {
     }
 
     pub(crate) fn needs_saving(&self, now_ms: u64) -> bool {
-        let (new, old, since_ms) = (&self.progress, &self.saved, now_ms.abs_diff(self.saved_ms));
+        let new = &self.progress;
+        let old = &self.saved;
+        let since_ms = now_ms.abs_diff(self.saved_ms);
         let news =
             |one: &WebhookProgress| (one.delivered_ms, one.failing_since_ms, one.given_up, one.retries.len());
         (news(new) != news(old) && since_ms >= NEWS_SAVE_MS)
@@ -194,7 +198,8 @@ impl Schedule {
     }
 
     pub(crate) fn mark_saved(&mut self, now_ms: u64) {
-        (self.saved, self.saved_ms) = (self.progress.clone(), now_ms);
+        self.saved = self.progress.clone();
+        self.saved_ms = now_ms;
     }
 }
 
@@ -215,7 +220,9 @@ mod tests {
 
     #[test]
     fn an_outage_keeps_the_order_for_an_hour_and_is_saved_once() {
-        let (mut schedule, mut attempts, mut saves) = (Schedule::default(), 0, 0);
+        let mut schedule = Schedule::default();
+        let mut attempts = 0;
+        let mut saves = 0;
         for now_ms in (START_MS..START_MS + HOUR_MS).step_by(1000) {
             if !schedule.is_paused(now_ms) {
                 schedule.record(event(1), KIND, Outcome::Unavailable("refused".to_owned()), now_ms);
@@ -236,7 +243,8 @@ mod tests {
 
     #[test]
     fn the_backlog_of_a_long_pause_survives_a_short_outage() {
-        let (mut schedule, now_ms) = (Schedule::default(), START_MS + 10 * DAY_MS);
+        let mut schedule = Schedule::default();
+        let now_ms = START_MS + 10 * DAY_MS;
         schedule.record(event(1), KIND, Outcome::Unavailable("refused".to_owned()), now_ms);
         assert!(schedule.progress.given_up == 0 && !schedule.has_expired(event(1), now_ms + 60 * SECOND_MS));
     }

@@ -27,7 +27,9 @@ pub(crate) struct Sender {
 
 impl Sender {
     pub(crate) fn new(webhook: &Webhook) -> Sender {
-        let (id, url, schedule) = (webhook.id.clone(), webhook.url.clone(), Schedule::new(&webhook.progress));
+        let id = webhook.id.clone();
+        let url = webhook.url.clone();
+        let schedule = Schedule::new(&webhook.progress);
         Sender { id, revision: webhook.revision, url, schedule, is_gone: false }
     }
 
@@ -35,7 +37,8 @@ impl Sender {
     pub(crate) fn follow(&mut self, webhook: &Webhook) {
         self.schedule.follow(webhook, self.url != webhook.url);
         self.url.clone_from(&webhook.url);
-        (self.revision, self.is_gone) = (webhook.revision, false);
+        self.revision = webhook.revision;
+        self.is_gone = false;
     }
 
     /// Whether a turn is due, given the sequence number of the next audit entry.
@@ -51,7 +54,8 @@ impl Sender {
         let sent = self.send_due(services).await;
         let progress = self.schedule.progress();
         if progress.given_up > given_up {
-            let (events, error) = (progress.given_up - given_up, progress.last_error.as_deref());
+            let events = progress.given_up - given_up;
+            let error = progress.last_error.as_deref();
             tracing::warn!(webhook = %self.id, events, error, "webhook events given up");
         }
         // A webhook that was deleted during the turn has no progress.
@@ -118,7 +122,8 @@ impl Sender {
     /// Sends an event, and returns whether the next one may follow.
     async fn attempt(&mut self, services: &Services, event: &LoggedEvent) -> bool {
         let Some(webhook) = self.webhook(services) else { return false };
-        let (id, key) = (event.position.id(), services.peers.directory().data_key());
+        let id = event.position.id();
+        let key = services.peers.directory().data_key();
         let body = request::body(&services.peers.directory().read(), &webhook, event);
         let outcome = request::send(&services.http, key, &webhook, &id, body).await;
         let (result, goes_on) = match &outcome {
@@ -140,7 +145,8 @@ async fn read(
     from: EventPosition,
     limit: usize,
 ) -> Result<EventPage, Error> {
-    let (store, webhook) = (services.store.clone(), Arc::clone(webhook));
+    let store = services.store.clone();
+    let webhook = Arc::clone(webhook);
     let work = move || events(&StoreRows(&store.view()), from, limit, &|event: &Event| webhook.gets(event));
     Ok(tokio::task::spawn_blocking(work).await??)
 }

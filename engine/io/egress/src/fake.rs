@@ -43,7 +43,8 @@ impl FakeDns {
             let listener = TcpListener::bind("127.0.0.1:0").await?;
             let address = listener.local_addr()?;
             let Ok(socket) = UdpSocket::bind(address).await else { continue };
-            let (state, mut tasks) = (Arc::default(), JoinSet::new());
+            let state = Arc::default();
+            let mut tasks = JoinSet::new();
             tasks.spawn(serve_udp(socket, Arc::clone(&state)));
             tasks.spawn(serve_tcp(listener, Arc::clone(&state)));
             return Ok(FakeDns { address, state, _tasks: tasks });
@@ -65,7 +66,8 @@ impl FakeDns {
 
     /// Removes the records of a name, and ends its failure.
     pub fn clear(&self, name: &str) {
-        let (name, mut state) = (absolute(name), self.state.lock());
+        let name = absolute(name);
+        let mut state = self.state.lock();
         state.records.retain(|record| record.name != name);
         state.failing.retain(|failing| *failing != name);
     }

@@ -172,7 +172,8 @@ mod tests {
     #[tokio::test]
     async fn only_allowed_networks_are_connected_to() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, timeout) = (listener.local_addr().unwrap(), Duration::from_secs(10));
+        let address = listener.local_addr().unwrap();
+        let timeout = Duration::from_secs(10);
         let allowing = |network: &str| Guard::new([network.parse().unwrap()].into_iter().collect());
         let refused = allowing("127.0.0.2").connect(address, None, timeout).await;
         assert!(matches!(refused, Err(ConnectError::Refused(_))), "{refused:?}");

@@ -148,9 +148,11 @@ impl Http {
         request: Request<Bytes>,
         limits: HttpLimits,
     ) -> Result<(Url, Response<Bytes>), HttpError> {
-        let (started, (mut head, body)) = (tokio::time::Instant::now(), request.into_parts());
+        let started = tokio::time::Instant::now();
+        let (mut head, body) = request.into_parts();
         let first = head.uri.to_string();
-        let (invalid, mut next) = (|| HttpError::Url(first.clone()), Url::parse(&first));
+        let invalid = || HttpError::Url(first.clone());
+        let mut next = Url::parse(&first);
         let origin = next.as_ref().ok().map(Url::origin);
         for _ in 0..=REDIRECTS_MAX {
             let target = next.ok().filter(|url| !self.is_guarded || is_web_url(url)).ok_or_else(invalid)?;
@@ -228,14 +230,16 @@ impl Http {
             None => Vec::new(),
         };
         // The families alternate, so that a node with only one of them finds an address.
-        let (mut fours, mut sixes) = (0, 0);
+        let mut fours = 0;
+        let mut sixes = 0;
         addresses.sort_by_cached_key(|address| {
             let rank = if address.is_ipv4() { &mut fours } else { &mut sixes };
             *rank += 1;
             *rank
         });
         let timeout = if addresses.len() > 1 { CONNECT_TIMEOUT.min(timeout / 3) } else { timeout };
-        let (port, mut first_error) = (url.port_or_known_default().unwrap_or(HTTPS_PORT), None);
+        let port = url.port_or_known_default().unwrap_or(HTTPS_PORT);
+        let mut first_error = None;
         for address in addresses.into_iter().take(ADDRESSES_MAX) {
             match self.net.guard.connect((address, port).into(), None, timeout).await {
                 Ok(stream) => return Ok(stream),
@@ -382,7 +386,8 @@ mod tests {
 
     #[tokio::test]
     async fn requests_are_verified_guarded_and_limited() {
-        let (dns, ca) = (FakeDns::start().await.unwrap(), tempfile::NamedTempFile::new().unwrap());
+        let dns = FakeDns::start().await.unwrap();
+        let ca = tempfile::NamedTempFile::new().unwrap();
         dns.add("www.example.org", "A 127.0.0.1");
         dns.add("other.example.org", "A 127.0.0.1");
         let port = serve(ca.path()).await;

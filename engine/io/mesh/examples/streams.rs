@@ -65,13 +65,16 @@ fn resident_kib() -> u64 {
 async fn main() {
     let count: u32 = std::env::args().nth(1).map_or(2000, |count| count.parse().unwrap());
     let authority = Authority::create(ClusterId([1; 16])).unwrap();
-    let (one, two) = (NodeName(1), NodeName(2));
-    let (mesh, other) = (node(&authority, one).await, node(&authority, two).await);
+    let one = NodeName(1);
+    let two = NodeName(2);
+    let mesh = node(&authority, one).await;
+    let other = node(&authority, two).await;
     let peers = BTreeMap::from([(one, mesh.address().to_string()), (two, other.address().to_string())]);
     mesh.set_peers(peers.clone());
     other.set_peers(peers);
     let (_, mut stream) = mesh.stream(two, Bytes::new()).await.unwrap();
-    let (before, began) = (resident_kib(), Instant::now());
+    let before = resident_kib();
+    let began = Instant::now();
     let opening: Vec<_> = (0..count).map(|_| tokio::spawn(mesh.stream(two, Bytes::new()))).collect();
     let mut open = Vec::new();
     for stream in opening {
@@ -82,7 +85,8 @@ async fn main() {
     tokio::time::sleep(Duration::from_secs(2)).await;
     let each = (resident_kib() - before) as f64 / f64::from(count);
     println!("an idle one takes {each:.1} KiB, both ends together");
-    let (piece, began) = (vec![7; 16 * 1024], Instant::now());
+    let piece = vec![7; 16 * 1024];
+    let began = Instant::now();
     for _ in 0..CARRIED_BYTES / piece.len() {
         stream.write_all(&piece).await.unwrap();
     }

@@ -30,7 +30,8 @@ impl Serve for Echo {
 }
 
 async fn node(authority: &Authority, number: u64) -> Result<Mesh, Box<dyn std::error::Error>> {
-    let (key, name) = (NodeKey::create()?, NodeName(number));
+    let key = NodeKey::create()?;
+    let name = NodeName(number);
     let certificate = authority.certify(name, key.public_key()?, Duration::from_secs(3600))?;
     let identity =
         Identity::new(authority.cluster(), name, certificate, &key, authority.certificate().to_vec())?;
@@ -54,7 +55,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let bytes = usize::try_from(arguments.next().unwrap_or(4096))?;
     let lasts = Duration::from_secs(arguments.next().unwrap_or(3));
     let authority = Authority::create(ClusterId::random()?)?;
-    let (one, two) = (node(&authority, 1).await?, node(&authority, 2).await?);
+    let one = node(&authority, 1).await?;
+    let two = node(&authority, 2).await?;
     let peers = [(NodeName(1), one.address()), (NodeName(2), two.address())];
     let peers: BTreeMap<_, _> =
         peers.into_iter().map(|(name, address)| (name, address.to_string())).collect();
@@ -62,10 +64,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     two.set_peers(peers);
     println!("{:>10} {:>10} {:>10} {:>12} {:>10}", "in flight", "calls/s", "MiB/s", "CPU us/call", "mean us");
     for in_flight in [1u32, 16, 256] {
-        let (began, cpu_before) = (Instant::now(), cpu());
+        let began = Instant::now();
+        let cpu_before = cpu();
         let mut callers = JoinSet::new();
         for _ in 0..in_flight {
-            let (mesh, body) = (one.clone(), Bytes::from(vec![7; bytes]));
+            let mesh = one.clone();
+            let body = Bytes::from(vec![7; bytes]);
             callers.spawn(async move {
                 let mut calls = 0u32;
                 while began.elapsed() < lasts {
@@ -79,7 +83,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         while let Some(done) = callers.join_next().await {
             calls += done??;
         }
-        let (took, used) = (began.elapsed().as_secs_f64(), (cpu() - cpu_before).as_secs_f64());
+        let took = began.elapsed().as_secs_f64();
+        let used = (cpu() - cpu_before).as_secs_f64();
         let calls = f64::from(calls);
         let mib = 2.0 * calls * bytes as f64 / (1024.0 * 1024.0);
         println!(

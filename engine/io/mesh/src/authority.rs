@@ -214,7 +214,8 @@ mod tests {
 
     #[test]
     fn mismatched_ca_parts_are_rejected() {
-        let (one, other) = (Authority::create(CLUSTER).unwrap(), Authority::create(CLUSTER).unwrap());
+        let one = Authority::create(CLUSTER).unwrap();
+        let other = Authority::create(CLUSTER).unwrap();
         let parts = |cluster, certificate: &[u8], key| {
             Authority::from_parts(cluster, certificate.to_vec(), key).err()
         };

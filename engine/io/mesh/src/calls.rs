@@ -84,7 +84,8 @@ impl Calls {
         &self,
         body: Vec<Bytes>,
     ) -> Result<(u64, oneshot::Receiver<Result<Bytes, Failure>>), Failure> {
-        let (bytes, limit) = (body.iter().map(Bytes::len).sum::<usize>(), self.limits.frame_max_bytes);
+        let bytes = body.iter().map(Bytes::len).sum::<usize>();
+        let limit = self.limits.frame_max_bytes;
         let wanted = u32::try_from(bytes).ok().filter(|bytes| *bytes <= limit);
         let Some(wanted) = wanted else {
             return Err(Failure::TooLarge { bytes, limit: usize::try_from(limit).unwrap_or(usize::MAX) });

@@ -217,7 +217,8 @@ mod tests {
         ) {
             let sent: Vec<u8> =
                 frames.iter().flat_map(|f| encode(f.kind, f.number, &f.body).unwrap()).collect();
-            let (mut buffer, mut found) = (BytesMut::new(), Vec::new());
+            let mut buffer = BytesMut::new();
+            let mut found = Vec::new();
             for part in sent.chunks(piece) {
                 let before = wanted_bytes(&buffer, CONTENT_MAX_BYTES);
                 prop_assert!(before <= HEADER_BYTES + CONTENT_MAX_BYTES);

@@ -136,7 +136,8 @@ impl Hello {
 
 /// Returns the highest version in both ranges.
 fn agree(theirs: Versions, ours: Versions) -> Result<u16, String> {
-    let (lowest, highest) = (theirs.lowest.max(ours.lowest), theirs.highest.min(ours.highest));
+    let lowest = theirs.lowest.max(ours.lowest);
+    let highest = theirs.highest.min(ours.highest);
     if lowest > highest {
         return Err(format!(
             "no common protocol version: the peer supports {} to {}, this node {} to {}",

@@ -33,8 +33,8 @@ impl Identity {
         key: &NodeKey,
         authority_certificate: Vec<u8>,
     ) -> Result<Identity, Error> {
-        let (local, authority) =
-            (CertificateDer::from(certificate), CertificateDer::from(authority_certificate));
+        let local = CertificateDer::from(certificate);
+        let authority = CertificateDer::from(authority_certificate);
         let trust = Trust::new(cluster, &authority)?;
         let verified = trust.verify(&local, &[], UnixTime::now(), KeyUsage::server_auth());
         let subject = verified.map_err(|e| Error::Identity(e.to_string()))?;

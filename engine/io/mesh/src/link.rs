@@ -104,7 +104,8 @@ impl Link {
     ) -> Arc<Link> {
         let (state, states) = watch::channel(State::New);
         let (stop, stops) = watch::channel(None);
-        let (wanted, round_trip_ns) = (Arc::new(Notify::new()), Arc::default());
+        let wanted = Arc::new(Notify::new());
+        let round_trip_ns = Arc::default();
         let meters = Arc::new(CallMeters::new(to, channel));
         let task = LinkTask {
             to,
@@ -218,7 +219,8 @@ impl LinkTask {
             _ = stopped(&mut stop) => return,
         }
         let settings = &self.local.settings;
-        let (shortest, longest) = (settings.redial_min_ms, settings.redial_max_ms);
+        let shortest = settings.redial_min_ms;
+        let longest = settings.redial_max_ms;
         let mut backoff_ms = shortest;
         let mut last_heard = Instant::now();
         loop {
@@ -275,7 +277,8 @@ impl LinkTask {
             last_sent,
             round_trip_ns: Arc::clone(&self.round_trip_ns),
         };
-        let (channel, version) = (self.channel.label(), established.version);
+        let channel = self.channel.label();
+        let version = established.version;
         tracing::info!(peer = self.to.0, channel, address = self.address, version, "connected to peer");
         self.meters.connected.set(1.0);
         let up = Up { calls: Arc::clone(&calls), since: Instant::now(), version };
@@ -308,7 +311,8 @@ impl LinkTask {
     fn down(&self, reason: Arc<str>) {
         let known = matches!(&*self.state.borrow(), State::Down(before) if *before == reason);
         if !known {
-            let (peer, channel) = (self.to.0, self.channel.label());
+            let peer = self.to.0;
+            let channel = self.channel.label();
             tracing::warn!(peer, channel, address = self.address, %reason, "no connection to peer");
         }
         self.state.send_replace(State::Down(reason));

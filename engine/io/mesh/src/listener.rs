@@ -36,7 +36,8 @@ pub(crate) async fn listen(listener: TcpListener, shared: Arc<Shared>, alive: mp
     loop {
         match listener.accept().await {
             Ok((stream, from)) => {
-                let (shared, alive) = (Arc::clone(&shared), alive.clone());
+                let shared = Arc::clone(&shared);
+                let alive = alive.clone();
                 pending.enter(shared.local.settings.handshakes_max, |slot| {
                     let task = tokio::spawn(async move {
                         handle_connection(&shared, stream, from, slot, alive).await;
@@ -136,7 +137,8 @@ async fn handle_connection(
             match shared.admit(node, *channel) {
                 Ok(admitted) => {
                     drop(slot);
-                    let (hello, channel) = (*hello, channel.label());
+                    let hello = *hello;
+                    let channel = channel.label();
                     let reason = response(shared, incoming, admitted, &hello).await;
                     return tracing::info!(peer = node.0, channel, %from, %reason, "peer disconnected");
                 }
@@ -181,7 +183,9 @@ async fn accept_handshake(shared: &Shared, stream: TcpStream) -> Result<Incoming
 
 /// Serves a member's requests until the connection closes, and returns the reason.
 async fn response(shared: &Shared, mut incoming: Incoming, admitted: Admitted, theirs: &Hello) -> Arc<str> {
-    let (node, channel, stop) = (admitted.node, admitted.channel, admitted.stop.clone());
+    let node = admitted.node;
+    let channel = admitted.channel;
+    let stop = admitted.stop.clone();
     let settings = shared.local.settings.channel(channel);
     let ours = shared.local.hello(Purpose::Requests(channel));
     if let Err(reason) = send(&mut incoming.stream, Kind::Hello, &ours.encode()).await {

@@ -93,7 +93,8 @@ impl Mesh {
         let shared = Arc::new(Shared::new(local, serve));
         let (alive, ended) = mpsc::channel(1);
         let listening = tokio::spawn(listen(listener, Arc::clone(&shared), alive.clone())).abort_handle();
-        let (alive, ended) = (Mutex::new(Some(alive)), Mutex::new(Some(ended)));
+        let alive = Mutex::new(Some(alive));
+        let ended = Mutex::new(Some(ended));
         Ok(Mesh(Arc::new(Running { shared, address, listening, alive, ended })))
     }
 

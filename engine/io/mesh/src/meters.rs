@@ -44,7 +44,8 @@ pub(crate) struct CallMeters {
 
 impl CallMeters {
     pub(crate) fn new(peer: NodeName, channel: Channel) -> CallMeters {
-        let (peer, channel) = (peer.0.to_string(), channel.label());
+        let peer = peer.0.to_string();
+        let channel = channel.label();
         let failed = |reason: &'static str| {
             let labels =
                 [("peer", peer.clone()), ("channel", channel.to_owned()), ("reason", reason.to_owned())];

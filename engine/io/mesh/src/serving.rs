@@ -65,7 +65,8 @@ impl Serving {
         let _bytes = Arc::clone(&self.bytes).acquire_many_owned(bytes).await.map_err(ended)?;
         let permits = Arc::new(Permits { _request, _bytes });
         let response = self.serve.serve(self.from, self.channel, request);
-        let (out, response_max_bytes) = (self.out.clone(), self.response_max_bytes);
+        let out = self.out.clone();
+        let response_max_bytes = self.response_max_bytes;
         match self.in_flight.lock().entry(number) {
             Entry::Vacant(slot) => _ = slot.insert(None),
             Entry::Occupied(_) => return Err(format!("request {number} was sent twice")),

@@ -281,7 +281,8 @@ impl<P: Protocol> Driver<P> {
                 }
             }
             if let Some(ask) = pending {
-                let (kind, started) = (P::Service::request_kind(&ask), Instant::now());
+                let kind = P::Service::request_kind(&ask);
+                let started = Instant::now();
                 let Some(answer) = self.ask(ask).await? else { return Ok(()) };
                 self.metrics.record_request(kind, started.elapsed());
                 self.answered(answer);
@@ -306,11 +307,13 @@ impl<P: Protocol> Driver<P> {
     async fn relay(&mut self, proxy_target: ProxyTarget) -> Result<(), Error> {
         let Some(stream) = self.stream.as_mut() else { return Ok(()) };
         self.timer.set(None);
-        let (input, output) = (std::mem::take(&mut self.input), std::mem::take(&mut self.output));
+        let input = std::mem::take(&mut self.input);
+        let output = std::mem::take(&mut self.output);
         self.output_bytes = 0;
         let mut relay = Relay::new(stream, proxy_target, input, output);
         let ended = relay.run(&mut self.timer, self.limits.write_timeout, self.revocation.as_deref()).await;
-        let (final_response, linger) = (relay.final_response(), relay.client_may_send());
+        let final_response = relay.final_response();
+        let linger = relay.client_may_send();
         self.traffic.received_bytes += relay.traffic.received_bytes;
         self.traffic.sent_bytes += relay.traffic.sent_bytes;
         drop(relay);
@@ -383,7 +386,8 @@ impl<P: Protocol> Driver<P> {
         let want =
             if self.machine.input_limit() >= BULK_FROM_BYTES { BULK_BYTES } else { READ_COMMAND_BYTES };
         let watching = self.machine.watching();
-        let (core, signal) = (&self.core, &self.revocation);
+        let core = &self.core;
+        let signal = &self.revocation;
         // No waker is needed: shutdown polls every task of the thread, and `run` awaits the signal.
         let interrupted = poll_fn(|_| {
             if signal.as_ref().is_some_and(|signal| signal.reason().is_some()) {

@@ -48,7 +48,8 @@ impl<P: Protocol> Injector<P> {
     ) -> (Arc<Injector<P>>, impl Future<Output = ()> + Send + 'static) {
         let name = protocol.name();
         let metrics = Arc::new(ListenerMetrics::new(name, P::Service::REQUEST_KINDS));
-        let (acceptor, proxy_from) = (None, Arc::new(Networks::default()));
+        let acceptor = None;
+        let proxy_from = Arc::new(Networks::default());
         let xclient_from = Arc::default();
         let serving = Serving {
             protocol,
@@ -112,7 +113,8 @@ impl<P: Protocol> Injector<P> {
             Error::Full
         })?;
         let peer = Peer { session: next_session(), remote, local, implicit_tls: false };
-        let (serving, socket) = (Arc::clone(&self.serving), OwnedFd::from(socket));
+        let serving = Arc::clone(&self.serving);
+        let socket = OwnedFd::from(socket);
         let (begun, outcome) = oneshot::channel();
         let thread = self.next_thread.fetch_add(1, Ordering::Relaxed);
         threads.spawn(thread, move || async move {

@@ -169,7 +169,8 @@ mod tests {
     #[test]
     fn remote_sessions_count_only_towards_the_address_limit() {
         let limits = ConnectionLimits { sessions: 3, sessions_per_address: 2 };
-        let (local, other_node) = (ConnectionLimiter::new(limits), ConnectionLimiter::new(limits));
+        let local = ConnectionLimiter::new(limits);
+        let other_node = ConnectionLimiter::new(limits);
         let one: IpAddr = "2001:db8::1".parse().unwrap();
         let other: IpAddr = "192.0.2.1".parse().unwrap();
         let remote_permits = (

@@ -138,7 +138,8 @@ pub async fn serve<P: Protocol>(
     let (alive, mut ended) = mpsc::channel::<()>(1);
     let loop_ended = Arc::new(Notify::new());
     for (thread, socket) in sockets.into_iter().enumerate() {
-        let (serving, alive) = (Arc::clone(&serving), alive.clone());
+        let serving = Arc::clone(&serving);
+        let alive = alive.clone();
         let accepting = Accepting(Arc::clone(&loop_ended));
         threads.spawn(thread, move || async move {
             accept(serving, socket, alive).await;
@@ -170,12 +171,14 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
             return;
         }
     };
-    let (core, mut count) = (Core::current(), 0_u64);
+    let core = Core::current();
+    let mut count = 0_u64;
     while let Some(accepted) = listening.accept().await {
         fail::fail_point!("reactor::accept");
         match accepted {
             Ok((socket, remote)) => {
-                let (serving, alive) = (Arc::clone(&serving), alive.clone());
+                let serving = Arc::clone(&serving);
+                let alive = alive.clone();
                 core.spawn(async move {
                     connection(&serving, socket, remote, local).await;
                     drop(alive);
@@ -206,7 +209,10 @@ async fn connection<P: Protocol>(
         let header = core.unless_stopping(read_header(&mut socket));
         let header = Box::pin(within(serving.limits.handshake_timeout, header)).await.flatten();
         match header.unwrap_or(Err(Error::Timeout("the PROXY header"))) {
-            Ok(Some(Addresses { source, destination })) => (remote, local) = (source, destination),
+            Ok(Some(Addresses { source, destination })) => {
+                remote = source;
+                local = destination;
+            }
             Ok(None) => {}
             Err(error) => {
                 debug!(listener = name, balancer = %remote, %error, "missing or invalid PROXY protocol header");
@@ -250,7 +256,8 @@ pub(crate) fn driver<P: Protocol>(
     opened: (P::SessionMachine, P::Service),
     socket: Socket,
 ) -> Box<Driver<P>> {
-    let (stream, acceptor) = (Stream::Plain(socket), serving.acceptor.clone());
+    let stream = Stream::Plain(socket);
+    let acceptor = serving.acceptor.clone();
     Box::new(Driver::new(opened, stream, acceptor, serving.limits, Arc::clone(&serving.metrics)))
 }
 

@@ -57,7 +57,8 @@ pub struct Reloading<S, P> {
 impl<S, P> Reloading<S, P> {
     /// Returns the protocol for the present value.
     pub fn current(&self) -> Arc<P> {
-        let (value, built) = (self.source.0.load(), self.built.load());
+        let value = self.source.0.load();
+        let built = self.built.load();
         if Arc::ptr_eq(&value, &built.0) {
             return Arc::clone(&built.1);
         }

@@ -34,7 +34,8 @@ impl Sessions {
         &self,
         protocol: P,
     ) -> (Arc<Injector<P>>, impl Future<Output = ()> + Send + use<P>) {
-        let (threads, limiter) = (Arc::clone(&self.threads), self.limiter.clone());
+        let threads = Arc::clone(&self.threads);
+        let limiter = self.limiter.clone();
         Injector::new(threads, Arc::new(protocol), self.limits, limiter, self.stopping.clone())
     }
 }

@@ -267,7 +267,8 @@ struct Resolver {
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let (files, source) = (self.files.load(), self.source.as_ref());
+        let files = self.files.load();
+        let source = self.source.as_ref();
         let name = hello.server_name().map(str::to_ascii_lowercase);
         if hello.alpn().is_some_and(|protocols| protocols.eq([ACME_PROTOCOL])) {
             return source?.challenge(&name?);
@@ -312,7 +313,8 @@ fn modified(files: &CertificateFiles) -> [Option<SystemTime>; 2] {
 
 /// Reads `files`. One that is unusable keeps the version that it has in `previous`.
 fn read_all(files: Vec<CertificateFiles>, previous: &[Entry]) -> Result<(Vec<Entry>, Loaded), Error> {
-    let (mut entries, mut errors) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut errors = Vec::new();
     for files in files {
         let key = previous.iter().find(|old| old.files.chain == files.chain).and_then(|old| old.key.clone());
         let mut entry = Entry { files, key, modified: [None; 2], error: None };
@@ -407,7 +409,9 @@ pub fn self_signed(
     let bad = |path: &Path, reason: String| Error::Certificate { path: path.to_owned(), reason };
     fs::create_dir_all(folder).map_err(|e| bad(folder, e.to_string()))?;
     let (ca, chain, key) = make(names).map_err(|e| bad(&files.chain, e.to_string()))?;
-    let (ca, chain, key) = (ca.into_bytes(), chain.into_bytes(), seal(key.into_bytes()));
+    let ca = ca.into_bytes();
+    let chain = chain.into_bytes();
+    let key = seal(key.into_bytes());
     for (path, text, secret) in
         [(&authority, &ca, false), (&files.key, &key, true), (&files.chain, &chain, false)]
     {

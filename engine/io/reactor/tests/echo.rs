@@ -193,8 +193,11 @@ struct Setup {
 
 impl Default for Setup {
     fn default() -> Setup {
-        let (sessions, slots, threads) = (100, 1000, 2);
-        let (proxy_from, limits) = (Networks::default(), Limits::default());
+        let sessions = 100;
+        let slots = 1000;
+        let threads = 2;
+        let proxy_from = Networks::default();
+        let limits = Limits::default();
         Setup { sessions, slots, threads, proxy_from, implicit_tls: false, limits }
     }
 }
@@ -395,7 +398,8 @@ fn loopback() -> Networks {
 }
 
 fn header() -> Vec<u8> {
-    let (source, destination) = ("192.0.2.7:1234".parse().unwrap(), "198.51.100.1:143".parse().unwrap());
+    let source = "192.0.2.7:1234".parse().unwrap();
+    let destination = "198.51.100.1:143".parse().unwrap();
     estafette_proxy::header(Some(&Addresses { source, destination }))
 }
 

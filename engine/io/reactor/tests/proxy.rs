@@ -432,7 +432,8 @@ async fn slots_of_injected_sessions_are_reused(io: Io) {
 
 /// A client reaches an injected session on a second server through the relay.
 async fn a_session_is_proxied_to_another_server(io: Io) {
-    let (mut one, two) = (plain(io).await, plain(io).await);
+    let mut one = plain(io).await;
+    let two = plain(io).await;
     let mut client = one.client().await;
     client.write_all(b"go\nwho\nmuch\nbye\n").await.unwrap();
     let mut backend = one.backend.recv().await.unwrap();

@@ -82,7 +82,8 @@ fn a_session_resumes_on_any_listener() {
         let folder = tempfile::tempdir().unwrap();
         let (certificates, _) = certificates(folder.path());
         let config = Arc::new(client(folder.path(), version));
-        let (one, another) = (certificates.acceptor(), certificates.acceptor());
+        let one = certificates.acceptor();
+        let another = certificates.acceptor();
         let name = "mail.example.org";
         assert_eq!(connect(&config, &one, name), Ok(HandshakeKind::Full), "{version:?}");
         for acceptor in [&one, &another, &one] {
@@ -123,7 +124,8 @@ fn a_ticket_is_of_no_use_to_another_process() {
 #[test]
 fn tickets_outlive_the_certificate() {
     for version in [TLS12, TLS13] {
-        let (old, new) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let old = tempfile::tempdir().unwrap();
+        let new = tempfile::tempdir().unwrap();
         let (certificates, files) = certificates(old.path());
         let name = "mail.example.org";
         let config = Arc::new(client(old.path(), version));

@@ -334,7 +334,8 @@ impl Job<'_> {
 
     fn delivery(&self, to: &Mailbox) -> Action {
         let body = self.body(self.version(to));
-        let (message, target) = (self.options.first.0, to.place(&self.options.place).target());
+        let message = self.options.first.0;
+        let target = to.place(&self.options.place).target();
         let links = match self.version(to) {
             Some(_) => ThreadLinks::of_blob(body).unwrap_or_default(),
             None => self.links.clone(),
@@ -443,8 +444,10 @@ impl Acceptor {
             Source::Generated { shard, .. } => (incoming.id, true, Some(shard)),
             Source::Requeued { first, shard, .. } => (first, false, Some(shard)),
         };
-        let (relay, wait) = (generated || incoming.submitter.is_some(), self.shards().deadline());
-        let (author, place) = (incoming.author().account(), incoming.place.clone());
+        let relay = generated || incoming.submitter.is_some();
+        let wait = self.shards().deadline();
+        let author = incoming.author().account();
+        let place = incoming.place.clone();
         // The queue knows the ID of the entry that a requeued message comes from, and would ignore it.
         let relayed_as = if matches!(incoming.source, Source::Requeued { .. }) { incoming.id } else { first };
         Options { message: incoming.id, first, relayed_as, relay, generated, author, shard, wait, place }
@@ -585,7 +588,8 @@ impl Acceptor {
                         continue;
                     }
                     targets.outside.append(&mut targets.repeated);
-                    let (is_elsewhere, mut fallback) = (targets.is_empty(), None);
+                    let is_elsewhere = targets.is_empty();
+                    let mut fallback = None;
                     if !incoming.may_forward {
                         targets.outside.retain(|_| !options.generated);
                         targets.without_bcc();
@@ -652,8 +656,8 @@ impl Acceptor {
         }
         let commands =
             mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
-        let (bodies, record) =
-            (vec![job.body(version).clone()], job.receipt(version, job.log.of_mailboxes(&mailboxes)));
+        let bodies = vec![job.body(version).clone()];
+        let record = job.receipt(version, job.log.of_mailboxes(&mailboxes));
         let responses =
             match self.shards().deliveries(shard, commands, record, bodies, job.options.wait).await {
                 Ok(responses) => responses,
@@ -677,7 +681,8 @@ impl Acceptor {
     /// Delivers to a single account, and follows it if it is moving to another shard.
     async fn deliver_after(&self, job: &Job<'_>, shard: ShardId, mailbox: Mailbox) -> Delivered {
         let at = AccountRef { shard, account: mailbox.account };
-        let (action, bodies) = (job.delivery(&mailbox), vec![job.body(job.version(&mailbox)).clone()]);
+        let action = job.delivery(&mailbox);
+        let bodies = vec![job.body(job.version(&mailbox)).clone()];
         let response = self.locator.mailbox_within(at, action, bodies, job.options.wait).await;
         if let Ok((home, response)) = &response
             && problem(response).is_none()
@@ -697,7 +702,8 @@ impl Acceptor {
         delivered: Vec<Delivered>,
         plan: &mut Plan,
     ) -> (Vec<ShardId>, Vec<(NewRecipient, Owners)>) {
-        let (mut failing, mut queued) = (Vec::new(), Vec::new());
+        let mut failing = Vec::new();
+        let mut queued = Vec::new();
         let directory = self.directory().read();
         for (shard, mailboxes, result) in delivered {
             match result {

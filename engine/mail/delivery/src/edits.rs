@@ -100,7 +100,8 @@ impl Edits {
         }
         let number = u32::try_from(self.versions.len()).ok().filter(|number| *number < VERSIONS_MAX)?;
         let header: Arc<[u8]> = MessagePrefix::of(copy).ok()?.message().header().into();
-        let (blob, filtered) = (Some(copy.clone()), Some((copy.clone(), header.len() as u64)));
+        let blob = Some(copy.clone());
+        let filtered = Some((copy.clone(), header.len() as u64));
         self.versions.insert(number, Edited { header, is_by_submitter: true, blob, filtered });
         Some(number)
     }
@@ -156,7 +157,8 @@ impl Edits {
                 let body = message.read(body_start..message.len()).map_err(Error::from);
                 Ok(body.map(|body| NewBlob::of([header].into_iter().chain(body).collect())))
             } else {
-                let (store, message) = (store.clone(), message.clone());
+                let store = store.clone();
+                let message = message.clone();
                 tokio::task::spawn_blocking(move || spooled(&store, header, &message, body_start)).await
             };
             // A panic of the task has been logged.
@@ -244,7 +246,8 @@ mod tests {
     #[test]
     fn the_submitter_does_not_answer_for_the_edits_of_others() {
         let mut edits = Edits::default();
-        let (own, other) = (edits.add(None, &header(1), true, 0), edits.add(None, &header(1), false, 0));
+        let own = edits.add(None, &header(1), true, 0);
+        let other = edits.add(None, &header(1), false, 0);
         let both = edits.add(other, &header(2), true, 0);
         assert_eq!(
             [None, own, other, both].map(|version| edits.is_by_submitter(version)),

@@ -137,7 +137,8 @@ impl Acceptor {
     /// that is in its domain, and otherwise under its own address.
     pub fn submitter(&self, account: AccountId, sender: &ReversePath) -> Option<Submitter> {
         let directory = self.directory().read();
-        let (found, party) = (directory.account(account)?, party_of(&directory, account));
+        let found = directory.account(account)?;
+        let party = party_of(&directory, account);
         let named = match sender {
             ReversePath::Address(address) => holder(&directory, address),
             ReversePath::Null => None,
@@ -173,7 +174,8 @@ impl Acceptor {
         let text =
             read(HEADER_MAX_BYTES).filter(Text::has_separator).or_else(|| read(SIGNED_HEADER_MAX_BYTES))?;
         let from = estafette_mime::field_values(text.pieces().next()?, "From").next()?;
-        let (authors, directory) = (estafette_message::originators(from)?, self.directory().read());
+        let authors = estafette_message::originators(from)?;
+        let directory = self.directory().read();
         let names =
             authors.iter().filter_map(|author| Address::parse(author).ok()).map(|author| author.domain);
         let mut names = names.filter(|name| submitter.is_some() || Some(name) != self.hostname());
@@ -192,18 +194,20 @@ impl Acceptor {
         addressees: &[(usize, AccountId)],
     ) -> Description {
         let LogDetails { received, cause, author, about, recipients } = std::mem::take(&mut incoming.log);
-        let (id, time_ms) = (QueueId(id.0), now_ms());
+        let id = QueueId(id.0);
+        let time_ms = now_ms();
         let arrival_ms = if received.is_some() { id.time_ms() } else { time_ms };
         // A requeued message was counted, and shown to its sender, when it arrived.
         let is_new = !matches!(incoming.source, Source::Requeued { .. });
         let mut message = received.unwrap_or_else(|| {
-            let (sender, (subject, message_id)) =
-                (&incoming.envelope.reverse_path, summary_of_blob(&incoming.body));
+            let sender = &incoming.envelope.reverse_path;
+            let (subject, message_id) = summary_of_blob(&incoming.body);
             let submitter = author
                 .or(incoming.submitter)
                 .filter(|_| is_new)
                 .and_then(|account| self.submitter(account, sender));
-            let (sender, size) = (sender.to_string(), incoming.body.len());
+            let sender = sender.to_string();
+            let size = incoming.body.len();
             Message { sender, submitter, subject, message_id, size, cause, ..Message::default() }
         });
         let is_sent = |to: &NewRecipient| is_new && !to.forwarded && !plan.relayed.contains(&to.address);
@@ -215,15 +219,16 @@ impl Acceptor {
         addressees.iter().for_each(|(owner, account)| {
             copies.get_mut(*owner).into_iter().for_each(|copies| copies.addressee = Some(*account));
         });
-        let (mut details, mut entries) = (recipients.into_iter(), Vec::new());
+        let mut details = recipients.into_iter();
+        let mut entries = Vec::new();
         let builder = Builder { directory: &directory, plan, place: &incoming.place, time_ms };
         for ((position, recipient), (owner, copies)) in
             (0..).zip(&incoming.envelope.recipients).zip(copies.iter().enumerate())
         {
             let details =
                 details.next().unwrap_or(RecipientDetails { position, ..RecipientDetails::default() });
-            let (disposition, event) =
-                (details.disposition.clone(), Event::new(time_ms, Status::Discarded, ""));
+            let disposition = details.disposition.clone();
+            let event = Event::new(time_ms, Status::Discarded, "");
             let mut first = direct(&directory, &message, Some(&recipient.path), details, event);
             if let Some(account) = about.filter(|_| first.counter.is_none()) {
                 first.owner = party_of(&directory, account);
@@ -320,7 +325,8 @@ impl Builder<'_> {
         };
         let is_copy = |to: &Mailbox| Some(to.account) != account || to.place(self.place) != self.place;
         for mailbox in copies.mailboxes.iter().filter(|mailbox| is_copy(mailbox)) {
-            let (to, event) = (mailbox.account, self.stored(Some(mailbox), sieve(Some(mailbox.account))));
+            let to = mailbox.account;
+            let event = self.stored(Some(mailbox), sieve(Some(mailbox.account)));
             entries.push((owner, self.local_copy(&first, mailbox, Destination::Mailbox(to), event)));
         }
         entries.extend(self.unstored(&first, account, copies).into_iter().map(|copy| (owner, copy)));
@@ -379,7 +385,8 @@ impl Builder<'_> {
     ) -> Recipient {
         let mut copy = copy_of(first, party_of(self.directory, to.account), destination, event);
         if let Some(filtered) = &to.filtered {
-            (copy.verdict, copy.is_spam) = (filtered.verdict.clone(), filtered.place != Place::Inbox);
+            copy.verdict = filtered.verdict.clone();
+            copy.is_spam = filtered.place != Place::Inbox;
         }
         copy
     }

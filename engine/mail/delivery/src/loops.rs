@@ -65,7 +65,8 @@ fn token(key: &[u8; 32], seconds: u64, address: &str, message_id: &[u8]) -> Stri
 fn verify(key: &[u8; 32], now_seconds: u64, value: &[u8], message_id: &[u8]) -> Option<Address> {
     let value = String::from_utf8(estafette_mime::unfolded(value)).ok()?.replace('\t', " ");
     let mut words = value.splitn(3, ' ');
-    let (seconds, address) = (words.next()?.parse().ok()?, words.nth(1)?);
+    let seconds = words.next()?.parse().ok()?;
+    let address = words.nth(1)?;
     // Hashes are compared in constant time.
     let given = blake3::hash(value.as_bytes());
     let is_for = |id: &[u8]| blake3::hash(token(key, seconds, address, id).as_bytes()) == given;
@@ -117,7 +118,8 @@ fn addresses(key: &[u8; 32], name: &str, message: &NewBlob) -> Vec<Address> {
     // An unreadable message cannot be forwarded either, and delivery reports the error.
     let text = Text::split(message.read(0..SEARCHED_BYTES).unwrap_or_default());
     let Some(header) = text.pieces().next() else { return Vec::new() };
-    let (now_seconds, message_id) = (estafette_storage::now_ms() / 1000, message_id(header));
+    let now_seconds = estafette_storage::now_ms() / 1000;
+    let message_id = message_id(header);
     let values = estafette_mime::field_values(header, name).take(HEADERS_MAX);
     values.filter_map(|value| verify(key, now_seconds, value, &message_id)).collect()
 }
@@ -126,7 +128,8 @@ fn addresses(key: &[u8; 32], name: &str, message: &NewBlob) -> Vec<Address> {
 /// of the copy. There is no `Delivered-To`, which that server would take for a loop.
 pub fn relay_header(directory: &View, recipient: &Address, message: Vec<Bytes>) -> Bytes {
     let id = Text::split(message).pieces().next().map(|header| message_id(header)).unwrap_or_default();
-    let (key, address) = (directory.data_key().derive(RELAY_KEY), compose::header_address(recipient));
+    let key = directory.data_key().derive(RELAY_KEY);
+    let address = compose::header_address(recipient);
     format!("{RELAY_HEADER}: {}\r\n", token(&key, estafette_storage::now_ms() / 1000, &address, &id)).into()
 }
 
@@ -152,7 +155,8 @@ mod tests {
 
     #[test]
     fn token_is_bound_to_key_time_address_and_message() {
-        let (key, id) = ([1; 32], b"<1@example.net>");
+        let key = [1; 32];
+        let id = b"<1@example.net>";
         let made = token(&key, 100, "a@example.org", id);
         assert_eq!(verify(&key, 100, made.as_bytes(), id), Some(Address::parse("a@example.org").unwrap()));
         assert_eq!(verify(&[2; 32], 100, made.as_bytes(), id), None);

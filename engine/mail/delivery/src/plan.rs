@@ -44,7 +44,8 @@ pub(crate) struct Mailbox {
 
 impl Mailbox {
     fn new(account: AccountId, owner: usize) -> Mailbox {
-        let (owners, filing) = (vec![owner], FileTarget::default());
+        let owners = vec![owner];
+        let filing = FileTarget::default();
         Mailbox {
             account,
             quota: None,
@@ -307,7 +308,8 @@ impl Plan {
         let dead_ends = targets.dead_ends.iter();
         self.dead_ends.extend(dead_ends.map(|(via, name)| (owner, party_via(directory, *via), name.clone())));
         for target in &targets.mailboxes {
-            let (quota, is_bcc) = (quota_of(target.account), target.is_bcc);
+            let quota = quota_of(target.account);
+            let is_bcc = target.is_bcc;
             let new = Mailbox::new(target.account, owner);
             self.mailbox(
                 target.shard,
@@ -380,8 +382,10 @@ impl Plan {
         if let Some((known, owners)) = known.and_then(|place| self.outside.get_mut(place)) {
             // The holds and limits of a forwarder do not apply to an address that the sender has named.
             if known.forwarded && !forwarded {
-                (known.forwarded, known.local_action) = (false, None);
-                (known.notify, known.original) = (recipient.notify, recipient.original.clone());
+                known.forwarded = false;
+                known.local_action = None;
+                known.notify = recipient.notify;
+                known.original = recipient.original.clone();
             }
             add(owners, owner);
             return;
@@ -486,7 +490,9 @@ mod tests {
     /// A chain of scripts with five redirects each must not grow the list exponentially.
     #[test]
     fn owners_are_deduplicated() {
-        let (mut plan, shard, account) = (Plan::new(2), ShardId(1), AccountId(7));
+        let mut plan = Plan::new(2);
+        let shard = ShardId(1);
+        let account = AccountId(7);
         for owner in [0, 1, 0, 0, 1] {
             plan.mailbox(shard, Mailbox { can_defer: true, ..Mailbox::new(account, owner) }, owner);
         }
@@ -513,7 +519,9 @@ mod tests {
     /// fail.
     #[test]
     fn late_recipient_of_an_evaluated_account_is_recorded() {
-        let (mut plan, shard, account) = (Plan::new(3), ShardId(1), AccountId(7));
+        let mut plan = Plan::new(3);
+        let shard = ShardId(1);
+        let account = AccountId(7);
         plan.mailbox(shard, Mailbox::new(account, 0), 0);
         assert!(plan.late.is_empty());
         plan.sieve_copies.insert(account, Vec::new());

@@ -71,7 +71,8 @@ impl Collector {
     fn into_batches(self, seed: &[u8]) -> Vec<Batch> {
         let mut tallies = Vec::from_iter(self.tallies);
         tallies.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-        let (mut batches, mut bytes) = (Vec::<Batch>::new(), 0);
+        let mut batches = Vec::<Batch>::new();
+        let mut bytes = 0;
         for ((day, kind, domain), tally) in tallies {
             let site = registrable_domain(&domain).to_owned();
             let subject = Subject { kind, domain, policy: to_json(&tally.policy) };
@@ -84,12 +85,14 @@ impl Collector {
                     });
                     bytes = 0;
                 }
-                let (row, Some(batch)) = (to_json(&row), batches.last_mut()) else { continue };
+                let row = to_json(&row);
+                let Some(batch) = batches.last_mut() else { continue };
                 bytes += row.len();
                 match batch.reports.last_mut().filter(|counts| counts.subject == subject) {
                     Some(counts) => counts.rows.push((row, count)),
                     None => {
-                        let (subject, site) = (subject.clone(), site.clone());
+                        let subject = subject.clone();
+                        let site = site.clone();
                         batch.reports.push(Counts { subject, site, rows: vec![(row, count)] });
                     }
                 }

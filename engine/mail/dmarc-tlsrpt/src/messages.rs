@@ -104,7 +104,8 @@ fn disposition(
 }
 
 fn published(found: &DmarcEvaluation) -> wire::DmarcPolicy {
-    let (policy, mode) = (&found.published, |is_strict: bool| if is_strict { "s" } else { "r" }.to_owned());
+    let policy = &found.published;
+    let mode = |is_strict: bool| if is_strict { "s" } else { "r" }.to_owned();
     wire::DmarcPolicy {
         p: keyword(policy.p).to_owned(),
         sp: keyword(policy.sp).to_owned(),

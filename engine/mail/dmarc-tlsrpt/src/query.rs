@@ -29,7 +29,8 @@ impl Reports {
     #[crate::boxed]
     pub async fn list(&self, domain: DomainId, query: ReportQuery) -> Result<Page<ReportInfo>, Error> {
         let since_ms = self.since_ms(&query);
-        let (after, limit) = (query.after.clone(), limit(&query));
+        let after = query.after.clone();
+        let limit = limit(&query);
         let mut items = self.read(domain, move |rows| selected(rows, domain, &query, since_ms)).await?;
         if let Some(after) = after {
             items.drain(
@@ -61,7 +62,8 @@ impl Reports {
     pub async fn summary(&self, domain: DomainId, query: ReportQuery) -> Result<ReportSummary, Error> {
         let since_ms = self.since_ms(&query);
         self.read(domain, move |rows| {
-            let (mut sums, mut reports) = (Sums::default(), selected(rows, domain, &query, since_ms)?);
+            let mut sums = Sums::default();
+            let mut reports = selected(rows, domain, &query, since_ms)?;
             // Forged reports must not use up the groups.
             reports.sort_by_key(|info| info.authenticated.is_none());
             for info in reports {
@@ -86,7 +88,8 @@ impl Reports {
     ) -> Result<T, Error> {
         self.shared_state.read_barrier().await?;
         let claimant = Claimant::domain(&self.mail.directory().read(), Some(domain));
-        let (permit, store) = (crate::turn(&self.querying, claimant).await?, self.mail.store().clone());
+        let permit = crate::turn(&self.querying, claimant).await?;
+        let store = self.mail.store().clone();
         permit.run(move || work(&store.view())).await?
     }
 }

@@ -106,11 +106,12 @@ impl Reports {
 }
 
 fn packed(report: &Report, domain: DomainId, authenticated: Option<String>, budget: u64) -> NewReport {
-    let (kind, reporter) =
-        (kind_of(report), authenticated.as_deref().map_or("", registrable_domain).to_owned());
+    let kind = kind_of(report);
+    let reporter = authenticated.as_deref().map_or("", registrable_domain).to_owned();
     // The reporter is part of the identity, so that a stranger cannot take the ID of a real report.
     // Some reporters use one ID for several domains, or on every day.
-    let (begin, end) = (report.begin_ms.to_be_bytes(), report.end_ms.to_be_bytes());
+    let begin = report.begin_ms.to_be_bytes();
+    let end = report.end_ms.to_be_bytes();
     let texts = [kind.as_str(), &reporter, &report.organization, &report.report_id, &report.domain];
     let id = id_of(&[texts.map(str::as_bytes).as_slice(), &[&begin[..], &end[..]]].concat());
     let of_dmarc = report.dmarc_records.iter().map(|record| {
@@ -131,8 +132,8 @@ fn packed(report: &Report, domain: DomainId, authenticated: Option<String>, budg
         passed,
         failed,
     });
-    let (json, mut encoder) =
-        (to_json(report), flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::default()));
+    let json = to_json(report);
+    let mut encoder = flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::default());
     // Writing to memory cannot fail.
     let content = encoder.write_all(json.as_bytes()).and_then(|()| encoder.finish()).unwrap_or_default();
     let cost =

@@ -122,8 +122,10 @@ impl Reports {
             return found.error.map_or(Ok(false), Err);
         }
         let unique = id_of(&[&period.nonce, &id]);
-        let (store, head) = (self.mail.store().clone(), self.head(period, &unique, subject));
-        let (begin, subject) = (period.begin, subject.clone());
+        let store = self.mail.store().clone();
+        let head = self.head(period, &unique, subject);
+        let begin = period.begin;
+        let subject = subject.clone();
         let built = tokio::task::spawn_blocking(move || {
             let report = filled(head, &subject, &outgoing::counts(&store, begin, &id)?)?;
             Ok::<_, Error>(report.map(|report| (Bytes::from(mail::compressed(&report)), report)))

@@ -151,7 +151,8 @@ impl Job<'_> {
             about: None,
             clearance: Clearance::default(),
         };
-        let (acceptor, body) = (&self.context.acceptor, NewBlob::stored(&self.body(entry)?));
+        let acceptor = &self.context.acceptor;
+        let body = NewBlob::stored(&self.body(entry)?);
         acceptor.queue().enqueue_in(&[at.shard], new, &[body], acceptor.shards().deadline()).await?;
         tracing::info!(queue_entry = %self.key, queue_id = %self.queue_id(), shard = %at.shard, "auto-reply transferred to the account's shard");
         Ok(())

@@ -55,7 +55,8 @@ impl Callouts {
     }
 
     async fn look_up(&self, address: &Address) -> Option<bool> {
-        let (router, deadline) = (self.router.get(), Instant::now() + WAIT_MAX);
+        let router = self.router.get();
+        let deadline = Instant::now() + WAIT_MAX;
         let route = router.old_server(&self.directory.read(), &address.domain)?;
         let key = (route.site().to_owned(), address.to_string());
         if self.results.peek(&key).is_some_and(|(_, expiry)| expiry <= Instant::now()) {
@@ -68,7 +69,8 @@ impl Callouts {
                 Ok(true) => KNOWN_LIFETIME,
                 Ok(false) => UNKNOWN_LIFETIME,
                 Err(reply) => {
-                    let (host, reply) = (route.site(), reply.to_string());
+                    let host = route.site();
+                    let reply = reply.to_string();
                     tracing::info!(host, reply, recipient = address.to_string(), "cannot verify a recipient");
                     FAILURE_LIFETIME
                 }
@@ -81,8 +83,9 @@ impl Callouts {
     async fn ask(&self, router: &Router, route: &Route, address: &Address) -> Result<bool, Reply> {
         let claimant = Claimant::domain_named(&self.directory.read(), &address.domain);
         let _permit = self.connections.acquire(claimant).await;
-        let (source, mut tried, mut transcript) =
-            (Source::default(), Tried::default(), Transcript::default());
+        let source = Source::default();
+        let mut tried = Tried::default();
+        let mut transcript = Transcript::default();
         let connected = router.connect(route, &source, TlsRequirement::Default, &mut tried, &mut transcript);
         let mut connection = connected.await.map_err(|failure| failure.reply)?;
         let outcome = connection.verify(address).await;

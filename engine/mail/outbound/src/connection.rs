@@ -208,7 +208,9 @@ impl Connection {
         transcript: &mut Transcript,
     ) -> Sent {
         if self.messages > 0 {
-            let (host, address, tls) = (self.host(), self.address(), self.tls());
+            let host = self.host();
+            let address = self.address();
+            let tls = self.tls();
             transcript.note(format_args!("Reusing the connection to {host} at {address} (TLS: {tls})"));
         }
         if message.envelope.reverse_path == ReversePath::Null {
@@ -220,12 +222,15 @@ impl Connection {
         self.hold = hold.token().is_some().then(|| Arc::clone(hold));
         self.drive(|connection| connection.ready, transcript).await;
         if self.ready {
-            (self.ready, self.heard, self.finished) = (false, false, None);
+            self.ready = false;
+            self.heard = false;
+            self.finished = None;
             self.step(Event::Mail(Box::new(message))).await;
             self.drive(|connection| connection.finished.is_some(), transcript).await;
         }
         self.messages = self.messages.saturating_add(1);
-        (self.reader, self.hold) = (None, None);
+        self.reader = None;
+        self.hold = None;
         let closed_without_reply = self.closed && !self.heard;
         let failure = self.failure.take().map(|failure| failure.reply);
         if let Some(reply) = &failure {
@@ -370,7 +375,8 @@ impl Connection {
     /// Performs actions and their follow-ups, until the client needs input from the server.
     async fn carry_out(&mut self, mut actions: Vec<ClientAction>) {
         loop {
-            let (mut output, mut wanted) = (Vec::new(), None);
+            let mut output = Vec::new();
+            let mut wanted = None;
             for action in actions {
                 match action {
                     ClientAction::Send(bytes) => output.push(bytes),
@@ -421,7 +427,8 @@ impl Connection {
         {
             self.put(before).await?;
             if !hold.is_good() {
-                (self.stream, self.lost) = (None, true);
+                self.stream = None;
+                self.lost = true;
             }
             return self.put(std::slice::from_ref(end)).await;
         }

@@ -271,8 +271,8 @@ impl Leases {
         }
         for (shard, entries) in unused {
             for entries in entries.chunks(REQUEST_ENTRIES) {
-                let (shards, command) =
-                    (self.shards.clone(), Command::Release { entries: entries.to_vec() }.encode());
+                let shards = self.shards.clone();
+                let command = Command::Release { entries: entries.to_vec() }.encode();
                 self.releases.spawn(async move {
                     shards
                         .queue(shard, &command, Vec::new(), shards.deadline().without_leader_wait())
@@ -308,7 +308,10 @@ async fn request(
     wanted: Vec<Wanted>,
 ) -> Decided {
     let keys = wanted.iter().map(|(key, ..)| *key).collect();
-    let (mut parts, mut granted, mut set_aside, mut failure) = (vec![wanted], Vec::new(), Vec::new(), None);
+    let mut parts = vec![wanted];
+    let mut granted = Vec::new();
+    let mut set_aside = Vec::new();
+    let mut failure = None;
     while let Some(mut part) = parts.pop() {
         match lease(&settings, &store, &shards, shard, part.clone()).await {
             Ok(more) => granted.extend(more),
@@ -353,7 +356,8 @@ async fn lease(
     metrics::counter!("estafette_queue_leases_total").increment(wanted.len() as u64);
     let mut granted = Vec::new();
     for (key, _, hold) in wanted {
-        let (before, token) = (hold.token(), hold.token().unwrap_or(new));
+        let before = hold.token();
+        let token = hold.token().unwrap_or(new);
         if read::lease(store, shard, key.id)?.is_some_and(|row| row.token == token) {
             hold.set(token, until);
             granted.extend(before.is_none().then_some((key, hold)));

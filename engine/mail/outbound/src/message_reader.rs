@@ -52,7 +52,8 @@ impl MessageReader {
 
     /// Scans the whole message, on a blocking thread if it is large. Returns `None` on a read error.
     pub(super) async fn survey(&self) -> Option<Survey> {
-        let (body, start) = (self.body.clone(), self.start);
+        let body = self.body.clone();
+        let start = self.start;
         if body.len() <= CHUNK_BYTES as u64 {
             return survey(&body, start).inspect_err(|error| unreadable(error)).ok();
         }
@@ -62,7 +63,9 @@ impl MessageReader {
     /// Hashes `message` for DKIM, on a blocking thread if it is large. It is either complete in
     /// memory, or the beginning that this reader continues. Returns `None` on a read error.
     pub(super) async fn digest(&self, message: &Outgoing) -> Option<Digester> {
-        let (start, body, rest) = (message.body.clone(), self.body.clone(), self.at..self.at + message.rest);
+        let start = message.body.clone();
+        let body = self.body.clone();
+        let rest = self.at..self.at + message.rest;
         let digest = move || {
             let mut digester = Digester::default();
             start.iter().for_each(|piece| digester.update(piece));
@@ -84,7 +87,8 @@ impl MessageReader {
         permit: &Permit,
         convert: impl FnOnce(&[u8]) -> Vec<u8> + Send + 'static,
     ) -> Option<Bytes> {
-        let (body, start) = (self.body.clone(), self.start);
+        let body = self.body.clone();
+        let start = self.start;
         let converting = permit.run(move || {
             let whole = body.read(start..body.len())?.concat();
             Ok(convert(&whole).into())

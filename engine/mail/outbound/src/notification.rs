@@ -22,7 +22,8 @@ impl Job<'_> {
         account: AccountId,
         wanted: &Notification,
     ) -> (State, LastReply) {
-        let (acceptor, settings) = (&self.context.acceptor, &self.context.settings);
+        let acceptor = &self.context.acceptor;
+        let settings = &self.context.settings;
         let Some(at) = acceptor.locator().of(account) else {
             return self.dropped(wanted, "the account was deleted");
         };

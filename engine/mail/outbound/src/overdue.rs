@@ -97,7 +97,8 @@ async fn scan(
     let queue = QueueClient::new(context.acceptor.shards().clone());
     let mut after = None;
     loop {
-        let (on_disk, begin) = (Arc::clone(context), Instant::now());
+        let on_disk = Arc::clone(context);
+        let begin = Instant::now();
         let page = tokio::task::spawn_blocking(move || page(&on_disk, shard, after)).await;
         *reading += begin.elapsed();
         // The runtime is shutting down.
@@ -124,7 +125,8 @@ struct Page {
 }
 
 fn page(context: &Context, shard: ShardId, after: Option<EntryId>) -> Result<Page, Error> {
-    let (now_ms, schedule) = (estafette_storage::now_ms(), &context.settings.schedule);
+    let now_ms = estafette_storage::now_ms();
+    let schedule = &context.settings.schedule;
     // An entry that has only just become due is about to get a real attempt.
     let waited_ms = now_ms.saturating_sub(ms(interval(context)));
     let entries = read::list(&context.store, shard, after, PAGE_MAX)?;

@@ -84,7 +84,8 @@ fn redirect_dsns(envelope: &mut Envelope, srs: Option<ReversePath>) {
         recipient.notify = Some(if is_wanted { failures } else { DsnNotify::Never });
     }
     if let Some(sender) = srs {
-        (envelope.reverse_path, envelope.dsn_return) = (sender, Some(DsnReturn::Full));
+        envelope.reverse_path = sender;
+        envelope.dsn_return = Some(DsnReturn::Full);
     }
 }
 
@@ -113,7 +114,8 @@ async fn fit(
     let must_convert = (limits.ascii_header && survey.scanned.eight_bit_header)
         || (!sends_binary
             && (is_binary || survey.is_binary || (limits.seven_bit && survey.scanned.eight_bit)));
-    let (mut scanned, mut memory) = (survey.scanned, None);
+    let mut scanned = survey.scanned;
+    let mut memory = None;
     if must_convert {
         let kib = usize::try_from(message.size() / 1024 + 1).unwrap_or(usize::MAX);
         let permit = memory.insert(converting.acquire_many(claimant, kib).await);

@@ -128,7 +128,8 @@ mod tests {
 
     #[test]
     fn backoff_doubles_up_to_the_maximum() {
-        let (id, mut entry) = (EntryId([3; 16]), entry(vec![]));
+        let id = EntryId([3; 16]);
+        let mut entry = entry(vec![]);
         entry.delay_dsn_sent = true;
         let mut now_ms = 0;
         let mut pauses = Vec::new();
@@ -150,9 +151,12 @@ mod tests {
     /// An entry queued by a clock that is a day ahead must not wait for a day.
     #[test]
     fn entry_scheduled_by_a_fast_clock_is_detected() {
-        let (mut entry, now_ms, day) = (entry(vec![]), 1_000_000_000, 24 * 3_600_000);
+        let mut entry = entry(vec![]);
+        let now_ms = 1_000_000_000;
+        let day = 24 * 3_600_000;
         let mut waits = |attempts, next_ms| {
-            (entry.attempts, entry.next_ms) = (attempts, next_ms);
+            entry.attempts = attempts;
+            entry.next_ms = next_ms;
             schedule().waits_too_long(&entry, now_ms)
         };
         assert!(waits(0, now_ms + day) && waits(3, now_ms + day) && waits(0, now_ms + 60_000));
@@ -167,7 +171,8 @@ mod tests {
 
     #[test]
     fn backoff_stops_at_deadlines() {
-        let (id, mut entry) = (EntryId([3; 16]), entry(vec![]));
+        let id = EntryId([3; 16]);
+        let mut entry = entry(vec![]);
         entry.created_ms = 1000;
         assert_eq!(schedule().next_ms(id, &entry, 20, 14_000_000), 14_401_000, "the delay DSN");
         assert_eq!(schedule().next_ms(id, &entry, 20, 99_000_000), 100_001_000, "the end");

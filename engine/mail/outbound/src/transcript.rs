@@ -64,7 +64,8 @@ impl Transcript {
             Exchange::Reply(reply) => {
                 let mut lines = reply.text.split('\n').peekable();
                 while let Some(line) = lines.next() {
-                    let (code, more) = (reply.code, if lines.peek().is_some() { '-' } else { ' ' });
+                    let code = reply.code;
+                    let more = if lines.peek().is_some() { '-' } else { ' ' };
                     match reply.status {
                         Some(status) => self.note(format_args!("< {code}{more}{status} {line}")),
                         None => self.note(format_args!("< {code}{more}{line}")),

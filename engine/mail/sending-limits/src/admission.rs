@@ -155,7 +155,8 @@ impl RateLimits for Limiter {
     }
 
     fn exceeding(&self, forwarded: &[(Forwarder, u32)]) -> Vec<Forwarder> {
-        let (mut demand, mut exceeding) = (Demand::default(), Vec::new());
+        let mut demand = Demand::default();
+        let mut exceeding = Vec::new();
         if !self.settings.load().enabled {
             return exceeding;
         }
@@ -274,7 +275,8 @@ impl Limiter {
     /// The demand of a message that `account` has written to the `remote` addresses.
     fn written(&self, account: AccountId, remote: &[&Address]) -> Demand {
         let new_contacts = self.new_contacts(account, remote);
-        let (recipients, new_recipients) = (count(remote.len()), count(new_contacts.len()));
+        let recipients = count(remote.len());
+        let new_recipients = count(new_contacts.len());
         let mut demand = Demand { counts: BTreeMap::new(), new_contacts };
         let counts = SentCounts { messages: 1, recipients, new_recipients, ..SentCounts::default() };
         demand.add(self.allowances(Subject::Account(account)), counts);
@@ -289,7 +291,8 @@ impl Limiter {
 
     /// The limits of a subject and of those that enclose it.
     fn allowances(&self, subject: Subject) -> Vec<Allowance> {
-        let (settings, directory) = (self.settings.load(), self.directory().read());
+        let settings = self.settings.load();
+        let directory = self.directory().read();
         let subjects = std::iter::once(subject).chain(subject.enclosing(&directory));
         subjects
             .map(|subject| Allowance { subject, allowed: settings.allowed(&directory, subject) })

@@ -54,7 +54,8 @@ async fn send_alerts(
         limiter.directory().read().sending_holds().map(|(account, hold)| (account, hold.clone())).collect();
     sent.retain(|(_, since_ms)| is_recent(*since_ms));
     due.retain(|(account, hold)| is_recent(hold.since_ms) && !sent.contains(&(*account, hold.since_ms)));
-    let (settings, mut result) = (limiter.settings(), Ok(Done));
+    let settings = limiter.settings();
+    let mut result = Ok(Done);
     for (account, hold) in due {
         let expires_ms = settings.hold_time_ms(&hold).map(|ms| hold.since_ms.saturating_add(ms));
         let is_announced =
@@ -93,7 +94,8 @@ impl Limiter {
             configured.as_ref().map_or_else(|| format!("postmaster@{}", self.hostname), Address::to_string);
         let id = queue_id(account, hold.since_ms);
         let name = address.map_or_else(|| username.clone(), |address| format!("{username} ({address})"));
-        let (host, reasons) = (&self.hostname, hold.reason.replace("; ", "\n    "));
+        let host = &self.hostname;
+        let reasons = hold.reason.replace("; ", "\n    ");
         let values = [("username", username.as_str()), ("name", &name), ("reasons", &reasons)];
         let (from, language) = {
             let directory = self.directory().read();

@@ -86,7 +86,8 @@ impl Report {
             failures_in_prose(message, &prose)?
         };
         named.truncate(NAMED_MAX);
-        let (returned, answered) = (unfold(&returned), header(message, "In-Reply-To"));
+        let returned = unfold(&returned);
+        let answered = header(message, "In-Reply-To");
         let message_id =
             values(&returned, "Message-ID").next().unwrap_or(&answered).split_whitespace().next();
         Some(Report {
@@ -110,7 +111,8 @@ impl Report {
 
 impl Texts {
     fn of(message: &[u8]) -> Texts {
-        let (structure, mut texts) = (Structure::without_envelopes([message]), Texts::default());
+        let structure = Structure::without_envelopes([message]);
+        let mut texts = Texts::default();
         let at = |offset| usize::try_from(offset).unwrap_or(usize::MAX);
         let decoded = |part: &Part| {
             decode_text(part, message.get(at(part.body_start)..at(part.body_end)), REPORT_MAX_BYTES).text
@@ -154,7 +156,8 @@ type Failures = (Option<Reply>, Vec<(String, Option<Reply>)>);
 
 /// Reads the recipients whose `Action` is `failed` (RFC 3464 §2.3).
 fn failures_in_fields(fields: &str, prose: &str) -> Option<Failures> {
-    let (mut first, mut named) = (None, Vec::new());
+    let mut first = None;
+    let mut named = Vec::new();
     // With several recipients, the prose may give the cause of another.
     let prose = if values(fields, "Action").count() == 1 { cut(prose) } else { "" };
     for recipient in recipients(fields).filter(|one| one.action == "failed").take(NAMED_MAX) {
@@ -175,7 +178,8 @@ fn failures_in_prose(message: &[u8], prose: &str) -> Option<Failures> {
         .map(str::trim)
         .filter(|line| !line.is_empty() && !starts_with_any(line, QUOTED))
         .collect();
-    let (subject, notice) = (header(message, "Subject").to_lowercase(), lines.join(" ").to_lowercase());
+    let subject = header(message, "Subject").to_lowercase();
+    let notice = lines.join(" ").to_lowercase();
     let listed =
         addresses(field_values(message, "X-Failed-Recipients").next().unwrap_or_default(), NAMED_MAX);
     let is_of_daemon = contains_any(&header(message, "From").to_lowercase(), DAEMONS);

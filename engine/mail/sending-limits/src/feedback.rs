@@ -94,7 +94,8 @@ struct Confirmed {
 
 /// Returns the reason for a hold, if enough recipients of the last 24 hours have complained.
 pub(crate) fn complaints(day: &SentCounts, settings: &Settings) -> Option<String> {
-    let (complaints, recipients) = (day.complaints, day.recipients.max(day.complaints));
+    let complaints = day.complaints;
+    let recipients = day.recipients.max(day.complaints);
     let reaches = |count: u32, least: u32, percent: u64| {
         count.min(day.new_recipients) >= least && u64::from(count) * 100 >= u64::from(recipients) * percent
     };
@@ -273,9 +274,10 @@ impl Limiter {
         trace: &Trace,
         is_sole: bool,
     ) -> Vec<Confirmed> {
-        let (mut confirmed, mut hosts) = (Vec::new(), BTreeMap::<String, bool>::new());
-        let (concerned, is_certain) =
-            (concerned(report, trace), is_sole || self.is_trusted(report, reporter));
+        let mut confirmed = Vec::new();
+        let mut hosts = BTreeMap::<String, bool>::new();
+        let concerned = concerned(report, trace);
+        let is_certain = is_sole || self.is_trusted(report, reporter);
         for delivery in &concerned {
             let (
                 Destination::Remote(address),
@@ -323,7 +325,8 @@ impl Limiter {
     fn count_report(&self, account: AccountId, to: &Confirmed, is_trusted: bool) {
         let is_blamed =
             to.cause.as_ref().is_some_and(|cause| blames_sender(cause.code, cause.status, &cause.text));
-        let (bounces, complaints) = (u32::from(to.cause.is_some()), u32::from(to.cause.is_none()));
+        let bounces = u32::from(to.cause.is_some());
+        let complaints = u32::from(to.cause.is_none());
         let reported = Reported {
             account,
             mailbox: mailbox(account, &to.address),

@@ -32,8 +32,8 @@ struct Suspicion {
 
 /// Applies the rules. A burst, or a mailing that is held or confirmed, must not dilute the share of spam.
 fn suspicion(activity: &Activity, has_mailing: bool, settings: &Settings) -> Option<Suspicion> {
-    let (hour, day) =
-        (activity.hour.minus(activity.unproven_hour), activity.day.minus(activity.unproven_day));
+    let hour = activity.hour.minus(activity.unproven_hour);
+    let day = activity.day.minus(activity.unproven_day);
     let windows = [(hour, "the last hour"), (day, "the last 24 hours")];
     let burst = burst(activity, settings);
     let abuse = [
@@ -51,7 +51,8 @@ fn reaches(count: u32, threshold: u32) -> bool {
 }
 
 fn burst(activity: &Activity, settings: &Settings) -> Option<String> {
-    let (new, usual) = (activity.hour.new_recipients, activity.busiest_day);
+    let new = activity.hour.new_recipients;
+    let usual = activity.busiest_day;
     (reaches(new, settings.hijack_new_recipients) && new >= usual.saturating_mul(BURST_FACTOR)).then(|| {
         format!("{new} new recipients in the last hour, against at most {usual} a day in {HISTORY_DAYS} days")
     })
@@ -77,10 +78,12 @@ fn spam(day: &SentCounts, at_any_share: bool, settings: &Settings) -> Option<Str
 }
 
 fn known_spam(activity: &Activity, settings: &Settings) -> Option<String> {
-    let (new, known) = (activity.day.spam_recipients, activity.known_spam);
+    let new = activity.day.spam_recipients;
+    let known = activity.known_spam;
     // One known recipient must not lower the share that `spam` requires of the new ones.
     let new = if new >= activity.day.new_recipients / SPAM_ONE_IN { new } else { 0 };
-    let (spam, weight) = (new.saturating_add(known), new.saturating_add(known / KNOWN_PER_NEW));
+    let spam = new.saturating_add(known);
+    let weight = new.saturating_add(known / KNOWN_PER_NEW);
     let all = activity.day.recipients.max(spam);
     (reaches(weight, settings.hijack_spam_recipients) && spam >= all / KNOWN_SPAM_ONE_IN)
         .then(|| format!("mail to {spam} of {all} recipients in the last 24 hours scored as spam"))

@@ -156,7 +156,8 @@ impl Limiter {
     }
 
     fn release(&self, id: EntryId, entry: &EntryInfo) -> Option<Command> {
-        let (account, directory) = (AccountId(entry.submitter?), self.directory().read());
+        let account = AccountId(entry.submitter?);
+        let directory = self.directory().read();
         let is_released = directory.account(account).is_some() && !directory.is_sending_stopped(account);
         (is_released && entry.hold.as_ref()?.reason == ACCOUNT_HOLD).then_some(Command::Unhold { id })
     }
@@ -167,7 +168,8 @@ impl Limiter {
         let revision = self.directory().revision();
         let holds: Vec<_> =
             self.directory().read().sending_holds().map(|(account, hold)| (account, hold.since_ms)).collect();
-        let (started, held_entries) = (Instant::now(), read::counters(self.mail.store(), shard)?.held);
+        let started = Instant::now();
+        let held_entries = read::counters(self.mail.store(), shard)?.held;
         if last.is_some_and(|last| {
             let is_unchanged = (last.held_entries, last.revision) == (held_entries, revision);
             last.holds == holds && (is_unchanged || started < last.next_scan)
@@ -194,7 +196,8 @@ impl Limiter {
         filter: &Filter,
         command: impl Fn(EntryId, &EntryInfo) -> Option<Command> + Sync,
     ) -> QueueUpdate {
-        let (shards, mut swept) = (self.directory().read().shards().to_vec(), QueueUpdate::default());
+        let shards = self.directory().read().shards().to_vec();
+        let mut swept = QueueUpdate::default();
         for shard in shards {
             if let Err(error) = self.sweep(shard, filter, &command, &mut swept.entries).await {
                 tracing::warn!(%shard, %error, "cannot change the queue entries of an account");
@@ -212,7 +215,8 @@ impl Limiter {
         command: &(dyn Fn(EntryId, &EntryInfo) -> Option<Command> + Sync),
         changed: &mut u64,
     ) -> Result<(), Error> {
-        let (queue, mut after) = (QueueClient::new(self.mail.shards().clone()), None);
+        let queue = QueueClient::new(self.mail.shards().clone());
+        let mut after = None;
         loop {
             let page = self.mail.queue_select(shard, filter.clone(), after, PAGE_MAX).await?;
             if !page.entries.is_empty() {

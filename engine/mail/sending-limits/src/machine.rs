@@ -140,7 +140,8 @@ impl State {
     }
 
     fn add(&mut self, batch: &Batch) -> Vec<Write> {
-        let (mut changed, mut rated) = (batch.subjects(), BTreeSet::new());
+        let mut changed = batch.subjects();
+        let mut rated = BTreeSet::new();
         // The first batch of a day also expires the subjects that have stopped sending.
         let today = batch.time_ms / DAY_MS;
         if self.last_batches.values().all(|time_ms| time_ms / DAY_MS != today) {
@@ -319,7 +320,8 @@ mod tests {
 
     /// Applies the commands, and checks after each that the rows give the state in memory.
     fn run(commands: impl IntoIterator<Item = Command>) -> State {
-        let (mut state, mut rows) = (State::default(), BTreeMap::new());
+        let mut state = State::default();
+        let mut rows = BTreeMap::new();
         for command in commands {
             rows.extend(state.apply(command));
             let mut loaded = State::default();

@@ -106,7 +106,8 @@ impl Unreplicated {
                 std::iter::from_fn(|| self.outcomes.pop_first()).take(BATCH_SUBJECTS_MAX).collect();
             let reports = std::mem::take(&mut self.reports);
             let batch = Batch { node, time_ms, counts, outcomes, reports, known_spam };
-            (self.proposed, self.last_batch_ms) = (Some(batch), time_ms);
+            self.proposed = Some(batch);
+            self.last_batch_ms = time_ms;
         }
         self.proposed.clone()
     }

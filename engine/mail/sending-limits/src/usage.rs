@@ -192,7 +192,8 @@ impl Usage {
     /// Sums the windows that end at `now_ms`. Slots that began before `from_ms` count as history.
     pub(crate) fn activity(&self, now_ms: u64, from_ms: u64) -> Activity {
         let now = now_ms / SLOT_MS;
-        let (mut activity, mut earlier) = (Activity::default(), 0u32);
+        let mut activity = Activity::default();
+        let mut earlier = 0u32;
         // A slot far in the future comes from a wrong clock, and must not block an account for long.
         for (slot, counts) in self.slots.range(..=now + HOUR_SLOTS) {
             let age = now.saturating_sub(*slot);
@@ -247,7 +248,8 @@ mod tests {
 
     #[test]
     fn released_mail_is_history_and_purged_mail_is_not() {
-        let (mut account, mut domain) = (Usage::default(), Usage::default());
+        let mut account = Usage::default();
+        let mut domain = Usage::default();
         account.add(START_MS, new(250));
         domain.add(START_MS, new(260));
         assert_eq!(figures(&account, START_MS + 2, START_MS + 1), (0, 0, 250));

@@ -100,7 +100,8 @@ async fn send<P: AsRef<[u8]>>(
     limit: usize,
 ) -> Result<(), ScanError> {
     stream.write_all(b"zINSTREAM\0").await?;
-    let (mut room, mut pieces) = (limit, pin!(pieces));
+    let mut room = limit;
+    let mut pieces = pin!(pieces);
     while room > 0
         && let Some(piece) = pieces.next().await
     {

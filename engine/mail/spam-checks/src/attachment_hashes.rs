@@ -37,7 +37,9 @@ pub fn denied_files<E>(
         && let Some(view) = View::of(&(window.read)(0..len)?, &structure, Purpose::Inspection)
     {
         // The window then holds every part, and reads no more.
-        (structure, window.start, window.bytes) = (view.structure, 0, view.bytes);
+        structure = view.structure;
+        window.start = 0;
+        window.bytes = view.bytes;
     }
     let mut found = Vec::new();
     for part in structure.parts().iter().filter(|part| part.kind == Kind::Single) {
@@ -57,7 +59,8 @@ where
     R: Fn(Range<u64>) -> Result<Bytes, E>,
 {
     let mut decoder = BodyDecoder::new(part.encoding.as_deref());
-    let (mut hash, mut decoded) = (Sha256::new(), Vec::new());
+    let mut hash = Sha256::new();
+    let mut decoded = Vec::new();
     window.each(part.body_range(), |piece| {
         decoder.push(piece, &mut decoded);
         hash.update(&decoded);
@@ -113,7 +116,8 @@ mod tests {
 
     /// Also returns the number of bytes that were read.
     fn found_and_read(message: &[u8], denied: &str) -> (Vec<String>, u64) {
-        let (message, bytes_read) = (Bytes::copy_from_slice(message), Cell::new(0));
+        let message = Bytes::copy_from_slice(message);
+        let bytes_read = Cell::new(0);
         let read = |range: Range<u64>| {
             bytes_read.set(bytes_read.get() + range.end - range.start);
             let place = |at| usize::try_from(at).unwrap();
@@ -136,7 +140,8 @@ mod tests {
     /// Parts that start or end beyond the first MiB must be hashed completely.
     #[test]
     fn attachments_match_at_any_offset_and_size() {
-        let (filling, content) = ("c3BhbQ==\r\n".repeat(200_000), "spam".repeat(300_000));
+        let filling = "c3BhbQ==\r\n".repeat(200_000);
+        let content = "spam".repeat(300_000);
         let message = format!(
             "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: a/b; name=first\r\n\
              Content-Transfer-Encoding: base64\r\n\r\n{filling}--b\r\nContent-Type: c/d\r\n\r\n{content}\r\n--b--\r\n"

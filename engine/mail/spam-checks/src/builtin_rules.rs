@@ -199,7 +199,8 @@ fn site_of(field: &str) -> String {
 
 /// Returns whether a text has at least ten ASCII letters, of which most are capitals.
 fn is_loud(text: &str) -> bool {
-    let (capitals, small) = (count(text, u8::is_ascii_uppercase), count(text, u8::is_ascii_lowercase));
+    let capitals = count(text, u8::is_ascii_uppercase);
+    let small = count(text, u8::is_ascii_lowercase);
     capitals + small > 9 && capitals > small
 }
 

@@ -100,7 +100,8 @@ pub(crate) fn score_reason<'a>(
     threshold: f64,
     scored: impl Iterator<Item = (&'a StageResult, f64)> + Clone,
 ) -> Phrase {
-    let (score, threshold) = (Rounded(score), Rounded(threshold));
+    let score = Rounded(score);
+    let threshold = Rounded(threshold);
     if class == Class::Ham {
         return phrase!("below", score = score.to_string(), threshold = threshold.to_string());
     }

@@ -68,7 +68,8 @@ pub(crate) fn push_folded(text: &str, out: &mut Vec<u8>) {
 
 /// Appends the folded ASCII prefix of `text`, and returns the number of bytes consumed.
 fn push_plain(text: &[u8], out: &mut Vec<u8>) -> usize {
-    let (mut at, mut was_space) = (0, u32::from(out.last() == Some(&b' ')));
+    let mut at = 0;
+    let mut was_space = u32::from(out.last() == Some(&b' '));
     while text.get(at).is_some_and(u8::is_ascii) {
         let bytes = sixteen(text, at);
         let white = among(bytes, b" \t\n\r\x0c");
@@ -139,7 +140,8 @@ mod tests {
         #[test]
         fn a_text_is_folded_as_its_characters_are(text in "([a-cZ@]{0,20}[ \r\n\t]{0,18}[É日\u{a0}\u{200b}]{0,2}){0,9}") {
             let plain = text.replace('É', "e").replace('\u{200b}', "").replace(char::is_whitespace, " ");
-            let (mut plain, mut folded) = (plain.to_lowercase().into_bytes(), Vec::new());
+            let mut plain = plain.to_lowercase().into_bytes();
+            let mut folded = Vec::new();
             plain.dedup_by(|one, other| (*one, *other) == (b' ', b' '));
             push_folded(&text, &mut folded);
             assert_eq!(folded, plain);

@@ -69,7 +69,8 @@ impl Ocr {
         command.args(["stdin", "stdout"]).env("OMP_THREAD_LIMIT", "1");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.kill_on_drop(true).spawn()?;
-        let (mut to, from) = (child.stdin.take(), child.stdout.take());
+        let mut to = child.stdin.take();
+        let from = child.stdout.take();
         let write = async {
             if let Some(mut to) = to.take() {
                 // The program may close its input early.
@@ -111,7 +112,8 @@ mod tests {
     #[tokio::test]
     async fn timeout_and_concurrency_limit_apply() {
         let folder = tempfile::tempdir().unwrap();
-        let (program, ended) = (folder.path().join("hangs"), folder.path().join("ended"));
+        let program = folder.path().join("hangs");
+        let ended = folder.path().join("ended");
         std::fs::write(&program, format!("#!/bin/sh\nsleep 2\ntouch {}\n", ended.display())).unwrap();
         std::fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
         let reader = Ocr::find(program.to_str().unwrap()).unwrap();

@@ -104,7 +104,8 @@ impl<C: Fn(u8x16) -> u8x16> Runs<'_, C> {
             }
             bits &= if left < BLOCK { (1 << left) - 1 } else { u64::MAX };
             self.edges = bits ^ (bits << 1 | self.last);
-            (self.last, self.read) = (bits >> (BLOCK - 1), self.read + BLOCK);
+            self.last = bits >> (BLOCK - 1);
+            self.read += BLOCK;
         }
         let at = self.read.wrapping_sub(BLOCK) | self.edges.trailing_zeros() as usize;
         self.edges &= self.edges - 1;

@@ -67,7 +67,8 @@ impl SpamFilter {
         if !Run::default().timed(CHALLENGE, is_due) {
             return;
         }
-        let (mut id, mut secret) = ([0; 16], [0; 32]);
+        let mut id = [0; 16];
+        let mut secret = [0; 32];
         if getrandom::fill(&mut id).and_then(|()| getrandom::fill(&mut secret)).is_err() {
             return;
         }
@@ -108,14 +109,14 @@ impl SpamFilter {
     }
 
     fn challenge_mail(&self, challenge: &Challenge, sender: &Address) -> Mail {
-        let (name, host) = (link_name(&challenge.id), &self.hostname);
+        let name = link_name(&challenge.id);
+        let host = &self.hostname;
         let subject: String = challenge.subject.chars().filter(|c| !c.is_control()).collect();
         let settings = self.settings();
-        let (url, days) = (
-            settings.release_url.trim_end_matches('/'),
-            settings.quarantine_retention.millis() / estafette_spam_checks::state::DAY_MS,
-        );
-        let (link, days) = (format!("{url}/release/{name}"), days.to_string());
+        let url = settings.release_url.trim_end_matches('/');
+        let days = settings.quarantine_retention.millis() / estafette_spam_checks::state::DAY_MS;
+        let link = format!("{url}/release/{name}");
+        let days = days.to_string();
         let values = [
             ("recipient", challenge.recipient.as_str()),
             ("subject", &subject),

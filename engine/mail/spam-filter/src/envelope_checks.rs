@@ -68,7 +68,8 @@ impl Rejection {
     fn counted(&self) -> Refusal {
         let Rejection { stage, description, class, .. } = self;
         metrics::counter!("estafette_filter_envelope_rejections_total", "stage" => *stage).increment(1);
-        let (decided_by, reason) = (Some((*stage).to_owned()), description.clone());
+        let decided_by = Some((*stage).to_owned());
+        let reason = description.clone();
         let verdict = Verdict { class: *class, score: 0.0, threshold: THRESHOLD, decided_by, reason };
         let effect = if *class == Class::Spam { Effect::Deny } else { Effect::Nothing };
         let result = StageResult { stage: (*stage).to_owned(), effect, description: description.clone() };

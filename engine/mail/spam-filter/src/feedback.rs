@@ -268,7 +268,8 @@ impl SpamFilter {
                 return Ok(());
             }
         };
-        let (by, name) = (Scope::Account(account.0), Checksum::of(message.body()));
+        let by = Scope::Account(account.0);
+        let name = Checksum::of(message.body());
         let (is_spam, is_learned) = match marked {
             Report::Spam => (true, true),
             Report::Ham => (false, true),
@@ -376,7 +377,8 @@ mod tests {
 
     #[test]
     fn moves_imply_reports() {
-        let (junk, trash) = (Some(SpecialUse::Junk), Some(SpecialUse::Trash));
+        let junk = Some(SpecialUse::Junk);
+        let trash = Some(SpecialUse::Trash);
         assert_eq!(Report::by_move(None, junk), Some(Report::Spam));
         assert_eq!(Report::by_move(junk, None), Some(Report::Ham));
         assert_eq!((Report::by_move(junk, trash), Report::by_move(None, trash)), (None, None));

@@ -177,7 +177,8 @@ impl SpamFilter {
         qualifies: impl Fn(&read::Message) -> bool,
     ) -> Result<(), Error> {
         let store = self.mail.store();
-        let (messages, keywords) = (read::messages_of(store, at, uids)?, read::keywords(store, at)?);
+        let messages = read::messages_of(store, at, uids)?;
+        let keywords = read::keywords(store, at)?;
         let wanted = messages.iter().rev().filter(|message| {
             qualifies(message)
                 && !message.row.flags.has(SystemFlags::DELETED)
@@ -202,7 +203,8 @@ impl SpamFilter {
         {
             return;
         }
-        let (excerpt, customer) = (Excerpt::of_stored(&parsed), self.training_customer(account));
+        let excerpt = Excerpt::of_stored(&parsed);
+        let customer = self.training_customer(account);
         let ham = ImplicitHam { account: account.0, message, is_sent, excerpt, customer };
         self.publish(Event::ImplicitHam(Box::new(ham)));
     }

@@ -43,7 +43,8 @@ pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
 }
 
 async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
-    let (noted, peers) = (spam_filter.imports.lock().clone(), spam_filter.mail.peers());
+    let noted = spam_filter.imports.lock().clone();
+    let peers = spam_filter.mail.peers();
     let mut result = Ok(Done);
     for (account, last) in noted {
         let is_running =
@@ -102,13 +103,15 @@ impl SpamFilter {
 
     /// Returns the messages that may be sampled as one class, the newest first. Blocks.
     fn import_candidates(&self, at: AccountRef, is_spam: bool) -> Result<Vec<MessageRow>, Error> {
-        let (store, mut rows) = (self.mail.store(), Vec::new());
+        let store = self.mail.store();
+        let mut rows = Vec::new();
         let mut names = read::names(store, at)?;
         names.retain(|(name, row)| holds_spam(name, row.special_use) == Some(is_spam));
         names.sort_by_key(|(name, _)| !name.is_inbox());
         for mailbox in names.iter().filter_map(|(_, row)| Some(at.mailbox(row.mailbox?))).take(MAILBOXES_MAX)
         {
-            let (mut uids, keywords) = (read::uids(store, mailbox)?, read::keywords(store, mailbox)?);
+            let mut uids = read::uids(store, mailbox)?;
+            let keywords = read::keywords(store, mailbox)?;
             uids.split_off_first(uids.len().saturating_sub(EXAMINED_MAX));
             for read::Message { row, .. } in read::messages_of(store, mailbox, &Vec::from_iter(uids.iter()))?
             {
@@ -133,7 +136,8 @@ impl SpamFilter {
 
     /// Publishes as many samples of one class as the account has room for. Blocks.
     fn learn_imported(&self, at: AccountRef, is_spam: bool) -> Result<(), Error> {
-        let (account, customer) = (at.account.0, self.training_customer(at.account));
+        let account = at.account.0;
+        let customer = self.training_customer(at.account);
         let is_vouched = self.directory.read().has_one_customer();
         let mut room = self.state.read().training().import_room(account, customer, is_vouched, is_spam);
         if room == 0 || !self.learns_ham() {

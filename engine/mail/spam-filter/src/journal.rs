@@ -110,7 +110,8 @@ impl Journal {
 
     fn begin(&self, segments: &mut Segments) -> Open {
         segments.last_number = segments.last_number.saturating_add(1);
-        let (number, name) = (segments.last_number, RandomState::new().hash_one(segments.last_number));
+        let number = segments.last_number;
+        let name = RandomState::new().hash_one(segments.last_number);
         let path = self.folder.as_ref().map(|folder| folder.join(format!("{number}-{name}")));
         let file = path.as_deref().and_then(|path| count_error(create(path)));
         let path = path.filter(|_| file.is_some());
@@ -212,7 +213,8 @@ mod tests {
     fn recovery_keeps_segment_order_and_names() {
         let top = tempfile::tempdir().unwrap();
         let open = || Journal::open(top.path().join("notes"));
-        let (journal, mut handed) = (open(), Vec::new());
+        let journal = open();
+        let mut handed = Vec::new();
         for bytes in 0..12 {
             journal.write(event(bytes));
             handed.extend(all(&journal));

@@ -335,7 +335,8 @@ impl SpamFilter {
     /// Starts the job that watches a file, unless `path` is empty.
     fn watch(self: &Arc<Self>, name: &'static str, path: &Path, jobs: &mut Jobs, load: Load) {
         if !path.as_os_str().is_empty() {
-            let (spam_filter, modified) = (Arc::clone(self), Mutex::new(Some(modified(path))));
+            let spam_filter = Arc::clone(self);
+            let modified = Mutex::new(Some(modified(path)));
             let file = Arc::new(WatchedFile { spam_filter, path: path.to_owned(), load, modified });
             jobs.add(Job::every(name, RULES_POLL_INTERVAL), &file, WatchedFile::reload);
         }
@@ -349,7 +350,8 @@ impl WatchedFile {
             return Ok(Done);
         }
         *self.modified.lock() = None;
-        let (file, this) = (self.path.display().to_string(), Arc::clone(&self));
+        let file = self.path.display().to_string();
+        let this = Arc::clone(&self);
         let loaded = tokio::task::spawn_blocking(move || (this.load)(&this.spam_filter, &this.path)).await?;
         loaded.map_err(|error| {
             format!("cannot reload the filter rules, keeping the previous rules: {file}: {error}")

@@ -64,9 +64,11 @@ impl SpamFilter {
     }
 
     fn collect(&self, domain: DomainId, revision: u64) -> CachedOrganization {
-        let (began, directory) = (Instant::now(), self.directory.read());
+        let began = Instant::now();
+        let directory = self.directory.read();
         let names = directory.hosted_names().filter(|(_, id)| *id == domain);
-        let (mut people, mut private_addresses) = (HashSet::new(), HashSet::new());
+        let mut people = HashSet::new();
+        let mut private_addresses = HashSet::new();
         for account in directory.accounts_of(domain).filter(|account| account.group.is_none()) {
             let Some(key) = person_key(&account.real_name) else { continue };
             let private = directory.recovery_address(account.id);

@@ -324,7 +324,8 @@ impl SpamFilter {
         services: Option<Services>,
     ) -> Option<EffectivePolicy> {
         let domain = {
-            let (directory, account) = (self.directory.read(), owner.account()?);
+            let directory = self.directory.read();
+            let account = owner.account()?;
             let has_policy = directory.filter_policy(FilterScope::Account(account)).is_some();
             if services.is_none_or(|services| services.filter) && !has_policy {
                 return None;
@@ -372,7 +373,8 @@ impl SpamFilter {
         };
         if let Some(result) = results.iter_mut().find(|result| result.stage == "bayes") {
             let (effect, description) = stages::bayes_result(&own, scan.is_in_good_standing);
-            (result.effect, result.description) = (effect, phrase!("bayes-own", part = description));
+            result.effect = effect;
+            result.description = phrase!("bayes-own", part = description);
         }
     }
 

@@ -42,10 +42,12 @@ impl WorkerPool {
     /// # Errors
     /// If a thread cannot be started.
     pub(crate) fn start(count: usize, runtime: &Handle) -> io::Result<WorkerPool> {
-        let ((new, new_tasks), (woken, woken_tasks)) = (unbounded(), unbounded());
+        let (new, new_tasks) = unbounded();
+        let (woken, woken_tasks) = unbounded();
         let worker = Worker { new: new_tasks, woken: woken_tasks, threads: count.max(1) };
         for number in 0..worker.threads {
-            let (worker, runtime) = (worker.clone(), runtime.clone());
+            let worker = worker.clone();
+            let runtime = runtime.clone();
             std::thread::Builder::new().name(format!("scan-{number}")).spawn(move || {
                 let _context = runtime.enter();
                 while let Some(task) = worker.next() {
@@ -123,7 +125,8 @@ mod tests {
 
     /// Keeps one thread busy until the sender is dropped.
     fn busy(pool: &WorkerPool) -> (mpsc::Sender<()>, impl Future<Output = bool>) {
-        let ((release, released), (begin, began)) = (mpsc::channel(), mpsc::channel());
+        let (release, released) = mpsc::channel();
+        let (begin, began) = mpsc::channel();
         let work = begun(pool.run(async move {
             begin.send(()).unwrap();
             released.recv_timeout(LONG) == Err(mpsc::RecvTimeoutError::Disconnected)
@@ -143,8 +146,10 @@ mod tests {
 
     #[tokio::test]
     async fn tasks_alternate_and_woken_tasks_have_priority() {
-        let (pool, steps) = (pool(1), Arc::new(Mutex::new(String::new())));
-        let ((answer, answered), noted) = (oneshot::channel(), Arc::clone(&steps));
+        let pool = pool(1);
+        let steps = Arc::new(Mutex::new(String::new()));
+        let (answer, answered) = oneshot::channel();
+        let noted = Arc::clone(&steps);
         let old = begun(pool.run(async move { answered.await.map(|step| noted.lock().push(step)) }));
         // Once this task runs, the first one is waiting on its channel.
         let (release, _long) = busy(&pool);

@@ -46,8 +46,9 @@ impl SpamFilter {
         if !is_spam || self.settings().allow_clients.contain(caller.client) {
             return Ok(());
         }
-        let (sender, mut asked, mut own_verdicts) =
-            (caller.sender.to_string(), HashSet::new(), BTreeMap::new());
+        let sender = caller.sender.to_string();
+        let mut asked = HashSet::new();
+        let mut own_verdicts = BTreeMap::new();
         for (group, index) in
             groups.iter().flat_map(|group| group.recipients.iter().map(move |at| (group, *at)))
         {
@@ -76,7 +77,8 @@ impl SpamFilter {
             .iter()
             .flat_map(|group| group.recipients.iter().map(|_| &group.verdict))
             .for_each(count_verdict);
-        let (results, verdict) = (Vec::new(), Vec::new());
+        let results = Vec::new();
+        let verdict = Vec::new();
         caller.refusal.get_or_init(|| Refusal { results, verdict, own_verdicts, is_greylisted: false });
         Err(Reply::new(550, (5, 7, 1), text))
     }

@@ -83,14 +83,16 @@ impl SpamFilter {
         body: &NewBlob,
         as_claimed: Answer<Authentication>,
     ) -> Answer<Authentication> {
-        let (client, hello) = (caller.client.to_canonical(), caller.hello);
+        let client = caller.client.to_canonical();
+        let hello = caller.hello;
         let Some(network) = self.network_for(self.settings().allow_clients.contain(client)) else {
             return Answer::NotAsked;
         };
         match hashes_of(body, BodyHashing::of_header(header)).await {
             Ok(hashes) if hashes == BodyHashes::claimed(header) => as_claimed,
             Ok(hashes) => {
-                let (sender, message) = (&caller.sender.to_string(), SignedInput::Header(header, &hashes));
+                let sender = &caller.sender.to_string();
+                let message = SignedInput::Header(header, &hashes);
                 network.authenticate(Query { client, hello, sender, message, links: &[] }).await
             }
             Err(error) => Answer::Failed(error.to_string()),

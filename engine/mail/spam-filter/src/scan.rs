@@ -136,7 +136,9 @@ impl ScanResult {
         const OF_SESSION: [&str; 5] = ["envelope_sender", "rdns", "helo", spamtrap::STAGE, "dmarc"];
         self.results.retain(|result| !OF_SESSION.contains(&result.stage.as_str()));
         self.results.retain(|result| result.stage != "spf_dkim" || self.authenticated.is_some());
-        (self.allowlisted_client, self.is_forged, self.is_sender_forged) = (None, false, false);
+        self.allowlisted_client = None;
+        self.is_forged = false;
+        self.is_sender_forged = false;
     }
 }
 
@@ -174,7 +176,8 @@ impl SpamFilter {
     /// Runs all stages on a message. Waiting is bounded by the longest of the DNS, antivirus and
     /// OCR timeouts.
     pub async fn scan_message(self: &Arc<Self>, input: ScanInput) -> Box<ScanResult> {
-        let (spam_filter, began) = (Arc::clone(self), Instant::now());
+        let spam_filter = Arc::clone(self);
+        let began = Instant::now();
         // Box the large future at once, so that the enclosing futures do not copy it.
         let work = Box::pin(async move { Box::new(spam_filter.run_checks(&input).await) });
         let scan = self.pool.run(work.in_current_span()).await;
@@ -185,7 +188,8 @@ impl SpamFilter {
     async fn run_checks(&self, input: &ScanInput) -> ScanResult {
         let bytes = joined(&input.pieces);
         let message = Message::read(&bytes, input.is_whole);
-        let (rules, mut run) = (self.rules.load_full(), Run::default());
+        let rules = self.rules.load_full();
+        let mut run = Run::default();
         let Examined { hits, checksums, sample, bayes } = self.examine(&message, &rules, &mut run).await;
         let phishing = run.timed(stages::PHISHING, || self.find_phishing(&message, input));
         let (lookups, (virus, unscanned), ocr) = tokio::join!(
@@ -218,8 +222,8 @@ impl SpamFilter {
         };
         let mut results = run.evaluate(&evidence);
         submitted::forget_connection(input.submitter, &mut results);
-        let (suspicion, self_spoof_result) =
-            (suspicion(&evidence, &results), stages::self_spoof_result(&evidence));
+        let suspicion = suspicion(&evidence, &results);
+        let self_spoof_result = stages::self_spoof_result(&evidence);
         yield_now().await;
         let mut scan = ScanResult {
             results,
@@ -306,7 +310,8 @@ impl SpamFilter {
         let is_inside = self.settings().allow_clients.contain(input.client);
         let Some(network) = self.network_for(is_inside) else { return Lookups::default() };
         let links = sites_of(message);
-        let (signed, body) = (input.signed_header.as_deref(), bytes.get(message.header().len()..));
+        let signed = input.signed_header.as_deref();
+        let body = bytes.get(message.header().len()..);
         let received = signed.zip(body).map(|(header, body)| [header, body].concat());
         let claimed = (!input.is_whole).then(|| BodyHashes::claimed(message.header()));
         let query = Query {
@@ -397,7 +402,8 @@ impl SpamFilter {
             history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
             history.is_allowed_client = self.settings().allow_clients.contain(input.client);
         }
-        let (state, now_ms) = (self.state.read(), now_ms());
+        let state = self.state.read();
+        let now_ms = now_ms();
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         history.was_authenticated =
             state.reputation(&claimed, now_ms).is_some_and(|reputation| !reputation.is_bad());

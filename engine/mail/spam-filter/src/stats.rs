@@ -58,7 +58,8 @@ static WORK: Mutex<[Work; ALL]> =
 /// Renders the duration histograms of all stages in the Prometheus text format.
 pub fn stage_seconds() -> String {
     const NAME: &str = "estafette_filter_stage_duration_seconds";
-    let (work, mut text) = (*WORK.lock(), format!("# TYPE {NAME} histogram\n"));
+    let work = *WORK.lock();
+    let mut text = format!("# TYPE {NAME} histogram\n");
     for (stage, Work { runs, sum }) in names().zip(work) {
         let mut count = 0;
         // Writing to a String cannot fail.
@@ -93,7 +94,8 @@ impl Run {
 
     /// Evaluates all stages and times each of them.
     pub(crate) fn evaluate(&mut self, evidence: &Evidence<'_>) -> Vec<StageResult> {
-        let (mut sums, mut last) = (self.0.iter_mut(), Instant::now());
+        let mut sums = self.0.iter_mut();
+        let mut last = Instant::now();
         stages::evaluate_timed(evidence, || {
             let began = std::mem::replace(&mut last, Instant::now());
             if let Some(sum) = sums.next() {
@@ -110,7 +112,8 @@ impl Drop for Run {
             let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
             let digits = micros.checked_ilog10().map_or(0, |power| power as usize + 1);
             if let Some(runs) = work.runs.get_mut(digits.min(BOUNDS_SECONDS.len() - 1)) {
-                (*runs, work.sum) = (*runs + 1, work.sum + time);
+                *runs += 1;
+                work.sum += time;
             }
         }
     }

@@ -55,7 +55,8 @@ async fn run((spam_filter, http): (Arc<SpamFilter>, Http)) -> JobResult {
         line.chars().take(ERROR_MAX_CHARS).collect::<String>()
     });
     let mut status = spam_filter.updates.status.lock();
-    (status.checked_ms, status.error) = (Some(estafette_storage::now_ms()), error.clone());
+    status.checked_ms = Some(estafette_storage::now_ms());
+    status.error = error.clone();
     error.map_or(Ok(Done), |error| Err(format!("keeping the previous filter rules: {error}").into()))
 }
 
@@ -90,7 +91,8 @@ impl SpamFilter {
 
     /// Puts the stored update into use, before the node accepts mail. Blocks.
     pub(crate) fn load_stored_update(&self) {
-        let (settings, path) = (self.settings(), self.update_path());
+        let settings = self.settings();
+        let path = self.update_path();
         let load = || -> Result<(), Error> {
             let (file, signature): (String, String) = estafette_record::decode(&std::fs::read(&path)?)?;
             // The number stands even if this version of the program cannot compile the update.
@@ -114,7 +116,8 @@ impl SpamFilter {
             estafette_node::write_private(&self.update_path(), &estafette_record::encode(&(file, signature)))
         };
         let mut stored = self.updates.stored_serial.lock();
-        let (in_use, serial) = (self.updates.in_use.load_full(), update.serial);
+        let in_use = self.updates.in_use.load_full();
+        let serial = update.serial;
         if in_use.as_deref() == Some(&update) {
             // The signature is new after a change of keys.
             return Ok(store()?);
@@ -139,7 +142,8 @@ impl SpamFilter {
         self.updates.in_use.store(Some(Arc::new(update)));
         self.network.store(Arc::default());
         let mut status = self.updates.status.lock();
-        (status.serial, status.rules_overridden) = (Some(serial), is_overridden);
+        status.serial = Some(serial);
+        status.rules_overridden = is_overridden;
         tracing::info!(serial, "filter update installed");
         Ok(())
     }
@@ -156,7 +160,8 @@ impl SpamFilter {
 
     /// Returns the weights of the settings, followed by those of the update.
     pub(crate) fn blocklist_weights(&self) -> Vec<Weight> {
-        let (settings, update) = (self.settings(), self.updates.in_use.load_full());
+        let settings = self.settings();
+        let update = self.updates.in_use.load_full();
         settings
             .blocklist_weights
             .iter()

@@ -65,7 +65,8 @@ fn read_sources(path: &Path, text: &mut String) {
 fn emitted(source: &str) -> Vec<(&str, Option<&str>)> {
     let mut found = Vec::new();
     for (quote, _) in source.match_indices('"') {
-        let (before, literal) = (&source[..quote], source[quote + 1..].split('"').next().unwrap());
+        let before = &source[..quote];
+        let literal = source[quote + 1..].split('"').next().unwrap();
         let call = before.trim_end().strip_suffix("!(").unwrap_or_default();
         let kind = ["counter", "gauge", "histogram"].into_iter().find(|kind| call.ends_with(kind));
         let is_name = ["estafette_", "process_"].iter().any(|prefix| literal.starts_with(prefix))

@@ -35,7 +35,8 @@ pub(super) fn offline(
         OfflineRequest::Verify(request) => offline.verify(&request),
         OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing } => {
             let storage = config.storage.database(estafette_reactor::Descriptors::of_system().store_files);
-            let (data, sealing) = (data.to_owned(), config.secrets);
+            let data = data.to_owned();
+            let sealing = config.secrets;
             let options = Rebuild { data, backup, new_uid_validity, allow_missing, storage, sealing };
             let job = offline.rebuild(&location, &options);
             ownership::hand_over(&options.data)?;

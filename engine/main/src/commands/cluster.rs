@@ -45,7 +45,8 @@ async fn join(context: &Context, token: &str, config: Option<PathBuf>) -> Result
     };
     let token = JoinToken::parse(token).map_err(|error| CliError::argument("the token", error))?;
     let joined = estafette_controller::join(&context.data, &config.cluster, &config.secrets, &token).await?;
-    let (node, when) = (joined.node, if joined.already { "had already joined" } else { "has joined" });
+    let node = joined.node;
+    let when = if joined.already { "had already joined" } else { "has joined" };
     let sentence = format!("this node {when} the cluster as node {node}; start it with `estafette serve`");
     Ok(context.output.done(&NodeRef { node: node.0 }, &sentence)?)
 }

@@ -60,8 +60,10 @@ impl RecoverArguments {
         let open = |data: &PathBuf| {
             super::check::open(data, settings.clone()).map(|store| Survivor { data: data.clone(), store })
         };
-        let (node, others) = (open(data)?, self.survivor.iter().map(open).collect::<Result<Vec<_>, _>>()?);
-        let (store, location) = (&node.store, self.location.location()?);
+        let node = open(data)?;
+        let others = self.survivor.iter().map(open).collect::<Result<Vec<_>, _>>()?;
+        let store = &node.store;
+        let location = self.location.location()?;
         store.set_waiting(false);
         let key = config.secrets.data_key(data).map_err(StartError::from)?;
         let mut plan = recovery::inspect(&node, &others)?;
@@ -100,8 +102,8 @@ impl RecoverArguments {
             let services = crate::services::open(&config, data, store.clone(), &network, drop).await?;
             Ok::<_, CommandError>(recovery::replay(&services.mail).await?)
         })?;
-        let ((shards, accounts), (mut filled, mut restored, mut backup_ms, mut skipped_ms)) =
-            (recovery::gaps(store)?, Default::default());
+        let (shards, accounts) = recovery::gaps(store)?;
+        let (mut filled, mut restored, mut backup_ms, mut skipped_ms) = Default::default();
         if let Some((id, time_ms)) = &plan.backup {
             let wanted = Refill { store, shards: &shards, accounts: &accounts };
             (filled, restored) =

@@ -27,8 +27,8 @@ fn the_example_shows_the_defaults() {
         vec![estafette_outbound::RouteSettings { recipient_domains, ..Default::default() }];
     all.relay.check().unwrap();
     all.shaping.check().unwrap();
-    (expected.shaping.providers, expected.shaping.pools) =
-        (all.shaping.providers.clone(), all.shaping.pools.clone());
+    expected.shaping.providers = all.shaping.providers.clone();
+    expected.shaping.pools = all.shaping.pools.clone();
     expected.shaping.replies.clone_from(&all.shaping.replies);
     expected.smtp.milters = all.smtp.milters.clone();
     expected.delivery.direct = Some(true);

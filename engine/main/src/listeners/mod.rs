@@ -103,7 +103,8 @@ impl Opener<'_> {
         for endpoint in endpoints {
             let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.write_timeout)?;
             self.note(name, &sockets)?;
-            let (acceptor, proxy_from) = (Some(self.certificates.acceptor()), Arc::clone(&self.proxy_from));
+            let acceptor = Some(self.certificates.acceptor());
+            let proxy_from = Arc::clone(&self.proxy_from);
             let xclient_from = Arc::clone(&self.xclient_from);
             let listener = Listener { sockets, acceptor, implicit_tls, limits, proxy_from, xclient_from };
             self.bound.tasks.spawn(serve(listener));
@@ -174,7 +175,8 @@ pub(crate) fn start(
     data: &Path,
     jobs: &mut Jobs,
 ) -> Result<Bound, StartError> {
-    let (listen, sessions) = (&config.listen, &sessions);
+    let listen = &config.listen;
+    let sessions = &sessions;
     let certificates = services.certificates.for_listeners();
     let bound = Bound { threads: Some(Arc::clone(&sessions.threads)), ..Bound::default() };
     let [proxy_from, forwarded_from, xclient_from] =

@@ -77,8 +77,9 @@ impl TestServer {
         let (_, account) = node.create_example_domain(&[SHARD]).await;
         let password_hash = Some(services.auth.hasher().hash(PASSWORD).unwrap());
         node.change(Change::SetPassword { account, password_hash }).await;
-        let ((stop, stopping), mut jobs, data) =
-            (watch::channel(false), services.mail.job_runner(), node.folder.path());
+        let (stop, stopping) = watch::channel(false);
+        let mut jobs = services.mail.job_runner();
+        let data = node.folder.path();
         let io = config.node.io.wanted().choose(1000).unwrap().io;
         let threads = Threads::start(2, io, 1000, &tokio::runtime::Handle::current()).unwrap();
         let sessions = config.sessions.share(threads, stopping);
@@ -421,7 +422,8 @@ async fn loss_of_the_backend_sends_bye() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_session_ends_when_the_shard_leaves_its_node() {
     let [one, two] = TestServer::pair().await;
-    let (mut own, mut proxied) = (two.imap().await, one.imap().await);
+    let mut own = two.imap().await;
+    let mut proxied = one.imap().await;
     for client in [&mut own, &mut proxied] {
         client.send("a SELECT INBOX").await;
         client.until("a OK").await;

@@ -87,7 +87,8 @@ pub(crate) fn etag(document: &Document) -> String {
 /// Describes a valid object for the store. The summary of a calendar object is its extent.
 pub(crate) fn describe(text: &str, uid: &str, calendar: Option<&Calendar>) -> Document {
     let summary = calendar.map(|calendar| Extent::of(calendar).to_bytes());
-    let (tag, key) = (digest(text.as_bytes()), digest(uid.as_bytes()));
+    let tag = digest(text.as_bytes());
+    let key = digest(uid.as_bytes());
     let meeting = calendar.filter(|calendar| itip::has_organizer(calendar));
     Document {
         tag,
@@ -126,7 +127,8 @@ impl Context {
         let granted = mount.rights(&self.dav.mail, home, self.user.account);
         let found = self.owned_collection(home, &mount.name)?.filter(|_| granted != Rights::NONE);
         let Some(mut collection) = found else { return Ok(None) };
-        let (owner, own) = (self.dav.person(mount.owner).primary_address(), collection.properties.children);
+        let owner = self.dav.person(mount.owner).primary_address();
+        let own = collection.properties.children;
         let overlay = self.overlay.as_ref().map(|text| Element::parse(text.as_bytes())).transpose()?;
         collection.properties = overlay.unwrap_or_else(|| Element::dav("prop"));
         for mut property in own {
@@ -144,9 +146,10 @@ impl Context {
     }
 
     fn owned_collection(&self, home: Home, name: &str) -> Result<Option<Collection>, Error> {
-        let (key, built_in) =
-            (storage_key(home, name), BUILT_IN.iter().find(|one| (one.0, one.1) == (home, name)));
-        let (row, role) = (self.view.collection(&key).or_fail()?, built_in.map_or(Role::Own, |one| one.3));
+        let key = storage_key(home, name);
+        let built_in = BUILT_IN.iter().find(|one| (one.0, one.1) == (home, name));
+        let row = self.view.collection(&key).or_fail()?;
+        let role = built_in.map_or(Role::Own, |one| one.3);
         let cards = match role {
             Role::Own if row.is_none() => None,
             Role::Directory => self.directory_cards(),
@@ -162,7 +165,8 @@ impl Context {
                 .children
                 .push(Element::dav("displayname").with_text(built_in.map_or(name, |one| one.2)));
         }
-        let (owner, epoch_ms) = (self.account.id.0, self.view.row().epoch_ms);
+        let owner = self.account.id.0;
+        let epoch_ms = self.view.row().epoch_ms;
         let rights = match role {
             Role::Own | Role::Default => Rights::ALL,
             Role::Inbox => Rights::READ | Rights::DELETE_MESSAGES,
@@ -179,7 +183,8 @@ impl Context {
 
     /// The collections of the job's account that the user sees in a home, the built-in ones first.
     pub(crate) fn collections(&self, home: Home) -> Result<Vec<Collection>, Error> {
-        let (stored, prefix) = (self.view.collections().or_fail()?, storage_key(home, ""));
+        let stored = self.view.collections().or_fail()?;
+        let prefix = storage_key(home, "");
         let own = stored
             .iter()
             .filter_map(|(key, _)| key.strip_prefix(&prefix))
@@ -302,7 +307,9 @@ impl Collection {
             expected: None,
             properties: Vec::new(),
         };
-        let (name, expected, content) = (name.to_owned(), old.map(|old| old.tag), text.into_bytes());
+        let name = name.to_owned();
+        let expected = old.map(|old| old.tag);
+        let content = text.into_bytes();
         let put = DocumentEdit::Put { collection: collection(), name, expected, document, content };
         self.row.is_none().then(create).into_iter().chain([put]).collect()
     }

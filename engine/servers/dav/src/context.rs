@@ -89,8 +89,10 @@ impl Context {
     pub(crate) fn open(dav: Arc<Dav>, access: Access, at: AccountRef) -> Result<Context, Error> {
         let Access { user, owner, overlay, elsewhere } = access;
         let find = |id| dav.mail.directory().read().account(id).cloned().ok_or_else(not_found);
-        let (account, name) = (find(owner)?, find(user.account)?.username.to_string());
-        let (view, deadline) = (dav.mail.account_view(at).or_fail()?, Instant::now() + JOB_TIMEOUT);
+        let account = find(owner)?;
+        let name = find(user.account)?.username.to_string();
+        let view = dav.mail.account_view(at).or_fail()?;
+        let deadline = Instant::now() + JOB_TIMEOUT;
         Ok(Context { dav, user, account, overlay, elsewhere, queued: None, view, name, deadline })
     }
 
@@ -186,7 +188,8 @@ impl Context {
             let condition = Condition(403, estafette_dav::xml::CALDAV, "max-resource-size");
             return Err(condition.failed("the meeting and its invitations are too large; remove attachments"));
         }
-        let (mail, at) = (Arc::clone(&self.dav.mail), self.view.at());
+        let mail = Arc::clone(&self.dav.mail);
+        let at = self.view.at();
         let is_stored = |edit: &DocumentEdit| matches!(edit, DocumentEdit::Put { collection, .. } if !estafette_mailbox::is_transient(collection));
         if edits.iter().any(is_stored) && !mail.accepts_mail() {
             return Err(

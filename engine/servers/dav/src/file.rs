@@ -30,7 +30,8 @@ pub(crate) fn get(context: &Context, call: &Call, collection: &Collection) -> Re
     if matches!(collection.role, Role::Inbox | Role::Outbox) {
         return Ok(help());
     }
-    let (home, version) = (collection.home, call.card_version());
+    let home = collection.home;
+    let version = call.card_version();
     let title = collection.properties.child(DAV, "displayname").map_or("", |name| name.text.as_str());
     // The title of a shared collection has its owner's address, which can change without the collection.
     let state = format!("{} {version:?} {title}", collection.token(collection.state().1));
@@ -38,7 +39,8 @@ pub(crate) fn get(context: &Context, call: &Call, collection: &Collection) -> Re
     if call.header("if-none-match").is_some_and(|listed| listed.contains(&etag)) {
         return Ok(Answer::empty(304).with("etag", &etag).with("vary", VARY));
     }
-    let (mut events, mut cards) = (CalendarFile::new(title), String::new());
+    let mut events = CalendarFile::new(title);
+    let mut cards = String::new();
     for (name, document) in collection.documents(context)? {
         context.check_time()?;
         let text = collection.text(context, &name, &document)?;

@@ -44,7 +44,8 @@ pub fn restoring_edits(
 ) -> Result<Vec<DocumentEdit>, Error> {
     let home = if is_contact(past) { Home::Books } else { Home::Calendars };
     let collection = if beside { storage_key(home, RESTORED.0) } else { past.collection.clone() };
-    let (document, mut edits) = (past.document.clone(), Vec::new());
+    let document = past.document.clone();
+    let mut edits = Vec::new();
     if view.collection(&collection)?.is_none() {
         let named = Element::dav("prop").with_all([Element::dav("displayname").with_text(RESTORED.1)]);
         let properties =

@@ -130,7 +130,9 @@ impl Call {
         if length > max_bytes {
             return Err(too_large(max_bytes));
         }
-        let (mut bytes, mut memory, mut deadline) = (Vec::new(), None, Instant::now() + WAIT_TIMEOUT);
+        let mut bytes = Vec::new();
+        let mut memory = None;
+        let mut deadline = Instant::now() + WAIT_TIMEOUT;
         let too_slow = |_| Error::http(408, "the body arrives too slowly");
         while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
             let frame = frame.map_err(|_| Error::http(400, "the body is incomplete"))?;

@@ -67,7 +67,8 @@ pub(crate) fn create(context: &mut Context, call: &Call, target: &Target) -> Res
         update(&mut properties, property, *is_set)?;
     }
     context.prepare_subscription(&mut properties)?;
-    let (collection, properties) = (storage_key(home, name), properties.to_document().into_bytes());
+    let collection = storage_key(home, name);
+    let properties = properties.to_document().into_bytes();
     context.forget_grants(&collection)?;
     context.commit(vec![DocumentEdit::PutCollection { collection, expected: None, properties }], true)?;
     Ok(Answer::empty(201))

@@ -188,10 +188,12 @@ fn store(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, 
     let no_parent =
         |error| if error == not_found() { Error::http(409, "the collection does not exist") } else { error };
     let (collection, name) = member(context, target).map_err(no_parent)?;
-    let (home, old) = (collection.home, collection.document(context, name)?);
+    let home = collection.home;
+    let old = collection.document(context, name)?;
     collection.require(if old.is_some() { Rights::WRITE } else { Rights::INSERT })?;
     check_conditions(call, old.as_ref())?;
-    let (mut text, mut plan) = (received(&context.dav, call, home, None)?, Plan::default());
+    let mut text = received(&context.dav, call, home, None)?;
+    let mut plan = Plan::default();
     let (mut uid, mut calendar) = parse(home, &text)?;
     // A UID that repair has made depends on the content, but an object keeps its first one.
     if let Some(old) = old.as_ref().filter(|old| old.key != digest(uid.as_bytes())) {
@@ -200,8 +202,8 @@ fn store(context: &mut Context, call: &Call, target: &Target) -> Result<Answer, 
         (uid, calendar) = parse(home, &text)?;
     }
     if let Some(calendar) = calendar.as_mut() {
-        let (stored, given) =
-            (replaced(context, (&collection, name), old.as_ref())?, calendar.root().clone());
+        let stored = replaced(context, (&collection, name), old.as_ref())?;
+        let given = calendar.root().clone();
         if let Some((_, stored)) = stored.as_ref().filter(|_| context.is_guest()) {
             calendar.restore_hidden(stored);
         }

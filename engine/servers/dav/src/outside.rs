@@ -43,7 +43,8 @@ impl Object {
     }
 
     pub(crate) fn of_calendar(calendar: &Calendar, text: String) -> Object {
-        let (uid, kind) = (calendar.uid().to_owned(), Some(calendar.kind().to_owned()));
+        let uid = calendar.uid().to_owned();
+        let kind = Some(calendar.kind().to_owned());
         Object { kind, essence: essence(&text), document: describe(&text, &uid, Some(calendar)), uid, text }
     }
 }

@@ -103,8 +103,8 @@ impl Context {
         (search, limit): (&PrincipalSearch, Option<usize>),
         wanted: &Wanted,
     ) -> Result<Answer, Error> {
-        let (mut out, mut left) =
-            (Multistatus::default(), limit.unwrap_or(usize::MAX).clamp(1, PRINCIPALS_MAX));
+        let mut out = Multistatus::default();
+        let mut left = limit.unwrap_or(usize::MAX).clamp(1, PRINCIPALS_MAX);
         if search.matches(&self.display_name(), &self.addresses_of(self.user.account)) {
             self.describe(&mut out, None, Resource::Fixed(&Target::Principal), wanted)?;
             left -= 1;
@@ -127,7 +127,8 @@ impl Context {
 
     /// Answers `expand-property`.
     pub(crate) fn expand_properties(&self, target: &Target, wanted: &[Element]) -> Result<Answer, Error> {
-        let (mut out, mut left) = (Multistatus::default(), EXPANSIONS_MAX);
+        let mut out = Multistatus::default();
+        let mut left = EXPANSIONS_MAX;
         out.add(&self.href(target), self.expanded(target, wanted, &mut left)?)?;
         Ok(Answer::xml(207, out.finish(None)))
     }
@@ -145,7 +146,8 @@ impl Context {
             _ => None,
         };
         let resource = collection.as_ref().map_or(Resource::Fixed(target), Resource::Collection);
-        let (mut found, mut missing) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut missing = Vec::new();
         for name in wanted {
             let Some(mut property) = self.property(resource, name)? else {
                 missing.push(name.emptied());

@@ -80,7 +80,8 @@ impl Context {
     fn user_property(&self, resource: Resource<'_>, out: Element) -> Option<Element> {
         let href = |target: Target| Element::href(&self.href(&target));
         let calendar = |name: &str| href(Target::Collection(Home::Calendars, name.to_owned()));
-        let (namespace, name) = (out.namespace.clone(), out.name.clone());
+        let namespace = out.namespace.clone();
+        let name = out.name.clone();
         Some(match (namespace.as_str(), name.as_str()) {
             (DAV, "current-user-principal" | "principal-URL" | "owner") => out.with(href(Target::Principal)),
             (DAV, "principal-collection-set") => out.with(href(Target::Root("principals/".to_owned()))),
@@ -134,7 +135,8 @@ impl Context {
     }
 
     fn fixed_property(&self, target: &Target, wanted: &Element) -> Option<Element> {
-        let (out, is_principal) = (wanted.emptied(), *target == Target::Principal);
+        let out = wanted.emptied();
+        let is_principal = *target == Target::Principal;
         Some(match (wanted.namespace.as_str(), wanted.name.as_str()) {
             (DAV, "resourcetype") => {
                 out.with(Element::dav("collection")).with_all(is_principal.then(|| Element::dav("principal")))
@@ -218,7 +220,8 @@ impl Context {
     }
 
     fn propstats(&self, resource: Resource<'_>, wanted: &Wanted) -> Result<Vec<Element>, Error> {
-        let (mut found, mut missing) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut missing = Vec::new();
         if let Wanted::Some(names) = wanted {
             for name in names {
                 match self.property(resource, name)? {
@@ -277,7 +280,9 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
     if let Some(stored) = collection.properties.child(&wanted.namespace, &wanted.name) {
         return Some(stored.clone());
     }
-    let (out, home, own) = (wanted.emptied(), collection.home, collection.home.namespace());
+    let out = wanted.emptied();
+    let home = collection.home;
+    let own = collection.home.namespace();
     // Without a token, clients compare the ETags of the directory, which has no history.
     let can_sync = collection.role != Role::Directory;
     let media = |name, kind, version| {
@@ -319,7 +324,8 @@ fn collection_property(collection: &Collection, wanted: &Element) -> Option<Elem
 }
 
 pub(crate) fn find(context: &Context, call: &Call, target: &Target) -> Result<Answer, Error> {
-    let (wanted, mut out) = (request::propfind(call.body()?)?, Multistatus::default());
+    let wanted = request::propfind(call.body()?)?;
+    let mut out = Multistatus::default();
     // The members of a collection have none of their own, so there any depth ends at 1.
     let is_deep = match (call.header("depth"), target) {
         (Some("0"), _) => false,

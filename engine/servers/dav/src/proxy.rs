@@ -134,7 +134,8 @@ impl Dav {
         job: Job,
         slot: Option<Permit>,
     ) -> Result<Answer, Error> {
-        let (owner, claimant) = (access.owner, self.mail.peers().claimant(access.user.account));
+        let owner = access.owner;
+        let claimant = self.mail.peers().claimant(access.user.account);
         if owner != access.user.account {
             // This node may not know yet of a grant, or of its revocation.
             self.mail.peers().directory_barrier().await.map_err(|_| busy())?;

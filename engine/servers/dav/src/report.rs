@@ -119,7 +119,8 @@ impl Run<'_> {
 
     /// Lists the changes since a token in their order, and returns the new token (RFC 6578 §3.2).
     fn sync(&mut self, token: &str, limit: Option<usize>) -> Result<String, Error> {
-        let (context, collection) = (self.context, self.collection);
+        let context = self.context;
+        let collection = self.collection;
         let invalid =
             || Condition::SYNC_TOKEN.failed("the token is unknown or too old; synchronize without one");
         let since =

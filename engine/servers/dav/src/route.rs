@@ -75,7 +75,8 @@ impl Dav {
         if mounts.is_empty() || own.status != 207 {
             return Ok(own);
         }
-        let (mut overlays, mut listings) = (self.overlays(user).await?, Vec::new());
+        let mut overlays = self.overlays(user).await?;
+        let mut listings = Vec::new();
         for mount in mounts {
             let access = Access {
                 owner: mount.owner,
@@ -89,8 +90,8 @@ impl Dav {
                 (href, Box::pin(self.run(access, job, Some(slot.clone()))).await)
             });
         }
-        let (mut out, mut answers) =
-            (Multistatus::default(), futures_util::stream::iter(listings).buffered(LISTINGS_MAX));
+        let mut out = Multistatus::default();
+        let mut answers = futures_util::stream::iter(listings).buffered(LISTINGS_MAX);
         out.append(&String::from_utf8_lossy(&own.body))?;
         while let Some((href, answer)) = answers.next().await {
             match answer.status {

@@ -109,8 +109,9 @@ impl Context {
 
     /// Removes the grants on a collection, so that no later one of its name inherits them.
     pub(crate) fn forget_grants(&self, key: &str) -> Result<(), Error> {
-        let (mail, account, on) =
-            (Arc::clone(&self.dav.mail), self.account.id, Shared::Collection(key.to_owned()));
+        let mail = Arc::clone(&self.dav.mail);
+        let account = self.account.id;
+        let on = Shared::Collection(key.to_owned());
         let forget = async move {
             mail.peers().directory_barrier().await.ok()?;
             if mail.directory().read().grants_of(account).any(|(granted, ..)| *granted == on) {

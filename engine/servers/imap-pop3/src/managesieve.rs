@@ -53,8 +53,8 @@ impl Protocol for ManageSieveProtocol {
     }
 
     fn open(&self, peer: Peer) -> (Session, ManageSieveService) {
-        let (imap_pop3, login) =
-            (Arc::clone(&self.imap_pop3), self.imap_pop3.auth.new_session(Purpose::Mailbox));
+        let imap_pop3 = Arc::clone(&self.imap_pop3);
+        let login = self.imap_pop3.auth.new_session(Purpose::Mailbox);
         let mut session = Session::new(Arc::clone(&self.config));
         session.hide_scram(self.imap_pop3.auth.hides_scram(None));
         session.offer_bearer(self.imap_pop3.auth.offers_bearer(None));
@@ -100,7 +100,9 @@ impl Service<Session> for ManageSieveService {
     async fn handle(&mut self, request: Request) -> Response {
         match request {
             Request::Authenticate(given) => {
-                let (authzid, authcid, password) = (&given.authzid, &given.authcid, &given.password.0);
+                let authzid = &given.authzid;
+                let authcid = &given.authcid;
+                let password = &given.password.0;
                 self.login(Credentials { authzid, authcid, password }).await
             }
             Request::Sasl(step) => {

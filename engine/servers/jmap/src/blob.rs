@@ -200,7 +200,8 @@ impl Context {
             if *is_of_view {
                 self.check_time()?;
                 let Some(view) = view_of(&structure, &message)? else { return Ok(None) };
-                (message, structure) = (Content::memory(view.bytes), Arc::new(view.structure));
+                message = Content::memory(view.bytes);
+                structure = Arc::new(view.structure);
             }
             let part =
                 structure.at(*index).filter(|part| part.kind != Kind::Multipart || part.is_undivided());

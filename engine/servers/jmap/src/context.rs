@@ -109,7 +109,8 @@ impl Context {
         self,
         work: impl FnOnce(Context) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let (workers, claimant) = (self.jmap.workers.clone(), self.claimant);
+        let workers = self.jmap.workers.clone();
+        let claimant = self.claimant;
         let worker = tokio::time::timeout(REQUEST_TIMEOUT, workers.admit(claimant)).await;
         let worker = worker.map_err(|_| unavailable("the server is busy"))?;
         worker.run(move || work(self)).await.map_err(|_| Error::new("serverFail", "internal error"))
@@ -191,7 +192,8 @@ impl Context {
         edits: Vec<Edit>,
         blobs: Vec<NewBlob>,
     ) -> Result<Vec<Result<Outcome, Error>>, Error> {
-        let (mut permitted, mut denials) = (Vec::new(), Vec::new());
+        let mut permitted = Vec::new();
+        let mut denials = Vec::new();
         for checked in shared::permit(self, edits)? {
             denials.push(checked.map(|edit| permitted.push(edit)));
         }
@@ -212,18 +214,21 @@ impl Context {
         if edits.is_empty() {
             return Ok(Vec::new());
         }
-        let (at, of) = (self.at, self.writes.of);
+        let at = self.at;
+        let of = self.writes.of;
         let if_state = self.writes.guard.or(state).map(|state| (of, state));
         let edited = self.wait(|mail| async move { mail.edit(at, if_state, edits, blobs).await })?;
         let writes = &mut self.writes;
         writes.has_begun |= edited.as_ref().is_err_and(estafette_mailstore::Error::is_uncertain);
         let edited = edited.or_fail()?;
         if !writes.has_begun {
-            (writes.old, writes.new) = (edited.before.of(of), edited.after.of(of));
+            writes.old = edited.before.of(of);
+            writes.new = edited.after.of(of);
         } else if edited.before.of(of) == writes.new {
             writes.new = edited.after.of(of);
         }
-        (writes.guard, writes.has_begun) = (None, true);
+        writes.guard = None;
+        writes.has_begun = true;
         Ok(edited.outcomes)
     }
 

@@ -69,7 +69,8 @@ struct Stored {
 
 impl Stored {
     fn after_renames(self, context: &Context) -> Identity {
-        let (mut identity, directory) = (self.identity, context.mail().directory().read());
+        let mut identity = self.identity;
+        let directory = context.mail().directory().read();
         let listed = identity.reply_to.iter_mut().chain(&mut identity.bcc).flatten();
         for email in listed.map(|one| &mut one.email).chain([&mut identity.email]) {
             if let Some(renamed) = directory.renamed(context.at.account, email, self.stored_ms) {
@@ -230,7 +231,8 @@ pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object
 }
 
 fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> Result<(), Error> {
-    let (before, after) = (old.destinations(), identity.destinations());
+    let before = old.destinations();
+    let after = identity.destinations();
     if !after.is_subset(&before) {
         if context.rights.is_some() {
             return Err(Error::new("forbidden", "only the owner of the account may add to bcc and replyTo"));
@@ -284,7 +286,8 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     let set = Set::parse(&mut arguments)?;
     arguments.finish()?;
     context.directory_barrier()?;
-    let (view, derived) = (context.view()?, derived(context.mail(), context.at.account));
+    let view = context.view()?;
+    let derived = derived(context.mail(), context.at.account);
     set.require_state(&state_of(view.states().of(IDENTITIES), &derived))?;
     context.begin(&view, IDENTITIES, set.if_in_state.is_some());
     let mut response = SetResponse::default();

@@ -37,7 +37,8 @@ fn render(context: &Context, mailbox: &Mailbox) -> Object {
         None => (Rights::ALL, true),
     };
     let may = |needed: Rights| !context.user.is_read_only && rights.has(needed);
-    let (totals, may_change) = (&mailbox.row.totals, may(Rights::DELETE_MAILBOX) && !mailbox.path.is_inbox());
+    let totals = &mailbox.row.totals;
+    let may_change = may(Rights::DELETE_MAILBOX) && !mailbox.path.is_inbox();
     object(json!({
         "id": Id::Mailbox.of(mailbox.id.0),
         "name": name(mailbox),
@@ -161,14 +162,17 @@ impl Query {
 
 pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let window = Window::parse(&mut arguments, Id::Mailbox)?;
-    let (query, view) = (Query::parse(context, arguments)?, context.view()?);
+    let query = Query::parse(context, arguments)?;
+    let view = context.view()?;
     window.among(&query.results(&listed(context, &view)?), &state(&view))
 }
 
 pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = QueryChanges::parse(&mut arguments, Id::Mailbox)?;
-    let (query, view) = (Query::parse(context, arguments)?, context.view()?);
-    let (all, set) = (listed(context, &view)?, all_changes_since(&view, DataType::Mailbox, &call.since)?);
+    let query = Query::parse(context, arguments)?;
+    let view = context.view()?;
+    let all = listed(context, &view)?;
+    let set = all_changes_since(&view, DataType::Mailbox, &call.since)?;
     let mut moved = if set.counts_only { BTreeSet::new() } else { touched(&set) };
     for one in all.iter().filter(|_| query.sort_as_tree || query.filter_as_tree) {
         if one.parent.is_some_and(|parent| moved.contains(&u64::from(parent.0))) {
@@ -241,7 +245,8 @@ fn place(
 ) -> Result<Outcome, Error> {
     match context.edit_one(None, edit) {
         Err(error) if error.kind == "alreadyExists" => {
-            let (all, key) = (context.view()?.mailboxes().or_fail()?, collation_key(wanted));
+            let all = context.view()?.mailboxes().or_fail()?;
+            let key = collation_key(wanted);
             // The store normalizes names, and ignores the case of the inbox's.
             let alike = all.iter().filter(|one| one.parent == parent && collation_key(name(one)) == key);
             Err(match alike.max_by_key(|one| one.name == wanted) {
@@ -323,7 +328,8 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     set.destroy.sort_by_cached_key(|id| {
         std::cmp::Reverse(find(&all, context, id).map(|one| one.path.as_str().len()))
     });
-    let (at, destroys) = (context.at, !set.destroy.is_empty());
+    let at = context.at;
+    let destroys = !set.destroy.is_empty();
     for id in set.destroy {
         let edit = find(&all, context, &id).map(|one| Edit::DestroyMailbox { id: one.id, with_emails });
         let outcome = edit.ok_or_else(Error::not_found).and_then(|edit| context.edit_one(None, edit));

@@ -222,7 +222,8 @@ fn submit(context: &mut Context, receipt: Receipt) -> Result<(EmailId, Object), 
         estafette_jmap::email::keyword(KEYWORD).ok_or(estafette_mailstore::Error::Unexpected).or_fail()?;
     let before = context.writes;
     claim(context, email, &keyword)?;
-    let (inbound, user) = (context.jmap.inbound.get(), context.user);
+    let inbound = context.jmap.inbound.get();
+    let user = context.user;
     let outcome = context.wait(|_| async move {
         let submitter = Submitter { account: user.account, client: user.client, envelope: &envelope };
         inbound.submit_composed("jmap", submitter, content, None).await
@@ -253,7 +254,9 @@ pub(crate) fn send(context: &mut Context, mut arguments: Fields) -> Result<Objec
     }
     let identity = identity::find(context, &context.view()?, &identity)?;
     let (_, identity) = identity.ok_or_else(|| Error::argument("identityId", "no such identity"))?;
-    let (mut sent, mut not_sent, mut update) = (Object::new(), Object::new(), Object::new());
+    let mut sent = Object::new();
+    let mut not_sent = Object::new();
+    let mut update = Object::new();
     for (key, given) in receipts {
         let receipt = compose(context, &identity, Fields::properties(given));
         match receipt.and_then(|receipt| submit(context, receipt)) {
@@ -277,7 +280,8 @@ pub(crate) fn send(context: &mut Context, mut arguments: Fields) -> Result<Objec
 fn read_report(block: &[u8]) -> Option<Object> {
     let disposition = first(block, "Disposition")?.to_ascii_lowercase();
     let (modes, kind) = disposition.split_once(';')?;
-    let ((action, sending), kind) = (modes.split_once('/')?, kind.split(['/', '(']).next()?);
+    let (action, sending) = modes.split_once('/')?;
+    let kind = kind.split(['/', '(']).next()?;
     let errors: Vec<String> = field_values(block, "Error").map(line).collect();
     let named = fields(block).map(|field| (line(field.name()), Value::from(line(field.value()))));
     let extensions: Object = named.filter(|(name, _)| !name.is_empty() && !is_standard(name)).collect();
@@ -316,7 +320,9 @@ pub(crate) fn parse(context: &mut Context, mut arguments: Fields) -> Result<Obje
     if ids.len() > GET_OBJECTS_MAX {
         return Err(Error::too_large(format!("a call parses at most {GET_OBJECTS_MAX} blobs")));
     }
-    let (mut parsed, mut not_parsable, mut not_found) = (Object::new(), Vec::new(), Vec::new());
+    let mut parsed = Object::new();
+    let mut not_parsable = Vec::new();
+    let mut not_found = Vec::new();
     for id in ids {
         match parse_one(context, &id) {
             Ok(Some(report)) => drop(parsed.insert(id, context.budget.charge(report.into())?)),

@@ -83,7 +83,8 @@ pub(crate) enum Suspended {
 impl Calls {
     pub(crate) fn begin(context: &mut Context, request: Request) -> Calls {
         let returns_ids = request.created_ids.is_some();
-        (context.using, context.created) = (request.using, request.created_ids.unwrap_or_default());
+        context.using = request.using;
+        context.created = request.created_ids.unwrap_or_default();
         Calls { rest: request.calls.into_iter(), responses: Vec::new(), returns_ids, returned: None }
     }
 
@@ -177,7 +178,8 @@ fn call(
     handler: Handler,
     arguments: Object,
 ) -> Result<Object, Error> {
-    let (began, account) = (Instant::now(), Id::Account.of(context.at.account.0));
+    let began = Instant::now();
+    let account = Id::Account.of(context.at.account.0);
     let mut arguments = Fields::arguments(arguments);
     let has_account = !name.starts_with("Core/") && !name.starts_with("PushSubscription/");
     let named = has_account.then(|| arguments.require::<String>("accountId")).transpose()?;

@@ -68,7 +68,8 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 
 pub(crate) fn changes(context: &mut Context, arguments: Fields) -> Result<Object, Error> {
     let call = Changes::parse(arguments)?;
-    let (old, new) = (parse_state(&call.since)?, visible(context)?);
+    let old = parse_state(&call.since)?;
+    let new = visible(context)?;
     let is_updated = old.is_some() && new.is_some() && old != new;
     let events = [old.is_none() && new.is_some(), is_updated, old.is_some() && new.is_none()];
     let lists = events.map(|applies| Vec::from_iter(applies.then_some(NUMBER)));
@@ -105,7 +106,8 @@ pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Obje
 
 pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = QueryChanges::parse(&mut arguments, Id::Quota)?;
-    let (old, (results, new)) = (parse_state(&call.since)?, results(context, arguments)?);
+    let old = parse_state(&call.since)?;
+    let (results, new) = results(context, arguments)?;
     let touched = BTreeSet::from_iter((old.is_some() != new.is_some()).then_some(NUMBER));
     let created = Vec::from_iter(old.is_none().then_some(NUMBER));
     call.response(&state_of(new), (&touched, &created), (&results, results.len()))

@@ -50,7 +50,8 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 
 /// Commits a change to the directory in the user's name.
 pub(crate) fn change_directory(context: &Context, change: Change) -> Result<(), Error> {
-    let (actor, origin) = (Actor::Account(context.user.account), Origin::Client(context.user.client));
+    let actor = Actor::Account(context.user.account);
+    let origin = Origin::Client(context.user.client);
     match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
         Ok(_) => Ok(()),
         Err(estafette_node::Error::Refused(refusal)) => Err(Error::new("forbidden", refusal)),
@@ -60,7 +61,8 @@ pub(crate) fn change_directory(context: &Context, change: Change) -> Result<(), 
 }
 
 fn update(context: &Context, patch: Object) -> Result<Object, Error> {
-    let (account, mut changes) = (context.at.account, WebmailPreferences::new());
+    let account = context.at.account;
+    let mut changes = WebmailPreferences::new();
     for (name, value) in patched(&current(context.mail(), account), patch)? {
         check(&name, &value)?;
         changes.insert(name, value.to_string());

@@ -67,7 +67,8 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 /// Creates a snooze, or replaces the one that the email has.
 fn create(context: &mut Context, properties: Object) -> Result<Object, Error> {
     let mut fields = Fields::properties(properties);
-    let (email, mailbox): (String, String) = (fields.require("emailId")?, fields.require("mailboxId")?);
+    let email: String = fields.require("emailId")?;
+    let mailbox: String = fields.require("mailboxId")?;
     let until_ms = fields.date("until")?.and_then(|time_ms| u64::try_from(time_ms).ok());
     let until_ms = until_ms.ok_or_else(|| Error::property("until", "a date after 1970 is required"))?;
     fields.finish()?;
@@ -106,13 +107,15 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
 
 /// Returns emails whose time has come. If more are due, the change makes the schedule call again.
 pub(crate) fn wake_due(context: &mut Context) -> Result<(), Error> {
-    let (view, now_ms) = (context.view()?, now_ms());
+    let view = context.view()?;
+    let now_ms = now_ms();
     let inbox = view.mailboxes().or_fail()?.into_iter().find(|one| one.path.is_inbox());
     let Some(inbox) = inbox.map(|inbox| inbox.id) else { return Ok(()) };
     let due = all(&view)?.into_iter().filter(|(_, record)| !record.is_awake && record.until_ms <= now_ms);
     let mut edits = Vec::new();
     for (id, record) in due.take(BATCH_EMAILS) {
-        let (email, mailbox) = (EmailId(id), MailboxId(record.mailbox));
+        let email = EmailId(id);
+        let mailbox = MailboxId(record.mailbox);
         let within = view.email(email).or_fail()?.map(|email| email.mailboxes()).unwrap_or_default();
         if !within.contains(&mailbox) {
             edits.push(Edit::DestroyObject { kind: KIND, id });

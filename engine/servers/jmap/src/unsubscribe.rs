@@ -44,7 +44,8 @@ pub(crate) fn unsubscribe(context: &mut Context, mut arguments: Fields) -> Resul
 
 /// Whether the filter has delivered exactly this blob to the account.
 pub(crate) fn is_delivered(context: &Context, header: &[u8], blob: [u8; 32]) -> Result<bool, Error> {
-    let (at, id) = (context.at, field_values(header, QUEUE_ID_FIELD).next().unwrap_or_default());
+    let at = context.at;
+    let id = field_values(header, QUEUE_ID_FIELD).next().unwrap_or_default();
     let Some(id) = QueueId::parse(String::from_utf8_lossy(id).trim()) else { return Ok(false) };
     // After a shard move, the receipt is in the account's earlier shard.
     Ok(context.mail().has_local_receipt(at, id, &blob)
@@ -52,7 +53,8 @@ pub(crate) fn is_delivered(context: &Context, header: &[u8], blob: [u8; 32]) -> 
 }
 
 async fn post(net: Net, url: String) -> Result<(), Error> {
-    let (http, body) = (net.http(), Bytes::from_static(ONE_CLICK.as_bytes()));
+    let http = net.http();
+    let body = Bytes::from_static(ONE_CLICK.as_bytes());
     let reason = match http.post(&url, FORM, body, LIMITS).await {
         Ok(response) if response.status().is_success() => return Ok(()),
         Ok(response) => format!("the list's server answered {}", response.status()),

@@ -61,7 +61,8 @@ fn changed(old: &AutoReplyRule, changes: &Object, names_html: bool) -> Result<Au
     wanted.extend(changes.clone());
     let mut fields = Fields::properties(wanted);
     let time = |time_ms: i64| u64::try_from(time_ms).unwrap_or(0);
-    let (text, html): (Option<String>, Option<String>) = (fields.take("textBody")?, fields.take("htmlBody")?);
+    let text: Option<String> = fields.take("textBody")?;
+    let html: Option<String> = fields.take("htmlBody")?;
     let html = html.filter(|html| !html.is_empty());
     let mut new = AutoReplyRule {
         enabled: fields.or_default("isEnabled")?,
@@ -83,7 +84,8 @@ fn changed(old: &AutoReplyRule, changes: &Object, names_html: bool) -> Result<Au
 }
 
 fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
-    let (account, origin) = (context.user.account, Origin::Client(context.user.client));
+    let account = context.user.account;
+    let origin = Origin::Client(context.user.client);
     let old = current(context.mail(), account);
     let mut expected = render(&old);
     let names_html = patch.contains_key("htmlBody");
@@ -94,7 +96,8 @@ fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
     if new.enabled && !is_served {
         return Err(Error::new("forbidden", "auto-replies are switched off for this account"));
     }
-    let (mut others, body) = (render(&new), if new.is_html { "htmlBody" } else { "textBody" });
+    let mut others = render(&new);
+    let body = if new.is_html { "htmlBody" } else { "textBody" };
     expected.extend(changes);
     others.retain(|name, value| expected.get(name) != Some(value));
     if new == old {

@@ -44,7 +44,10 @@ pub(crate) struct Delivered {
 
 impl Delivered {
     fn new(outcomes: Vec<Outcome>, first: EntryId) -> Delivered {
-        let (indirect, spam, queued, discarded) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let indirect = Vec::new();
+        let spam = Vec::new();
+        let queued = Vec::new();
+        let discarded = Vec::new();
         Delivered { outcomes, indirect, spam, queued, relayed: Vec::new(), discarded, first }
     }
 
@@ -66,17 +69,20 @@ impl Pipeline<'_> {
         (taken, earlier): (&[usize], Option<&Attempt>),
         message: &Message,
     ) -> Delivered {
-        let (all, scan, recipients) = (&self.envelope.recipients, scanned.scan, scanned.recipients);
+        let all = &self.envelope.recipients;
+        let scan = scanned.scan;
+        let recipients = scanned.recipients;
         let outcomes = (0..all.len()).map(|index| crate::reports::outcome(taken, index)).collect();
         let first = EntryId(earlier.map_or(self.id.0, |earlier| earlier.first));
         let mut delivered = Delivered::new(outcomes, first);
         if !taken.is_empty() {
-            let (details, what) =
-                (recipient_details(taken, None, &[]), (Status::Delivered, phrase!("report")));
+            let details = recipient_details(taken, None, &[]);
+            let what = (Status::Delivered, phrase!("report"));
             Box::pin(self.log_unstored(message.clone(), taken, details, what)).await;
         }
         for (part, variant) in (0..).zip(variants) {
-            let (group, blob) = (variant.group, variant.blob.clone());
+            let group = variant.group;
+            let blob = variant.blob.clone();
             let mut indexes =
                 group.map_or_else(|| ungrouped(all.len(), variants), |of| of.recipients.clone());
             let has_it = |index: usize| {
@@ -119,7 +125,8 @@ impl Pipeline<'_> {
 
     /// Delivers one variant, and adds the result to `delivered`.
     async fn accept(&self, incoming: Incoming, filter: &VariantFilter<'_>, delivered: &mut Delivered) {
-        let (submitter, scan) = (incoming.submitter, filter.scanned.scan);
+        let submitter = incoming.submitter;
+        let scan = filter.scanned.scan;
         let is_filtered = scan.is_some() || (submitter.is_some() && self.may_be_filtered());
         let reception = Reception {
             filter: is_filtered.then_some(filter as &dyn MailboxFilter),

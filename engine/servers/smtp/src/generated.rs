@@ -39,7 +39,8 @@ async fn accept(inbound: &Inbound, account: AccountId, incoming: Incoming) -> Re
     let username = inbound.mail.directory().read().account(account).map(|author| author.username.clone());
     let identity = Some(Identity { account, username: username.ok_or(Problem::Unfiltered)? });
     let client = Client { hello: inbound.hostname.to_string(), identity, ..Client::default() };
-    let (envelope, queue_id) = (incoming.envelope.clone(), incoming.id.to_string());
+    let envelope = incoming.envelope.clone();
+    let queue_id = incoming.id.to_string();
     let pipeline = Pipeline {
         inbound,
         kind: Kind::Submission,
@@ -55,11 +56,13 @@ async fn accept(inbound: &Inbound, account: AccountId, incoming: Incoming) -> Re
         milter_results: OnceLock::new(),
         refusal: OnceLock::new(),
     };
-    let (variant, size) = (Variant { group: None, blob: incoming.body.clone() }, incoming.body.len());
+    let variant = Variant { group: None, blob: incoming.body.clone() };
+    let size = incoming.body.len();
     let mut text = Text::split(variant.blob.read(0..size).map_err(|_| Problem::Unfiltered)?);
     text.remove_fields(|field| field.is("Return-Path"));
     pipeline.remove_forged(&mut text);
-    let (mut content, recipients) = (Content::Memory(text), pipeline.resolve(Vec::new()));
+    let mut content = Content::Memory(text);
+    let recipients = pipeline.resolve(Vec::new());
     let indexes: Vec<usize> = (0..envelope.recipients.len()).collect();
     let has_author = incoming.log.author.is_some();
     let mut scan = if has_author { pipeline.scan(&mut content, &recipients).await } else { Ok(None) };

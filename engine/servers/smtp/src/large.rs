@@ -57,7 +57,8 @@ impl Prefix {
 
     /// Reads as much of a spooled submission as the filter examines, without this server's headers.
     pub(crate) async fn read_beginning(&self, blob: &NewBlob) -> Result<Text, Reply> {
-        let (blob, start) = (blob.clone(), self.trace_headers.iter().map(Bytes::len).sum::<usize>() as u64);
+        let blob = blob.clone();
+        let start = self.trace_headers.iter().map(Bytes::len).sum::<usize>() as u64;
         blocking(move || Ok(Text::split(blob.read(start..start + READ_MAX_BYTES as u64)?))).await
     }
 }
@@ -172,8 +173,9 @@ impl Pipeline<'_> {
         all: &[Group],
     ) -> Result<NewBlob, Reply> {
         let frame = self.frame_for(group, all, prefix, scan, Some(blob));
-        let (store, blob, from) =
-            (self.inbound.mail.store().clone(), blob.clone(), prefix.written.len() as u64);
+        let store = self.inbound.mail.store().clone();
+        let blob = blob.clone();
+        let from = prefix.written.len() as u64;
         match frame.head == prefix.written {
             true => Ok(blob),
             false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await,
@@ -192,7 +194,9 @@ impl Pipeline<'_> {
     ) -> Frame {
         let sharing = || all.iter().filter(|other| share_blob(other, group));
         let is_private = sharing().count() == 1;
-        let (mut received, mut tag, mut wrapped) = (prefix.received.clone(), None, None);
+        let mut received = prefix.received.clone();
+        let mut tag = None;
+        let mut wrapped = None;
         let defaults = self.inbound.spam_filter.settings();
         if let Some(own) = &group.marking {
             // A copy for each marking would be unbounded, so recipients who differ get the default.

@@ -74,7 +74,8 @@ impl Inbound {
                 }
                 _ => (Status::Deferred, phrase!("deferred")),
             };
-            let (code, text) = (reply.code, reply.text.to_string());
+            let code = reply.code;
+            let text = reply.text.to_string();
             let reply =
                 Some(estafette_message_log::Reply { host: String::new(), code, status: reply.status, text });
             let event = Event { reply, ..Event::new(now_ms(), status, description) };
@@ -115,7 +116,8 @@ impl Pipeline<'_> {
     /// Records that the recipients at `indexes` got a failure reply to the message's content.
     pub(crate) fn log_refused(&self, reply: &Reply, indexes: impl Iterator<Item = usize>) {
         let path = |index: usize| Some((position(index), Some(&self.envelope.recipients.get(index)?.path)));
-        let (refusal, recipients) = (self.refusal.get(), indexes.filter_map(path).collect());
+        let refusal = self.refusal.get();
+        let recipients = indexes.filter_map(path).collect();
         let refused = Refused { id: self.id, remote: self.remote, reply, refusal, recipients };
         self.inbound
             .log_refused(refused, || self.message.get().cloned().unwrap_or_else(|| self.describe_envelope()));

@@ -39,7 +39,9 @@ impl<'a> Scanned<'a> {
         recipients: &'a Recipients,
         scan: Option<&'a ScanResult>,
     ) -> Self {
-        let (late_scan, blobs, spam) = (OnceCell::new(), Mutex::default(), Mutex::default());
+        let late_scan = OnceCell::new();
+        let blobs = Mutex::default();
+        let spam = Mutex::default();
         Scanned { content, recipients, scan, late_scan, blobs, spam }
     }
 }
@@ -82,7 +84,8 @@ impl MailboxFilter for VariantFilter<'_> {
 
 impl VariantFilter<'_> {
     async fn copy_for(&self, recipient: usize, account: AccountId) -> Result<FilteredCopy, Reply> {
-        let (pipeline, scanned) = (self.pipeline, self.scanned);
+        let pipeline = self.pipeline;
+        let scanned = self.scanned;
         if pipeline.is_exempt(PolicyOwner::Account(account)) {
             return Ok(FilteredCopy {
                 body: pipeline.unfiltered(scanned.content),
@@ -101,8 +104,8 @@ impl VariantFilter<'_> {
             }
         };
         let address = self.indexes.get(recipient).and_then(|at| scanned.recipients.addresses.get(*at));
-        let (spam_filter, sender) =
-            (&pipeline.inbound.spam_filter, pipeline.envelope.reverse_path.to_string());
+        let spam_filter = &pipeline.inbound.spam_filter;
+        let sender = pipeline.envelope.reverse_path.to_string();
         let group = spam_filter.decide_mailbox(scan, &sender, address.map_or("", String::as_str), account);
         spam_filter.check_virus_scan(&pipeline.caller(), scan, std::slice::from_ref(&group))?;
         if group.disposition != Disposition::Deliver {

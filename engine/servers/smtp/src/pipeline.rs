@@ -217,7 +217,8 @@ impl Pipeline<'_> {
     /// Pairs each recipient with its route from RCPT, and finds whose filter policy applies.
     pub(crate) fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Recipients {
         let paths = || self.envelope.recipients.iter().map(|recipient| &recipient.path);
-        let (mut known, relay) = (known.into_iter(), self.client.identity.is_some());
+        let mut known = known.into_iter();
+        let relay = self.client.identity.is_some();
         let route = |path: &ForwardPath| {
             let known = known.next().filter(|(of, _)| of == path).map(|(_, route)| route);
             self.inbound.acceptor.refresh(known, path, relay)
@@ -352,7 +353,8 @@ impl Pipeline<'_> {
         scan: &ScanResult,
         recipients: &Recipients,
     ) -> Result<Vec<Group>, Reply> {
-        let (spam_filter, sender) = (&self.inbound.spam_filter, self.envelope.reverse_path.to_string());
+        let spam_filter = &self.inbound.spam_filter;
+        let sender = self.envelope.reverse_path.to_string();
         let groups = spam_filter.decide(scan, &sender, &recipients.addresses, &recipients.resolved);
         spam_filter.check_virus_scan(&self.caller(), scan, &groups)?;
         Ok(groups)
@@ -412,7 +414,8 @@ impl Pipeline<'_> {
     }
 
     pub(crate) fn caller(&self) -> Caller<'_> {
-        let (hello, sender) = (&self.client.hello, &self.envelope.reverse_path);
+        let hello = &self.client.hello;
+        let sender = &self.envelope.reverse_path;
         Caller { client: self.remote, hello, sender, refusal: &self.refusal }
     }
 }

@@ -62,7 +62,8 @@ impl Pipeline<'_> {
 
     /// Shows mail whose author is known to a higher layer, which applies its scheduling messages.
     fn update_observer(&self, Completed { blob, scan, groups, recipients, delivered, .. }: &Completed<'_>) {
-        let (blob, scan) = (blob.as_ref(), scan.as_deref().filter(|_| self.client.identity.is_none()));
+        let blob = blob.as_ref();
+        let scan = scan.as_deref().filter(|_| self.client.identity.is_none());
         let author = scan.filter(|scan| scan.is_author_authenticated).map(|scan| scan.author.as_str());
         let is_known = author.is_some() || self.client.identity.is_some();
         let Some(blob) = blob.filter(|blob| is_known && !blob.is_spooled()) else { return };

@@ -79,7 +79,8 @@ async fn body_hash(content: &Content) -> Option<[u8; 32]> {
             Content::Memory(text) => NewBlob::of(text.pieces().cloned().collect()),
             Content::Spooled(blob, _) => blob,
         };
-        let (mut hasher, mut header) = (blake3::Hasher::new(), Some(Vec::new()));
+        let mut hasher = blake3::Hasher::new();
+        let mut header = Some(Vec::new());
         for start in (0..blob.len()).step_by(CHUNK_BYTES) {
             let chunk = blob.read(start..start + CHUNK_BYTES as u64).ok()?.concat();
             let Some(mut text) = header.take() else {
@@ -196,7 +197,8 @@ impl Retries {
 
     async fn send(self: Arc<Self>) -> JobResult {
         let mut result = Ok(Done);
-        let (peers, nodes) = (self.mail.peers(), self.mail.peers().network().nodes());
+        let peers = self.mail.peers();
+        let nodes = self.mail.peers().network().nodes();
         self.unsent.lock().retain(|node, waiting| nodes.contains(node) && !waiting.is_empty());
         for node in nodes.into_iter().filter(|node| peers.reaches(*node)) {
             let oldest = || self.unsent.lock().get(&node)?.front().cloned();
@@ -215,7 +217,8 @@ impl Retries {
     }
 
     fn expire(&self) -> Result<(), estafette_storage::Error> {
-        let (store, mut batch) = (self.mail.store(), Batch::new());
+        let store = self.mail.store();
+        let mut batch = Batch::new();
         for row in store.scan(Family::SharedState, prefix_range(&[PREFIX]), Direction::Forward)? {
             let row = row?;
             if Attempt::decode(&row.value)

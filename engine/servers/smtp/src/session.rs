@@ -342,7 +342,8 @@ impl SmtpService {
         envelope: &Envelope,
         client: &Client,
     ) -> Result<(Route, bool), Reply> {
-        let (acceptor, mut needs_proof) = (&self.inbound.acceptor, false);
+        let acceptor = &self.inbound.acceptor;
+        let mut needs_proof = false;
         if route.is_restricted() {
             let submitter = client.identity.as_ref().map(|identity| identity.account);
             let claimed = Poster::new(submitter, &envelope.reverse_path, true);
@@ -388,7 +389,8 @@ impl SmtpService {
         if !self.inbound.mail.accepts_mail() {
             return Err(replies::disk_full());
         }
-        let (id, partial) = (self.queue_id()?, resume(part.spool_handle)?);
+        let id = self.queue_id()?;
+        let partial = resume(part.spool_handle)?;
         let queue_id = id.to_string();
         let pipeline = self.pipeline(&part.peer, &part.envelope, id, &queue_id);
         let partial = partial.unwrap_or(Partial::Header(Vec::new()));
@@ -401,12 +403,14 @@ impl SmtpService {
     async fn deliver(&mut self, delivery: Delivery) -> Result<Vec<Reply>, Reply> {
         let began = Instant::now();
         let Delivery { mut envelope, spool_handle, body, size, peer: client, .. } = delivery;
-        let (id, partial) = (self.queue_id()?, resume(spool_handle)?);
+        let id = self.queue_id()?;
+        let partial = resume(spool_handle)?;
         let oversized = match self.kind {
             Kind::Lmtp => self.remove_oversized(&mut envelope, &client, size),
             Kind::Mx | Kind::Submission => Vec::new(),
         };
-        let (queue_id, transaction) = (id.to_string(), std::mem::take(&mut self.transaction));
+        let queue_id = id.to_string();
+        let transaction = std::mem::take(&mut self.transaction);
         let pipeline = self.pipeline(&client, &envelope, id, &queue_id);
         let span = tracing::info_span!("message", %queue_id);
         let replies = pipeline.run(transaction, partial, body, size).instrument(span).await;
@@ -496,8 +500,8 @@ impl SmtpService {
         let remote = self.peer.remote.ip();
         let Err(refusal) = self.inbound.spam_filter.check_client(remote) else { return true };
         if let Ok(id) = new_queue_id() {
-            let (reply, recipients) =
-                (&Reply::bare(554, "Client host rejected: Access denied"), vec![(NO_POSITION, None)]);
+            let reply = &Reply::bare(554, "Client host rejected: Access denied");
+            let recipients = vec![(NO_POSITION, None)];
             let message = || self.inbound.describe(self.kind, remote, None, &ReversePath::Null);
             self.inbound
                 .log_refused(Refused { id, remote, reply, refusal: Some(&refusal), recipients }, message);

@@ -201,8 +201,10 @@ impl Inbound {
     ) -> Result<Reply, Reply> {
         let mut limits = self.protocol(Kind::Submission, true).config.limits.body;
         limits.normalize_newlines = true;
-        let (mut receiver, envelope) = (Receiver::new(Framing::Text, limits), Arc::new(envelope));
-        let (mut remaining, mut spool_handle) = (blob.len(), None);
+        let mut receiver = Receiver::new(Framing::Text, limits);
+        let envelope = Arc::new(envelope);
+        let mut remaining = blob.len();
+        let mut spool_handle = None;
         for start in (0..blob.len()).step_by(CHUNK_BYTES) {
             let blob = blob.clone();
             let read =
@@ -216,7 +218,8 @@ impl Inbound {
                 return Err(fault.reply());
             }
             if receiver.held() >= self.spool_threshold && remaining > 0 {
-                let (envelope, peer) = (Arc::clone(&envelope), Arc::clone(&peer));
+                let envelope = Arc::clone(&envelope);
+                let peer = Arc::clone(&peer);
                 let part =
                     Part { envelope, spool_handle: spool_handle.take(), pieces: receiver.part(), peer };
                 match service.handle(Request::Part(Box::new(part))).await {
@@ -226,7 +229,8 @@ impl Inbound {
             }
         }
         let message = receiver.finish().map_err(|fault| fault.reply())?;
-        let (protocol, envelope) = (peer.protocol(envelope.smtputf8), Arc::unwrap_or_clone(envelope));
+        let protocol = peer.protocol(envelope.smtputf8);
+        let envelope = Arc::unwrap_or_clone(envelope);
         let delivery =
             Delivery { envelope, spool_handle, body: message.pieces, size: message.size, peer, protocol };
         match service.handle(Request::Deliver(Box::new(delivery))).await {

@@ -36,8 +36,10 @@ impl crate::DeliveryObserver for NoObserver {
 }
 
 async fn service(node: &TestNode) -> SmtpService {
-    let (machine, mail) = (StateMachine::default(), Arc::clone(&node.mail));
-    let (state, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
+    let machine = StateMachine::default();
+    let mail = Arc::clone(&node.mail);
+    let state = machine.view();
+    let group = node.open(GroupId::SHARED_STATE, machine).await;
     let login =
         estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
     let cache = Arc::new(CredentialCache::new(&login).unwrap());

@@ -106,7 +106,9 @@ impl Index {
     }
 
     fn update(&mut self, directory: Lock<'_>, touched: Vec<Touched>) {
-        let (mut accounts, mut aliases, mut domains) = (Vec::new(), Vec::new(), Vec::new());
+        let mut accounts = Vec::new();
+        let mut aliases = Vec::new();
+        let mut domains = Vec::new();
         for touched in BTreeSet::from_iter(touched) {
             match touched {
                 Touched::Account(id) => accounts.push(id),

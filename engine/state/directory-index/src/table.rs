@@ -164,10 +164,12 @@ impl<E: Entry> Table<E> {
         };
         let changes: Vec<_> = changes.into_iter().filter_map(with_slot).collect();
         for (sort, order) in E::SORTS.iter().zip(&mut self.orders) {
-            let (mut removed, mut added) = (Vec::new(), Vec::new());
+            let mut removed = Vec::new();
+            let mut added = Vec::new();
             for (id, slot, new) in &changes {
                 let old = self.entries.get(*slot as usize).and_then(Option::as_ref);
-                let (from, to) = (old.map(|old| old.key(*sort)), new.as_ref().map(|new| new.key(*sort)));
+                let from = old.map(|old| old.key(*sort));
+                let to = new.as_ref().map(|new| new.key(*sort));
                 if from != to {
                     removed.extend(from.map(|key| (key, *id)));
                     added.extend(to.map(|key| ((key, *id), *slot)));
@@ -188,7 +190,8 @@ impl<E: Entry> Table<E> {
             let text = entry.filter(|_| text_changed).map_or("", E::text);
             grams(text).chain(entry.into_iter().flat_map(E::tags)).collect()
         };
-        let (before, after) = (terms(old), terms(new.as_ref()));
+        let before = terms(old);
+        let after = terms(new.as_ref());
         if before != after {
             self.repost(slot, before, after);
         }

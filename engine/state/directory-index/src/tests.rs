@@ -97,10 +97,12 @@ impl World {
         let account = *accounts.iter().rev().nth(pick % accounts.len()).unwrap();
         let alias = *aliases.iter().nth(pick % aliases.len()).unwrap();
         let hosted = directory.all_domains().nth(pick % directory.counts().0).unwrap().clone();
-        let (domain, local) = (hosted.id, LocalPart::parse(word).unwrap());
+        let domain = hosted.id;
+        let local = LocalPart::parse(word).unwrap();
         let some_plan = PlanId(if pick % 2 == 0 { 1 } else { 2 });
         let outside = Destination::Address(Address::parse(&format!("{word}@cab.test")).unwrap());
-        let (destinations, options) = (vec![outside, Destination::Account(account)], AliasOptions::default());
+        let destinations = vec![outside, Destination::Account(account)];
+        let options = AliasOptions::default();
         let change = match kind {
             0 => new_domain(&format!("{word}.org"), text, PlanSource::Plan(some_plan)),
             1 => new_domain(&format!("{word}.{}", hosted.name), text, PlanSource::Subdomain { of: domain }),

@@ -119,12 +119,14 @@ pub struct AuditPage {
 /// # Errors
 /// If the store fails or an entry cannot be decoded.
 pub fn audit(rows: &dyn RowSource, query: &AuditQuery) -> Result<AuditPage, Error> {
-    let (limit, mut page) = (query.limit.min(AUDIT_PAGE_MAX), AuditPage::default());
+    let limit = query.limit.min(AUDIT_PAGE_MAX);
+    let mut page = AuditPage::default();
     let range = audit_range(query.from_ms, query.before);
     if limit == 0 || range.is_empty() {
         return Ok(page);
     }
-    let (mut seen, mut last) = (0, None);
+    let mut seen = 0;
+    let mut last = None;
     let mut take = |value: &[u8]| {
         let entry = read_audit(value)?;
         let is_wanted = query.matches(&entry);
@@ -132,7 +134,8 @@ pub fn audit(rows: &dyn RowSource, query: &AuditQuery) -> Result<AuditPage, Erro
             page.next = last;
             return Ok(false);
         }
-        (seen, last) = (seen + 1, Some((entry.time_ms, entry.sequence)));
+        seen += 1;
+        last = Some((entry.time_ms, entry.sequence));
         page.entries.extend(is_wanted.then_some(entry));
         Ok(true)
     };

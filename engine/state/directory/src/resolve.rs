@@ -473,7 +473,8 @@ impl<'a> Walk<'a> {
 
     fn send_out(&mut self, address: Address, via: Via) -> Result<(), TooMany> {
         self.reached += 1;
-        let (is_bcc, passed_by) = (self.is_copying, self.last_account());
+        let is_bcc = self.is_copying;
+        let passed_by = self.last_account();
         let target = OutsideTarget { address: address.clone(), via, is_bcc, passed_by };
         if self.outside.insert(address) {
             self.targets.outside.push(target);
@@ -621,7 +622,8 @@ impl<'a> Walk<'a> {
         if self.overlay.is_unmoved(account) {
             self.reached += 1;
             self.targets.unmoved.push(id);
-            let (detail, is_bcc) = (name.detail, self.is_copying);
+            let detail = name.detail;
+            let is_bcc = self.is_copying;
             self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
             return self.within_limits();
         }
@@ -651,7 +653,8 @@ impl<'a> Walk<'a> {
         }
         if keeps || self.stop_at_accounts {
             self.reached += 1;
-            let (detail, is_bcc) = (name.detail, self.is_copying);
+            let detail = name.detail;
+            let is_bcc = self.is_copying;
             self.targets.mailboxes.push(MailboxTarget { account: id, shard, detail, is_bcc });
         } else if !passed {
             self.disabled |= self.targets.loops.is_empty();

@@ -149,7 +149,8 @@ impl DataKey {
         if !encoded.contains(&VERSION) {
             return Ok(0);
         }
-        let (id, mut count) = (self.id(), 0);
+        let id = self.id();
+        let mut count = 0;
         while let Some(start) = encoded.windows(ID_BYTES).position(|window| window == id) {
             let (sealed, rest) = encoded.get_mut(start..).and_then(split_sealed).ok_or(SealError::Damaged)?;
             let new = to.seal(&self.open(&Sealed(sealed.to_vec()))?);
@@ -190,7 +191,8 @@ mod tests {
     fn a_resealed_record_equals_one_that_was_made_with_the_other_key() {
         let record =
             |key: &DataKey| estafette_record::encode(&(key.seal(b""), "text", [key.seal(&[7; 300])]));
-        let (from, to) = (DataKey::from_text("a"), DataKey::from_text("b"));
+        let from = DataKey::from_text("a");
+        let to = DataKey::from_text("b");
         let mut bytes = record(&from);
         assert_eq!(from.reseal(&to, &mut bytes), Ok(2));
         assert_eq!(bytes, record(&to));

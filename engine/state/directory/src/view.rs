@@ -96,7 +96,8 @@ impl View {
     /// Maps all accounts in the order of their IDs, and keeps the results that are not `None`. The
     /// lock is released at short intervals. The call takes about a second per million accounts.
     pub fn scan_accounts<T>(&self, mut map: impl FnMut(&Account) -> Option<T>) -> Vec<T> {
-        let (mut found, mut next) = (Vec::new(), Some(AccountId(0)));
+        let mut found = Vec::new();
+        let mut next = Some(AccountId(0));
         while let Some(first) = next {
             let directory = self.read();
             let mut ids = directory.account_ids(first);
@@ -144,7 +145,8 @@ impl View {
 
     /// Makes a change that invalidates no result computed from the directory.
     pub(crate) fn change_without_revision<T>(&self, change: impl FnOnce(&mut Directory) -> T) -> T {
-        let (mut directory, since) = (self.0.directory.write(), Instant::now());
+        let mut directory = self.0.directory.write();
+        let since = Instant::now();
         let result = change(&mut directory);
         let held_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         // Waiting readers go first, even if the next slice of writes follows at once.

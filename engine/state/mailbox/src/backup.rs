@@ -175,8 +175,10 @@ pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<()
     history.next = how.past(history.next);
     tx.put(Family::Row, at.history().key(Kind::History, &[]), crate::codec::encode(&history));
     // The log has no gaps and is never empty, so it starts anew with one change.
-    let (floor, change) = (how.past(account.log.last), Change::Counts { id: MailboxId(1) });
-    let (last, floors) = (floor.saturating_add(1), [floor; DATA_TYPES]);
+    let floor = how.past(account.log.last);
+    let change = Change::Counts { id: MailboxId(1) };
+    let last = floor.saturating_add(1);
+    let floors = [floor; DATA_TYPES];
     account.log = LogHead { last, floor, last_dropped: floor, oldest_ms: how.now_ms, states: floors, floors };
     change.mark(last, &mut account.log.states);
     tx.delete_range(Family::Row, at.index().kind_range(Kind::Log));

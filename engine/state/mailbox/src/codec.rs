@@ -115,7 +115,8 @@ impl<'a> Reader<'a> {
 
     #[inline]
     pub(crate) fn number(&mut self) -> Option<u64> {
-        let (mut value, mut shift) = (0u64, 0);
+        let mut value = 0u64;
+        let mut shift = 0;
         while shift < 64 {
             let byte = self.byte()?;
             let part = u64::from(byte & 0x7F);

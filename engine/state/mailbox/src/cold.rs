@@ -80,7 +80,8 @@ impl Summary {
     /// Encodes the summary as its row.
     pub fn encode(self) -> Vec<u8> {
         let outline = |structure: Structure| Vec::from(structure.encode_outline());
-        let (header, unwrapped) = (self.header.0.into(), self.unwrapped.map(outline));
+        let header = self.header.0.into();
+        let unwrapped = self.unwrapped.map(outline);
         codec::encode(&SummaryRow {
             header,
             outline: outline(self.outline),
@@ -93,7 +94,8 @@ impl Summary {
     pub fn decode(bytes: &[u8]) -> Option<Summary> {
         let SummaryRow { header, outline, preview, unwrapped } = codec::decode(bytes)?;
         let decode = |outline: Vec<u8>| Structure::decode(Bytes::from(outline));
-        let (outline, unwrapped) = (decode(outline).ok()?, unwrapped.map(decode).transpose().ok()?);
+        let outline = decode(outline).ok()?;
+        let unwrapped = unwrapped.map(decode).transpose().ok()?;
         Some(Summary { outline, unwrapped, header: HeaderExcerpt(header.into()), preview })
     }
 }

@@ -35,7 +35,8 @@ fn key(at: AccountRef, [first, ..]: &[u8; 16]) -> Vec<u8> {
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Option<Bucket> {
-    let (mut reader, mut bucket) = (Reader::new(bytes, 1)?, Bucket::new());
+    let mut reader = Reader::new(bytes, 1)?;
+    let mut bucket = Bucket::new();
     while let Some(hash) = reader.raw(16) {
         bucket.push((hash.try_into().ok()?, reader.number()?));
     }
@@ -82,7 +83,8 @@ mod tests {
     fn duplicates_expire_are_renewed_and_are_bounded() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let (mut tx, at) = (store.transaction(), AccountRef { shard: ShardId(1), account: AccountId(7) });
+        let mut tx = store.transaction();
+        let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
         // All of these share a row.
         let id = |number: u128, renews| SeenId { hash: number.to_be_bytes(), lifetime_ms: 100, renews };
         let known =

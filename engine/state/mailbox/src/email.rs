@@ -208,7 +208,9 @@ impl EmailContent {
     pub fn decode(bytes: &[u8]) -> Option<EmailContent> {
         let mut reader = Reader::new(bytes, 2)?;
         let blob = BlobHash(reader.raw(32)?.try_into().ok()?);
-        let (size, received_ms, mut links) = (reader.number()?, reader.signed()?, Vec::new());
+        let size = reader.number()?;
+        let received_ms = reader.signed()?;
+        let mut links = Vec::new();
         for _ in 0..reader.number()? {
             links.push(u64::from_be_bytes(reader.raw(8)?.try_into().ok()?));
         }
@@ -242,9 +244,11 @@ impl Packed for Copies {
     const WIDTH: u64 = 32;
 
     fn write(&self, offset: u64, previous: &mut Columns, row: &mut Writer) {
-        let (thread, count) = (self.shared_thread.map_or(0, |id| id.0), self.all.len() as u64);
+        let thread = self.shared_thread.map_or(0, |id| id.0);
+        let count = self.all.len() as u64;
         for copy in &self.all {
-            let (uid, flags) = (u64::from(copy.uid.value()).wrapping_sub(offset), copy.flags.bits().into());
+            let uid = u64::from(copy.uid.value()).wrapping_sub(offset);
+            let flags = copy.flags.bits().into();
             previous.write(row, [thread, count, copy.mailbox.0.into(), uid, flags, copy.hidden.into()]);
         }
     }
@@ -299,7 +303,8 @@ impl Packed for Deleted {
     fn write(&self, _: u64, previous: &mut Columns, row: &mut Writer) {
         let values = match *self {
             Deleted::Kept(Kept { entry, deleted_ms, last }) => {
-                let (flags, [low, high]) = (last.flags.bits().into(), last.keywords.halves());
+                let flags = last.flags.bits().into();
+                let [low, high] = last.keywords.halves();
                 [0, last.size, entry, deleted_ms, last.mailbox.0.into(), flags, low, high]
             }
             Deleted::Restored(email) => [email.0, 0, 0, 0, 0, 0, 0, 0],
@@ -371,7 +376,8 @@ impl Packed for ThreadRow {
     }
 
     fn read(_: u64, _: &mut Columns, reader: &mut Reader<'_>) -> Option<ThreadRow> {
-        let (mut row, mut previous) = (ThreadRow::default(), 0_u64);
+        let mut row = ThreadRow::default();
+        let mut previous = 0_u64;
         for _ in 0..reader.number()? {
             previous = previous.checked_add(reader.number()?)?;
             row.emails.push(EmailId(previous));

@@ -87,7 +87,8 @@ mod tests {
     fn lookups_find_mailboxes_and_annotations() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let (mut tx, at) = (store.transaction(), AccountRef { shard: ShardId(1), account: AccountId(7) });
+        let mut tx = store.transaction();
+        let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
         let name = |name| MailboxName::parse(name).unwrap();
         let note = |mailbox| Lookup::Annotation(mailbox, "/private/a".to_owned());
         let lookups = [

@@ -242,7 +242,8 @@ pub(crate) fn folder_rows<R: Read + ?Sized>(
     rows: &R,
     at: AccountRef,
 ) -> Result<Vec<(MirrorKey, FolderRow)>, Error> {
-    let (start, mut folders) = (folder_key(at, &[]), Vec::new());
+    let start = folder_key(at, &[]);
+    let mut folders = Vec::new();
     for row in read::scan(rows, start.clone()..after(start))? {
         let row = row?;
         let folder = row.key.last_chunk().copied().zip(decode(&row.value));
@@ -278,23 +279,27 @@ impl AccountView {
         keys: RangeInclusive<MirrorKey>,
         max: usize,
     ) -> Result<Option<MirroredFolder>, Error> {
-        let (rows, account) = (self.rows(), self.at());
+        let rows = self.rows();
+        let account = self.at();
         let stored: Option<FolderRow> = read::row(rows, Kind::Mirror, folder_key(account, folder), decode)?;
         let Some(FolderRow { mailbox, pass, source_next, .. }) = stored else { return Ok(None) };
-        let (at, mut messages) = (account.mailbox(mailbox), Vec::new());
+        let at = account.mailbox(mailbox);
+        let mut messages = Vec::new();
         let end = [origin_key(account, folder, keys.end()), vec![0]].concat();
         for row in read::scan(rows, origin_key(account, folder, keys.start())..end)?.take(max) {
             let row = row?;
             let origin = row.key.last_chunk().copied().zip(decode::<OriginRow>(&row.value));
             let (key, origin) = origin.ok_or_else(|| read::damaged(Kind::Mirror, &row.key))?;
-            let (mut copy, mut unique_id) = (None, None);
+            let mut copy = None;
+            let mut unique_id = None;
             if let Some(uid) = uid_of_copy(rows, account, mailbox, origin.email)? {
                 copy = read::messages_of(rows, at, &[uid])?.pop();
                 unique_id = read::row(rows, Kind::UniqueId, unique_id_key(at, uid), decode)?;
             }
             messages.push(MirroredMessage { key, is_current: origin.pass == pass, copy, unique_id });
         }
-        let (mailbox, keywords) = (read::mailbox(rows, at)?.map(|row| (at, row)), read::keywords(rows, at)?);
+        let mailbox = read::mailbox(rows, at)?.map(|row| (at, row));
+        let keywords = read::keywords(rows, at)?;
         Ok(Some(MirroredFolder { mailbox, keywords, source_next, messages }))
     }
 }

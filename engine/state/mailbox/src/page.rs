@@ -120,7 +120,8 @@ impl<T: Packed> Page<T> {
 
     /// Decodes a page only up to the entry of `key`. The outer `None` means that the row is corrupt.
     pub(crate) fn decode_one(bytes: &[u8], key: u64) -> Option<Option<T>> {
-        let (mut reader, mut previous) = (Reader::new(bytes, 1)?, Columns::default());
+        let mut reader = Reader::new(bytes, 1)?;
+        let mut previous = Columns::default();
         reader.flag()?;
         for offset in ones(reader.number()?) {
             let entry = T::read(offset, &mut previous, &mut reader)?;
@@ -132,7 +133,8 @@ impl<T: Packed> Page<T> {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Page<T>> {
-        let (mut reader, mut previous) = (Reader::new(bytes, 1)?, Columns::default());
+        let mut reader = Reader::new(bytes, 1)?;
+        let mut previous = Columns::default();
         let entries = Vec::with_capacity(usize::try_from(T::WIDTH).ok()?);
         let mut page = Page { entries, is_closed: reader.flag()? };
         let present = reader.number()?;

@@ -47,7 +47,9 @@ impl IndexRow {
     /// delivery leaves its rows as they are. `wanted` selects the rows by mod-sequence.
     pub(crate) fn of(page: &Page<MessageState>, wanted: impl Fn(ModSeq) -> bool) -> Vec<IndexRow> {
         let mut changed: Vec<(ModSeq, u64)> = Vec::new();
-        let (mut deleted, mut low, mut high) = (0, u128::MAX, 0);
+        let mut deleted = 0;
+        let mut low = u128::MAX;
+        let mut high = 0;
         for (offset, state) in page.iter() {
             match changed.last_mut() {
                 _ if state.modseq == state.arrival || !wanted(state.modseq) => {}
@@ -56,7 +58,8 @@ impl IndexRow {
             }
             deleted |= u64::from(state.flags.has(SystemFlags::DELETED)) << offset;
             let rank = position(state.received_ms, state.email.0, false);
-            (low, high) = (low.min(rank), high.max(rank));
+            low = low.min(rank);
+            high = high.max(rank);
         }
         changed.sort_unstable();
         let mut rows = Vec::with_capacity(changed.len() + 3);
@@ -103,7 +106,8 @@ impl<const N: usize> Found<N> {
     pub(crate) fn next(kind: Kind, rows: &mut Scan<'_>) -> Result<Option<Found<N>>, Error> {
         let parse = |key: &[u8], value: &[u8]| {
             let (prefix, page) = key.get(HEAD..)?.split_first_chunk::<N>()?;
-            let (page, mut reader) = (u64::from_be_bytes(page.try_into().ok()?), Reader::new(value, 1)?);
+            let page = u64::from_be_bytes(page.try_into().ok()?);
+            let mut reader = Reader::new(value, 1)?;
             let value = reader.number()?;
             reader.end(Found { prefix: *prefix, page, value })
         };

@@ -56,7 +56,8 @@ pub(crate) fn scan<T: Paged, R: Read + ?Sized>(
     keys: RangeInclusive<u64>,
     direction: Direction,
 ) -> Result<impl Iterator<Item = Result<Numbered<T>, Error>>, Error> {
-    let (first, last) = (keys.start() / T::WIDTH, keys.end().max(keys.start()) / T::WIDTH);
+    let first = keys.start() / T::WIDTH;
+    let last = keys.end().max(keys.start()) / T::WIDTH;
     let mut rows = rows.scan(Family::Row, T::page_key(at, first)..after(T::page_key(at, last)), direction)?;
     let parse = |key: &[u8], value: &[u8]| {
         let number = Parsed::of(key).and_then(|key| key.long());
@@ -115,7 +116,8 @@ impl<T: Paged> Pages<T> {
 
     /// Like [`Pages::existing`], for a change in place.
     pub(crate) fn existing_mut(&mut self, tx: &Transaction, key: u64) -> Result<&mut T, Error> {
-        let (at, number) = (self.at, key / T::WIDTH);
+        let at = self.at;
+        let number = key / T::WIDTH;
         self.page_mut(tx, number)?.get_mut(key).ok_or_else(|| read::missing(T::KIND, T::page_key(at, number)))
     }
 

@@ -284,7 +284,8 @@ pub fn uids<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error>
 /// # Errors
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn deleted<R: Read + ?Sized>(rows: &R, at: MailboxRef) -> Result<UidSet, Error> {
-    let (mut index, mut uids) = (scan(rows, at.kind_range(Kind::Deleted))?, Vec::new());
+    let mut index = scan(rows, at.kind_range(Kind::Deleted))?;
+    let mut uids = Vec::new();
     while let Some(found) = Found::<0>::next(Kind::Deleted, &mut index)? {
         uids.extend(found.uids());
     }

@@ -92,7 +92,9 @@ impl LogHead {
     }
 
     fn read(reader: &mut Reader<'_>) -> Option<LogHead> {
-        let (last, floor, oldest_ms) = (reader.number()?, reader.number()?, reader.number()?);
+        let last = reader.number()?;
+        let floor = reader.number()?;
+        let oldest_ms = reader.number()?;
         let mut head =
             LogHead { last, floor, oldest_ms, last_dropped: reader.number()?, ..LogHead::default() };
         for number in head.states.iter_mut().chain(&mut head.floors) {
@@ -474,7 +476,9 @@ pub(crate) struct MessageState {
 impl MessageState {
     /// A copy of an email that has no flags and is in no mailbox yet.
     pub(crate) fn new(email: EmailId, thread: ThreadId, size: u64, received_ms: i64) -> MessageState {
-        let (modseq, flags, keywords) = (ModSeq(0), SystemFlags::NONE, KeywordSet::default());
+        let modseq = ModSeq(0);
+        let flags = SystemFlags::NONE;
+        let keywords = KeywordSet::default();
         MessageState {
             arrival: modseq,
             modseq,
@@ -513,9 +517,11 @@ impl Packed for MessageState {
     fn write(&self, offset: u64, previous: &mut Columns, row: &mut Writer) {
         let age = self.save_date_ms.wrapping_sub(self.received_ms.cast_unsigned());
         let changed = if self.modseq == self.arrival { 0 } else { self.modseq.0 };
-        let (email, thread) = (self.email.0.wrapping_sub(offset), self.email.0.wrapping_sub(self.thread.0));
-        let (saved, flags, [low, high]) =
-            (self.save_date_ms, self.flags.bits().into(), self.keywords.halves());
+        let email = self.email.0.wrapping_sub(offset);
+        let thread = self.email.0.wrapping_sub(self.thread.0);
+        let saved = self.save_date_ms;
+        let flags = self.flags.bits().into();
+        let [low, high] = self.keywords.halves();
         previous
             .write(row, [self.size, saved, age, self.arrival.0, changed, email, thread, flags, low, high]);
     }
@@ -615,7 +621,8 @@ mod tests {
         let bytes = [&[4][..], &start, &[20, 11, 12, 15], &[13; 9], &[4; 9], &[1, 14]].concat();
         assert_eq!(account.encode(), bytes);
         assert_eq!(AccountRow::decode(&bytes), Some(account));
-        let (restored, bytes) = (AccountRow { epoch_ms: 16, ..account }, [&bytes[..], &[16]].concat());
+        let restored = AccountRow { epoch_ms: 16, ..account };
+        let bytes = [&bytes[..], &[16]].concat();
         assert_eq!((AccountRow::decode(&bytes), restored.encode()), (Some(restored), bytes));
         // Earlier versions have no change log, and exist only in stores that are refused.
         assert_eq!(AccountRow::decode(&[&[3][..], &start].concat()), None);

@@ -58,15 +58,17 @@ impl SignInHistory {
             match self.0.iter_mut().find(|old| old.attempt == new.attempt) {
                 Some(old) if old.last_ms == new.last_ms => {}
                 Some(old) if new.first_ms < old.first_ms.saturating_add(MERGE_WINDOW_MS) => {
-                    (old.first_ms, old.last_ms) =
-                        (old.first_ms.min(new.first_ms), old.last_ms.max(new.last_ms));
+                    old.first_ms = old.first_ms.min(new.first_ms);
+                    old.last_ms = old.last_ms.max(new.last_ms);
                     old.count = old.count.saturating_add(new.count);
                 }
                 _ => self.0.insert(0, *new),
             }
         }
         self.0.sort_by_key(|entry| std::cmp::Reverse(entry.last_ms));
-        let (mut successes, mut failures, mut protocols) = (0, 0, HashSet::new());
+        let mut successes = 0;
+        let mut failures = 0;
+        let mut protocols = HashSet::new();
         self.0.retain(|entry| {
             let seen = if entry.succeeded() { &mut successes } else { &mut failures };
             *seen += 1;
@@ -119,7 +121,8 @@ mod tests {
 
     #[test]
     fn the_last_success_in_a_protocol_is_not_displaced() {
-        let (mut history, mut first) = (SignInHistory::default(), entry(0, SignInResult::Success, 1));
+        let mut history = SignInHistory::default();
+        let mut first = entry(0, SignInResult::Success, 1);
         first.attempt.protocol = SignInProtocol::Imap;
         history.merge(&[first]);
         (0..=255).for_each(|host| history.merge(&[entry(host, SignInResult::Success, 2)]));
@@ -130,7 +133,8 @@ mod tests {
     fn sign_ins_keep_their_format_and_are_deleted_with_the_account() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let (mut tx, at) = (store.transaction(), AccountRef { shard: ShardId(1), account: AccountId(7) });
+        let mut tx = store.transaction();
+        let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
         let mut run = |action| {
             let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
             crate::apply(&context, &Command::new(at.account, action), &mut tx, &mut Vec::new()).unwrap();

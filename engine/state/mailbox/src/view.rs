@@ -266,8 +266,8 @@ impl AccountView {
             let (number, page) = page?;
             let later = page.into_entries(number).filter(|(id, _)| *id > after.0);
             let (ids, copies): (Vec<_>, Vec<_>) = later.map(|(id, copies)| (EmailId(id), copies)).unzip();
-            let (found, mut emails) =
-                (contents(&self.rows, self.at, &ids, EmailContent::decode)?, Vec::new());
+            let found = contents(&self.rows, self.at, &ids, EmailContent::decode)?;
+            let mut emails = Vec::new();
             for ((id, copies), content) in ids.into_iter().zip(copies).zip(found) {
                 let missing = || read::missing(Kind::Email, self.at.indexed(Kind::Email, id.0));
                 emails.push((id, EmailRow::join(id, copies, content.ok_or_else(missing)?)));
@@ -356,7 +356,8 @@ pub(crate) struct EmailReader {
 
 impl EmailReader {
     pub(crate) fn new(at: AccountRef) -> EmailReader {
-        let (emails, threads) = (Pages::new(at.index()), Pages::new(at.index()));
+        let emails = Pages::new(at.index());
+        let threads = Pages::new(at.index());
         EmailReader { at, emails, threads, mailboxes: BTreeMap::new(), lookups: 0 }
     }
 
@@ -376,7 +377,9 @@ impl EmailReader {
     ) -> Result<Option<Visible>, Error> {
         self.count_lookup();
         let Some(row) = self.emails.get(rows, id.0)? else { return Ok(None) };
-        let (mut found, mut flags, mut copies) = (None, Flags::default(), Vec::new());
+        let mut found = None;
+        let mut flags = Flags::default();
+        let mut copies = Vec::new();
         for copy in row.all.iter().filter(|copy| copy.is_visible() && reads(copy.mailbox)) {
             let at = self.at.mailbox(copy.mailbox);
             let mailbox = match self.mailboxes.entry(copy.mailbox) {

@@ -231,7 +231,8 @@ mod tests {
         let watchers = Arc::new(Watchers::default());
         let recorder = Arc::new(Recorder::default());
         let account = AccountRef { shard: ShardId(1), account: AccountId(1) };
-        let (one, two) = (account.mailbox(MailboxId(1)), account.mailbox(MailboxId(2)));
+        let one = account.mailbox(MailboxId(1));
+        let two = account.mailbox(MailboxId(2));
         let first = watchers.watch(Topic::Mailbox(one.account, one.mailbox), recorder.clone(), 7);
         let _second = watchers.watch(Topic::Mailbox(one.account, one.mailbox), recorder.clone(), 8);
         let _third = watchers.watch(Topic::Mailbox(two.account, two.mailbox), recorder.clone(), 9);

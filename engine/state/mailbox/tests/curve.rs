@@ -66,7 +66,8 @@ fn costs_by_size() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path(), Settings::default()).unwrap();
     let inbox = AT.mailbox(MailboxId(1));
-    let (mut size, mut deliveries) = (0, 0);
+    let mut size = 0;
+    let mut deliveries = 0;
     println!(
         "messages | deliver | open cold | open after delivery | last 50 | changed since last | 50 threads (µs)"
     );

@@ -13,7 +13,8 @@ pub(crate) fn create(collection: &str) -> DocumentEdit {
 /// `mark` is the tag, the key, and every byte of the content.
 pub(crate) fn put(name: &str, expected: Option<u8>, mark: u8, size: usize) -> DocumentEdit {
     let document = Document { tag: [mark; 16], key: [mark; 16], summary: vec![9], ..Document::default() };
-    let (expected, content) = (expected.map(|mark| [mark; 16]), vec![mark; size]);
+    let expected = expected.map(|mark| [mark; 16]);
+    let content = vec![mark; size];
     DocumentEdit::Put { collection: "c".into(), name: name.into(), expected, document, content }
 }
 
@@ -46,7 +47,8 @@ fn a_rejected_edit_changes_nothing_and_usage_is_exact() {
     ] {
         assert_eq!(run(&mut node, vec![create("d"), edit], Some(1)), Response::Refused(refusal));
     }
-    let (before, document) = (view(&node), view(&node).document("c", "a").unwrap().unwrap());
+    let before = view(&node);
+    let document = view(&node).document("c", "a").unwrap().unwrap();
     assert_eq!(before.collections().unwrap().len(), 1);
     assert!(before.document_content("c", &document).unwrap() == vec![1; DOCUMENT_MAX_BYTES]);
     assert_eq!(run(&mut node, vec![put("a", Some(1), 2, 10)], Some(1)), Response::Done);

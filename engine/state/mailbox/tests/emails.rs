@@ -102,12 +102,11 @@ fn quarantined_mail_appears_only_when_it_is_released() {
     let mut node = Node::new();
     node.run(Action::Ensure);
     let before = node.view().states();
-    let (id, target) = (
-        DeliveryId { message: [1; 16], recipient: 0 },
-        Target::Name { name: MailboxName::quarantine(), create: true },
-    );
+    let id = DeliveryId { message: [1; 16], recipient: 0 };
+    let target = Target::Name { name: MailboxName::quarantine(), create: true };
     node.run(Action::Deliver { id, target, message: message(), quota: None });
-    let (view, quarantine) = (node.view(), MailboxId(6));
+    let view = node.view();
+    let quarantine = MailboxId(6);
     assert!(DataType::ALL.iter().all(|of| view.states().of(*of) == before.of(*of)));
     assert_eq!((view.email(EmailId(1)).unwrap(), view.mailboxes().unwrap().len()), (None, 5));
     assert_eq!(view.emails_after(EmailId(0)).unwrap().count(), 1);
@@ -188,7 +187,8 @@ fn mailboxes_are_edited_by_id() {
     let mut node = Node::new();
     node.run(Action::Create { name: name("a/b/c"), special_use: None });
     node.run(Action::Delete { name: name("a/b") });
-    let (a, c) = (MailboxId(6), MailboxId(8));
+    let a = MailboxId(6);
+    let c = MailboxId(8);
     let shown = |node: &Node| node.view().mailboxes().unwrap().into_iter().find(|one| one.id == c).unwrap();
     assert_eq!((shown(&node).parent, shown(&node).name.as_str()), (Some(a), "b/c"));
     let rename = |id, parent, name: &str| {
@@ -330,7 +330,8 @@ fn annotations_are_bounded_and_follow_their_mailbox() {
 
 #[test]
 fn a_restricted_view_shows_and_changes_only_the_shared_copies() {
-    let (mut node, mut rights) = (Node::new(), MailRights::default());
+    let mut node = Node::new();
+    let mut rights = MailRights::default();
     rights.add(Some(DRAFTS), Rights::LOOKUP | Rights::READ);
     let rights = std::sync::Arc::new(rights);
     let shared = |node: &Node| node.view().restricted(&rights);
@@ -344,7 +345,8 @@ fn a_restricted_view_shows_and_changes_only_the_shared_copies() {
         mailboxes: Patch::replace(mailboxes.to_vec()),
     };
     node.run(Action::Ensure);
-    let (none, start) = (Vec::<u64>::new, node.view().states().last);
+    let none = Vec::<u64>::new;
+    let start = node.view().states().last;
     assert_eq!([node.thread_of(&[1]), node.thread_of(&[1])], [1, 1]);
     for of in [DataType::Email, DataType::Thread, DataType::Mailbox, DataType::Delivery] {
         assert_eq!(since(&node, of, start), [none(), none(), none()]);
@@ -361,7 +363,8 @@ fn a_restricted_view_shows_and_changes_only_the_shared_copies() {
     let shown = view.states().last;
     node.edit(place(1, &[DRAFTS]));
     assert_eq!(since(&node, DataType::Thread, shown), [none(), vec![1], none()]);
-    let (flags, mailboxes) = (Patch::default(), Patch::replace(Vec::new()));
+    let flags = Patch::default();
+    let mailboxes = Patch::replace(Vec::new());
     let remove = Edit::UpdateCopies { id: EmailId(2), within: vec![DRAFTS], flags, mailboxes };
     assert_eq!(node.edit(remove.clone()), Outcome::Done);
     assert_eq!(node.edit(remove), Outcome::Refused(Refusal::NotFound));

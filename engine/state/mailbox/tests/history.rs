@@ -61,8 +61,8 @@ impl Node {
     fn run(&mut self, action: Action) -> Response {
         self.time_ms += 1000;
         let command = Command { retention: Some(self.retention), ..Command::new(AT.account, action) };
-        let (context, mut tx) =
-            (Context { shard: AT.shard, time_ms: self.time_ms }, self.store.transaction());
+        let context = Context { shard: AT.shard, time_ms: self.time_ms };
+        let mut tx = self.store.transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
         response
@@ -113,7 +113,8 @@ fn deliveries_and_hidden_mailboxes_leave_no_history() {
     let mut node = Node::new(1000, 1000);
     let names = [MailboxName::parse("a/b").unwrap(), MailboxName::quarantine()];
     for (recipient, name) in (0..).zip(names) {
-        let (id, target) = (DeliveryId { message: [1; 16], recipient }, Target::Name { name, create: true });
+        let id = DeliveryId { message: [1; 16], recipient };
+        let target = Target::Name { name, create: true };
         node.run(Action::Deliver { id, target, message: message(10), quota: None });
     }
     let (quarantine, _) =
@@ -123,7 +124,8 @@ fn deliveries_and_hidden_mailboxes_leave_no_history() {
     node.expunge(quarantine.mailbox);
     assert_eq!((node.history_rows(), node.references()), (0, 1));
     // A message that was withdrawn to the quarantine cannot be fetched from the past.
-    let (id, name) = (DeliveryId { message: [1; 16], recipient: 0 }, MailboxName::quarantine());
+    let id = DeliveryId { message: [1; 16], recipient: 0 };
+    let name = MailboxName::quarantine();
     assert_eq!(node.list(Source::Moment(before_ms)).len(), 1);
     node.run(Action::Withdraw { id, target: Target::Name { name, create: true } });
     assert_eq!(node.list(Source::Moment(before_ms)), []);
@@ -134,7 +136,8 @@ fn mirror(folder: u8, step: MirrorStep) -> Action {
 }
 
 fn open_inbox() -> MirrorStep {
-    let (name, uid_validity) = (MailboxName::inbox(), Some(UidValidity(300.try_into().unwrap())));
+    let name = MailboxName::inbox();
+    let uid_validity = Some(UidValidity(300.try_into().unwrap()));
     MirrorStep::Open(MirrorFolder {
         source: [9; 16],
         name,
@@ -184,7 +187,8 @@ fn a_restore_takes_new_uids_within_the_quota() {
     assert_eq!(uids.iter().map(Uid::value).collect::<Vec<_>>(), [4, 5]);
     assert_eq!((node.usage().bytes, node.references()), (100, 3));
     // Copies that exist need no quota, and keep their flags unless those are reset.
-    let (change, flags) = (FlagChange::Replace, SystemFlags::SEEN.into());
+    let change = FlagChange::Replace;
+    let flags = SystemFlags::SEEN.into();
     node.run(Action::Store { mailbox: INBOX, uids: all(), change, flags, unchanged_since: None });
     assert_eq!(node.run(restore(&[1, 2], false, Some(0))), outcome(0, false));
     assert_eq!(node.run(restore(&[1, 2], true, Some(0))), outcome(2, false));
@@ -265,7 +269,8 @@ fn expiry_and_purges_work_in_batches() {
 
 #[test]
 fn a_large_deleted_mailbox_is_whole_while_it_is_purged() {
-    let (mut node, name) = (Node::new(u64::MAX, u64::MAX), MailboxName::parse("Drafts").unwrap());
+    let mut node = Node::new(u64::MAX, u64::MAX);
+    let name = MailboxName::parse("Drafts").unwrap();
     for _ in 0..2 {
         node.run(Action::Append { mailbox: MailboxId(2), messages: vec![message(1); 1100], quota: None });
     }
@@ -293,10 +298,12 @@ fn bulk_commands_read_and_write_pages() {
     let mut node = Node::new(u64::MAX, u64::MAX);
     node.append(COUNT, 4096);
     let store = |flags: SystemFlags| {
-        let (change, flags) = (FlagChange::Add, flags.into());
+        let change = FlagChange::Add;
+        let flags = flags.into();
         Action::Store { mailbox: INBOX, uids: all(), change, flags, unchanged_since: None }
     };
-    let (from, to) = (MailboxId(2), MailboxId(3));
+    let from = MailboxId(2);
+    let to = MailboxId(3);
     let edits = (1..=1024).map(|id| Edit::DestroyEmail { id: EmailId(id) }).collect();
     // The budgets are rows read and rows changed for every 64 messages.
     for (action, reads_max, writes_max) in [
@@ -307,13 +314,15 @@ fn bulk_commands_read_and_write_pages() {
         (Action::Edit { if_state: None, edits, quota: None }, 5, 6),
         (Action::Expunge { mailbox: INBOX, uids: all(), only_deleted: true }, 6, 16),
     ] {
-        let (before, start) = (rows(&node.store), rows_read());
+        let before = rows(&node.store);
+        let start = rows_read();
         node.run(action);
-        let (reads, after) = (rows_read() - start, rows(&node.store));
+        let reads = rows_read() - start;
+        let after = rows(&node.store);
         let removed = before.keys().filter(|key| !after.contains_key(*key)).count();
         let put: Vec<_> = after.iter().filter(|(key, value)| before.get(*key) != Some(value)).collect();
-        let (writes, bytes) =
-            (removed + put.len(), put.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>());
+        let writes = removed + put.len();
+        let bytes = put.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
         assert!(reads <= reads_max * COUNT as u64 / 64, "{reads} rows read");
         assert!(
             (1..=writes_max * COUNT / 64).contains(&writes) && bytes < 20 * COUNT,

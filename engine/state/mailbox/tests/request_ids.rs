@@ -74,7 +74,9 @@ fn append(count: usize) -> Action {
 }
 
 fn all() -> Vec<Action> {
-    let (uids, flags, change) = (set(1, 2), SystemFlags::SEEN.into(), FlagChange::Add);
+    let uids = set(1, 2);
+    let flags = SystemFlags::SEEN.into();
+    let change = FlagChange::Add;
     vec![
         append(3),
         Action::Copy { from: INBOX, to: INBOX, uids: uids.clone(), quota: None, require_all: false },

@@ -98,8 +98,8 @@ fn a_delivery_into_a_large_mailbox_writes_a_handful_of_small_rows() {
         node.run(Action::Expunge { mailbox: INBOX, uids, only_deleted: false });
     }
     let before = rows(&node.store);
-    let (id, message) =
-        (DeliveryId { message: [5; 16], recipient: 1 }, NewMessage { links: vec![1].into(), ..message() });
+    let id = DeliveryId { message: [5; 16], recipient: 1 };
+    let message = NewMessage { links: vec![1].into(), ..message() };
     node.run(Action::Deliver { id, target: Target::Inbox, message, quota: None });
     let changed: Vec<(Vec<u8>, usize)> = rows(&node.store)
         .into_iter()
@@ -325,7 +325,8 @@ fn keywords_are_bounded_and_no_mail_fails_for_them() {
     assert_eq!(table.all().len(), KEYWORDS_MAX);
     let second = read::message(&node.store, node.inbox(), Uid::new(2).unwrap()).unwrap().unwrap();
     assert_eq!(table.names(second.keywords).count(), KEYWORDS_MAX - 5);
-    let (change, flags) = (FlagChange::Add, flags(1));
+    let change = FlagChange::Add;
+    let flags = flags(1);
     let store = Action::Store { mailbox: INBOX, uids: set(1, 2), change, flags, unchanged_since: None };
     assert_eq!(node.run(store), Response::Refused(Refusal::TooManyKeywords));
     node.assert_consistent();
@@ -366,7 +367,8 @@ fn changes_notify_watchers() {
         }
     }
     let node = Node::new();
-    let (watchers, count) = (Arc::new(Watchers::default()), Arc::new(Count::default()));
+    let watchers = Arc::new(Watchers::default());
+    let count = Arc::new(Count::default());
     let _inbox = watchers.watch(Topic::Mailbox(AT.account, INBOX), count.clone(), 1);
     let _list = watchers.watch(Topic::Mailboxes(AT.account), count.clone(), 100);
     let mut notifications = Vec::new();
@@ -444,7 +446,8 @@ fn a_copy_or_move_of_all_messages_changes_nothing_if_one_is_gone() {
     let mut node = Node::new();
     node.fill(9);
     node.run(Action::Expunge { mailbox: INBOX, uids: set(2, 2), only_deleted: false });
-    let (from, to) = (INBOX, MailboxId(2));
+    let from = INBOX;
+    let to = MailboxId(2);
     let both = |uids: UidSet| {
         [
             Action::Copy { from, to, uids: uids.clone(), quota: None, require_all: true },

@@ -171,7 +171,8 @@ impl Rng {
     }
 
     fn uids(&mut self) -> UidSet {
-        let (one, other) = (u32::from(self.below(12)) + 1, u32::from(self.below(12)) + 1);
+        let one = u32::from(self.below(12)) + 1;
+        let other = u32::from(self.below(12)) + 1;
         UidSet::range(Uid::new(one).unwrap(), Uid::new(other).unwrap())
     }
 
@@ -180,7 +181,8 @@ impl Rng {
         let name = |rng: &mut Rng| MailboxName::parse(names[usize::from(rng.below(5))]).unwrap();
         let mailbox = MailboxId(u32::from(self.below(7)) + 1);
         let other = MailboxId(u32::from(self.below(7)) + 1);
-        let (message, quota) = (node.message(usize::from(self.below(6))), None);
+        let message = node.message(usize::from(self.below(6)));
+        let quota = None;
         let flags = Flags {
             system: SystemFlags::from_bits(self.below(32)),
             keywords: vec![Keyword::parse(["work", "home"][usize::from(self.below(2))]).unwrap()],
@@ -205,9 +207,11 @@ impl Rng {
                 entries: vec![("/a".into(), Some(vec![self.below(9)]))],
             },
             11 | 12 => {
-                let (id, blob) = (self.below(20).into(), Some(HeldBlob { hash: message.blob, size: 100 }));
+                let id = self.below(20).into();
+                let blob = Some(HeldBlob { hash: message.blob, size: 100 });
                 let object = Object { value: Vec::new(), blob, expires_ms: Some(node.time_ms + 20_000) };
-                let (flags, mailboxes) = (Patch::replace(flags), Patch::replace(vec![mailbox, other]));
+                let flags = Patch::replace(flags);
+                let mailboxes = Patch::replace(vec![mailbox, other]);
                 let update = Edit::UpdateEmail { id: EmailId(id), flags, mailboxes };
                 let edits = vec![update, Edit::PutObject { kind: ObjectKind::Upload, id: id % 3, object }];
                 Action::Edit { if_state: None, edits, quota }
@@ -240,8 +244,10 @@ impl Rng {
 #[test]
 fn shard_move_converges_under_concurrent_commands() {
     for seed in 1..40 {
-        let (mut node, mut rng) = (Node::new(), Rng(seed * 7919));
-        let (mut from, mut to) = (ONE, TWO);
+        let mut node = Node::new();
+        let mut rng = Rng(seed * 7919);
+        let mut from = ONE;
+        let mut to = TWO;
         for turn in 1..4 {
             let of = ShardMoveId(turn);
             let rows_max = 1 + usize::from(rng.below(if turn == 2 { 20 } else { 120 }));
@@ -411,7 +417,8 @@ fn watches_follow_a_shard_move() {
     }
     let mut node = Node::new();
     node.append(ONE, 3);
-    let (watchers, recorder) = (Arc::new(Watchers::default()), Arc::new(Recorder(AtomicU64::new(0))));
+    let watchers = Arc::new(Watchers::default());
+    let recorder = Arc::new(Recorder(AtomicU64::new(0)));
     let _watch = watchers.watch(Topic::Mailbox(ACCOUNT, INBOX), recorder.clone(), 1);
     node.notifications.clear();
     node.finish(OF, ONE, TWO, 4);

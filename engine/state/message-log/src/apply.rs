@@ -198,10 +198,12 @@ impl<'a> Writer<'a> {
     }
 
     fn forget(&mut self, account: AccountId) -> Result<bool, Error> {
-        let (shard, marker) = (self.shard, key::account(self.shard, account));
+        let shard = self.shard;
+        let marker = key::account(self.shard, account);
         let Some(value) = self.tx.read(FAMILY, &marker)? else { return Ok(false) };
         let domain: Option<DomainId> = crate::decode(&value).ok_or_else(|| Error::Damaged(marker.clone()))?;
-        let (scope, mut entries) = (Scope::Account(account), Vec::new());
+        let scope = Scope::Account(account);
+        let mut entries = Vec::new();
         for day in read::days(&*self.tx, shard, Section::Log)? {
             let listed = index::scan(&*self.tx, shard, (day, scope), 0..=u64::MAX, Direction::Forward)?;
             for at in listed.take(FORGOTTEN_MAX - entries.len()) {

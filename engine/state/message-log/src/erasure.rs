@@ -35,7 +35,8 @@ impl Erased<'_> {
         shard: ShardId,
         cursor: &mut Vec<u8>,
     ) -> Result<Option<Command>, Error> {
-        let (mut recipients, mut counters) = (Vec::new(), Vec::new());
+        let mut recipients = Vec::new();
+        let mut counters = Vec::new();
         let of_counters = key::section(shard, Section::Counters).range();
         let days = read::days(rows, shard, Section::Log)?.into_iter();
         for range in days.map(|day| key::records_of_day(shard, day).range()).chain([of_counters.clone()]) {

@@ -20,7 +20,8 @@ const ENTRY_BYTES: usize = 17;
 fn entry_of(at: Position) -> [u8; ENTRY_BYTES] {
     let mut entry = [0; ENTRY_BYTES];
     let [offset, id @ ..] = &mut entry;
-    (*offset, *id) = (u8::try_from(at.time_ms % SLICE_MS).unwrap_or(0), at.id.0);
+    *offset = u8::try_from(at.time_ms % SLICE_MS).unwrap_or(0);
+    *id = at.id.0;
     entry
 }
 
@@ -31,8 +32,8 @@ pub(crate) fn set(
     (scope, at): (Scope, Position),
     is_listed: bool,
 ) -> Result<(), Error> {
-    let (row, entry) =
-        (key::index(shard, day_of(at.time_ms), scope).u64(at.time_ms / SLICE_MS), entry_of(at));
+    let row = key::index(shard, day_of(at.time_ms), scope).u64(at.time_ms / SLICE_MS);
+    let entry = entry_of(at);
     if matches!(scope, Scope::Account(_) | Scope::MessageId(_)) {
         match is_listed {
             true => tx.put(FAMILY, row.bytes(&entry), []),

@@ -124,7 +124,8 @@ pub(crate) fn counters_of_day(shard: ShardId, day: u32) -> Key {
 }
 
 pub(crate) fn counters_of(shard: ShardId, day: u32, party: Party) -> Key {
-    let (domain, account) = (party.domain.map(|id| id.0), party.account.map(|id| id.0));
+    let domain = party.domain.map(|id| id.0);
+    let account = party.account.map(|id| id.0);
     counters_of_day(shard, day).u64(domain.unwrap_or(NOBODY)).u64(account.unwrap_or(NOBODY))
 }
 

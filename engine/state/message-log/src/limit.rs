@@ -30,7 +30,8 @@ impl RejectionLimit {
             IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
             IpAddr::V6(address) => address.to_bits() >> 64 << 64,
         };
-        let (used, cost) = (self.clients.entry(network).or_default(), recipients.max(1) as u64);
+        let used = self.clients.entry(network).or_default();
+        let cost = recipients.max(1) as u64;
         if *used >= max_per_hour.div_ceil(CLIENT_SHARE) {
             return false;
         }

@@ -33,7 +33,8 @@ impl Settings {
     /// # Errors
     /// [`OutOfRange`] for the first setting that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRange> {
-        let (range, text) = (TimeSpan::days(1)..=TimeSpan::days(3650), "between 1d and 3650d");
+        let range = TimeSpan::days(1)..=TimeSpan::days(3650);
+        let text = "between 1d and 3650d";
         check_range("message_log.retention", range.contains(&self.retention), text)?;
         check_range("message_log.statistics_retention", range.contains(&self.statistics_retention), text)?;
         let is_bounded = self.max_rejections_per_hour <= 10_000_000;

@@ -69,7 +69,8 @@ fn recipient(
     status: Status,
 ) -> Recipient {
     let counter = (!matches!(destination, Destination::Remote(_))).then(|| address.to_owned());
-    let (address, event) = (address.to_owned(), Event::new(NOW, status, "private"));
+    let address = address.to_owned();
+    let event = Event::new(NOW, status, "private");
     Recipient {
         position,
         address,
@@ -204,7 +205,8 @@ fn pages_cover_all_days_and_shards_once() {
     for (limit, oldest_first) in [1, 3, 20, 21].into_iter().flat_map(|limit| [(limit, false), (limit, true)])
     {
         let scopes = vec![Scope::Account(AccountId(11)), Scope::Domain(DomainId(1))];
-        let (before, after) = (Position::at(u64::MAX), oldest_first.then_some(Position::at(0)));
+        let before = Position::at(u64::MAX);
+        let after = oldest_first.then_some(Position::at(0));
         let mut search = Search {
             scopes,
             viewer: viewer(ANN),
@@ -245,7 +247,9 @@ fn messages_of_one_moment_share_index_rows_and_keep_their_order() {
     let at = |offset| Position { time_ms: NOW + offset, id: id(NOW + offset) };
     for scope in [Scope::All, Scope::Domain(DomainId(2)), Scope::Account(AccountId(22))] {
         for (after, expected) in [(Some(at(5)), vec![6, 7, 8, 9]), (None, vec![9, 8, 7, 6, 5, 4])] {
-            let (scopes, viewer, filter) = (vec![scope], Viewer::Operator, Filter::default());
+            let scopes = vec![scope];
+            let viewer = Viewer::Operator;
+            let filter = Filter::default();
             let search =
                 Search { scopes, viewer, filter, before: at(10), after, since_ms: NOW + 4, limit: 9 };
             let Ok(Answer::Hits(hits)) = Query::Search(Box::new(search)).run(&bench.tx, SHARD) else {
@@ -318,7 +322,8 @@ fn storage_sums_leave_out_the_excepted_accounts() {
         bench.apply(SHARD, &command);
     }
     for grouping in [Grouping::Day, Grouping::Address, Grouping::Domain] {
-        let (parties, except) = (vec![Party { domain, account: None }], [AccountId(2)].into());
+        let parties = vec![Party { domain, account: None }];
+        let except = [AccountId(2)].into();
         let query = CountersQuery { parties, except, address: None, days: 7..=7, grouping };
         let Answer::Storage(sums) = Query::Storage(query).run(&bench.tx, SHARD).unwrap() else { panic!() };
         assert_eq!(Vec::from_iter(sums.into_values()), [10], "{grouping:?}");

@@ -63,10 +63,14 @@ impl Delivery {
         let recipient = &mut self.recipient;
         // The domain that signs a redirect sees its destination, and not the account that it passed.
         if let (false, Destination::Remote(address)) = (recipient.is_direct, &recipient.destination) {
-            (recipient.address, recipient.is_direct) = (address.clone(), true);
+            recipient.address = address.clone();
+            recipient.is_direct = true;
         }
-        (recipient.owner, recipient.destination) = (Party::default(), Destination::None);
-        (recipient.verdict, recipient.is_spam, recipient.counter) = (Vec::new(), false, None);
+        recipient.owner = Party::default();
+        recipient.destination = Destination::None;
+        recipient.verdict = Vec::new();
+        recipient.is_spam = false;
+        recipient.counter = None;
         self.updates.retain(|event| !is_move(event));
         if recipient.is_accepted() && !is_queued(recipient) {
             recipient.event = Event::new(recipient.event.time_ms, Status::Delivered, phrase!("delivered"));
@@ -86,7 +90,8 @@ fn is_queued(recipient: &Recipient) -> bool {
 impl Trace {
     /// Joins the records of one message. Returns `None` if the viewer may see none of its recipients.
     pub fn assemble(records: Vec<Record>, viewer: &Viewer) -> Option<Trace> {
-        let (mut arrivals, mut updates) = (Vec::new(), BTreeMap::<Destination, Vec<Event>>::new());
+        let mut arrivals = Vec::new();
+        let mut updates = BTreeMap::<Destination, Vec<Event>>::new();
         for Record { id, arrival_ms, body } in records {
             match body {
                 Body::Arrival(message, recipients) => arrivals.push((id, arrival_ms, *message, recipients)),
@@ -99,7 +104,8 @@ impl Trace {
             events.sort_by_key(|event| (event.time_ms, event.status == Status::Notified, event.attempt));
             events.dedup();
         }
-        let (mut best, mut deliveries) = (None::<(QueueId, u64, Message)>, Vec::<Delivery>::new());
+        let mut best = None::<(QueueId, u64, Message)>;
+        let mut deliveries = Vec::<Delivery>::new();
         let detail = |message: &Message| (message.size, message.size > 0 && !message.results.is_empty());
         for (id, arrival_ms, mut message, recipients) in arrivals {
             let account = message.submitter.as_ref().and_then(|submitter| submitter.party.account);

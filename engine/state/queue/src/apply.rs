@@ -251,7 +251,8 @@ impl Work<'_> {
         recipients: Vec<u32>,
     ) -> Result<(), Error> {
         after.normalize();
-        let (old, new) = (before.as_ref().map(Entry::lanes).unwrap_or_default(), after.lanes());
+        let old = before.as_ref().map(Entry::lanes).unwrap_or_default();
+        let new = after.lanes();
         for (lane, time_ms) in old.iter().filter(|(lane, time_ms)| new.get(lane) != Some(time_ms)) {
             self.tx.delete(Family::Queue, key::due(self.shard, lane, *time_ms, id));
         }
@@ -266,7 +267,8 @@ impl Work<'_> {
                 due.push((lane, time_ms));
             }
         }
-        let (row, removed) = (key::entry(self.shard, id), after.is_settled());
+        let row = key::entry(self.shard, id);
+        let removed = after.is_settled();
         match removed {
             false => self.tx.put(Family::Queue, row, after.encode()),
             true => self.tx.delete(Family::Queue, row),

@@ -26,9 +26,11 @@ pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
 /// If the store fails or a row is corrupt.
 pub fn hold_all(store: &Store, shard: ShardId, backup_ms: u64) -> Result<u64, Error> {
     let context = Context { time_ms: backup_ms, index: 0, ordinal: 0, seed: [0; 16] };
-    let (mut after, mut count) = (None, 0_u64);
+    let mut after = None;
+    let mut count = 0_u64;
     loop {
-        let (entries, mut tx) = (read::list(store, shard, after, BATCH_ENTRIES)?, store.transaction());
+        let entries = read::list(store, shard, after, BATCH_ENTRIES)?;
+        let mut tx = store.transaction();
         if entries.is_empty() {
             return Ok(count);
         }
@@ -40,7 +42,8 @@ pub fn hold_all(store: &Store, shard: ShardId, backup_ms: u64) -> Result<u64, Er
                 apply(shard, &context, &command.encode(), &[], &mut tx, &mut Vec::new())?;
             }
             tx.delete(Family::Queue, key::lease(shard, id));
-            (after, count) = (Some(id), count.saturating_add(1));
+            after = Some(id);
+            count = count.saturating_add(1);
         }
         store.apply(tx)?;
     }

@@ -53,7 +53,8 @@ pub fn check<R: Read + ?Sized>(
     reference: &mut dyn FnMut(BlobHash, u64),
 ) -> Result<Report, Error> {
     let mut report = Report::default();
-    let (mut stored, mut counted) = (Counters::default(), Counters::default());
+    let mut stored = Counters::default();
+    let mut counted = Counters::default();
     let mut waiting = WaitingCopies::default();
     let entry = |id| -> Result<Option<Entry>, Error> {
         Ok(rows.read(Family::Queue, &key::entry(shard, id))?.and_then(|value| Entry::decode(&value)))
@@ -117,7 +118,9 @@ pub fn check<R: Read + ?Sized>(
         report.problem(&key::counters(shard), what);
     }
     waiting.compare(shard, &mut report);
-    (report.entries, report.recipients, report.bytes) = (counted.entries, counted.recipients, counted.bytes);
+    report.entries = counted.entries;
+    report.recipients = counted.recipients;
+    report.bytes = counted.bytes;
     Ok(report)
 }
 

@@ -198,7 +198,9 @@ impl Command {
 
     /// Packs commands, in order, into batches that are accepted even on a nearly full disk.
     pub fn batches(commands: impl IntoIterator<Item = Command>) -> Vec<Command> {
-        let (mut batches, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut batches = Vec::new();
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         for encoded in commands.into_iter().map(|command| command.encode()) {
             if bytes + encoded.len() > ATTEMPT_BYTES_MAX && !batch.is_empty() {
                 batches.push(Command::Batch(std::mem::take(&mut batch)));

@@ -133,8 +133,12 @@ pub(crate) fn erase(entry: &mut Entry, indexes: &[u32]) -> Vec<u32> {
     for index in indexes {
         let recipient = usize::try_from(*index).ok().and_then(|index| entry.recipients.get_mut(index));
         let (Some(to), Ok(address)) = (recipient, Address::parse(ERASED)) else { continue };
-        (to.address, to.state) = (address, State::Failed);
-        (to.local, to.original, to.owed, to.last) = (None, None, None, None);
+        to.address = address;
+        to.state = State::Failed;
+        to.local = None;
+        to.original = None;
+        to.owed = None;
+        to.last = None;
         entry.local_actions.remove(index);
         entry.control.forwarders.remove(index);
         entry.control.routes.remove(index);

@@ -176,7 +176,8 @@ mod tests {
 
     #[test]
     fn keys_keep_their_layout() {
-        let (shard, id) = (ShardId(0x0102), EntryId([9; 16]));
+        let shard = ShardId(0x0102);
+        let id = EntryId([9; 16]);
         assert_eq!(counters(shard), [0, 0, 1, 2, 1]);
         let lane = crate::samples::entry(vec![]).local_lane();
         let key = due(shard, &lane, 0x0A0B, id);

@@ -49,7 +49,8 @@ impl Entry {
     /// Returns the lane of `recipient`, which has this `index` in the entry.
     pub fn lane(&self, index: u32, recipient: &Recipient) -> Lane {
         if let Some(copy) = self.relayed(index) {
-            let (domain, via) = (copy.to.domain.clone(), self.route(index).map(str::to_owned));
+            let domain = copy.to.domain.clone();
+            let via = self.route(index).map(str::to_owned);
             return Lane { destination: Destination::Remote { domain, via }, ..self.local_lane() };
         }
         if recipient.local.is_some() {
@@ -61,7 +62,8 @@ impl Entry {
             }
             (_, ReversePath::Null) => None,
         };
-        let (domain, via) = (recipient.address.domain.clone(), self.route(index).map(str::to_owned));
+        let domain = recipient.address.domain.clone();
+        let via = self.route(index).map(str::to_owned);
         Lane {
             destination: Destination::Remote { domain, via },
             account: self.author(),

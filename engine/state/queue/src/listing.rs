@@ -90,7 +90,8 @@ impl Listing {
     /// # Errors
     /// Fails if the store cannot be read or a row is damaged.
     pub fn run<R: Read + ?Sized>(&self, rows: &R, shard: ShardId) -> Result<Listed, Error> {
-        let (matches, listed) = (self.filter.predicate(), Listed::default());
+        let matches = self.filter.predicate();
+        let listed = Listed::default();
         let mut page = Page { listing: self, rows, shard, matches, listed, examined: 0, recipients: 0 };
         let has_held = self.filter.held != Some(false) && read::counters(rows, shard)?.held > 0;
         let has_due = self.filter.held != Some(true);
@@ -149,7 +150,8 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
             Sort::NextAttempt if entry.control.hold.is_some() => NEVER,
             Sort::NextAttempt => entry.lanes().into_values().min().unwrap_or(0),
         };
-        let (place, count) = ((key, id, self.shard), self.listed.entries.len());
+        let place = (key, id, self.shard);
+        let count = self.listed.entries.len();
         if (self.matches)(entry) && own_key() == key {
             if count > 0 && (count >= self.listing.limit || self.recipients >= self.listing.recipients_max) {
                 return false;
@@ -164,7 +166,9 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
 
     /// Adds the entries whose sort key is `key`, by reading all entries in ID order.
     fn add_by_id(&mut self, key: u64) -> Result<bool, Error> {
-        let (listing, rows, shard) = (self.listing, self.rows, self.shard);
+        let listing = self.listing;
+        let rows = self.rows;
+        let shard = self.shard;
         if listing.after.is_some_and(|(after, ..)| listing.compare(&after, &key).is_gt()) {
             return Ok(true);
         }
@@ -198,14 +202,16 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
 
     /// Adds the entries that are not held, by merging all lanes of the selected account.
     fn add_due(&mut self) -> Result<bool, Error> {
-        let (listing, shard) = (self.listing, self.shard);
+        let listing = self.listing;
+        let shard = self.shard;
         if !listing.descending && listing.after.is_some_and(|after| after.0 == NEVER) {
             return Ok(true);
         }
         // Without a condition, each row is an entry of the page, or another lane of one.
         let is_plain = listing.filter == Filter::default();
         let wanted = if is_plain { listing.limit.saturating_add(1).saturating_mul(4) } else { DUE_ROWS_MAX };
-        let (mut first, mut is_complete) = (BTreeSet::new(), true);
+        let mut first = BTreeSet::new();
+        let mut is_complete = true;
         let mut range = key::kind_range(shard, Kind::Due);
         while let Some(lane) = self.take_lane(&mut range)? {
             if listing.filter.account.is_some_and(|account| lane.account != Some(account)) {
@@ -244,7 +250,8 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
     /// Returns the entries in the lanes of the selected account and destination. Returns `None` if
     /// neither is selected, or if the lanes are too many or too long to be read for each page.
     fn candidates(&self) -> Result<Option<BTreeSet<EntryId>>, Error> {
-        let (filter, shard) = (&self.listing.filter, self.shard);
+        let filter = &self.listing.filter;
+        let shard = self.shard;
         let ranges = match filter.destination_domain() {
             Some(domain) => {
                 let remote = Destination::Remote { domain, via: None };
@@ -256,7 +263,9 @@ impl<R: Read + ?Sized, F: Fn(&Entry) -> bool> Page<'_, R, F> {
             None if filter.account.is_some() => vec![key::kind_range(shard, Kind::Due)],
             None => return Ok(None),
         };
-        let (mut ids, mut lanes, mut rows) = (BTreeSet::new(), 0, 0);
+        let mut ids = BTreeSet::new();
+        let mut lanes = 0;
+        let mut rows = 0;
         for mut range in ranges {
             while let Some(lane) = self.take_lane(&mut range)? {
                 if filter.account.is_none_or(|account| lane.account == Some(account)) {

@@ -107,7 +107,8 @@ pub fn select<R: Read + ?Sized>(
     after: Option<EntryId>,
     limit: usize,
 ) -> Result<Selection, Error> {
-    let (filter, after) = (filter.clone(), after.map(|id| (0, id, shard)));
+    let filter = filter.clone();
+    let after = after.map(|id| (0, id, shard));
     let listing = Listing { filter, after, limit, recipients_max: usize::MAX, ..Listing::default() };
     let Listed { entries, next } = listing.run(rows, shard)?;
     let entries = entries.into_iter().map(|(_, entry)| entry).collect();

@@ -175,7 +175,8 @@ fn dsns_follow_notify() {
         let recipient = Recipient { notify, ..recipient("a@example.net") };
         entry(vec![]).owed(&recipient, state)
     };
-    let (failure, success) = (Some(DsnKind::Failure), Some(DsnKind::Success));
+    let failure = Some(DsnKind::Failure);
+    let success = Some(DsnKind::Success);
     for state in [State::Failed, State::Expired] {
         assert_eq!(owed(None, state), failure);
         assert_eq!(owed(on(false, true, false), state), failure);
@@ -198,7 +199,8 @@ fn damage_is_found() {
     let store = store(folder.path());
     run(&store, 1000, &enqueue(1, 2));
     run(&store, 1000, &enqueue(2, 2));
-    let (first, second) = (EntryId([1; 16]), EntryId([2; 16]));
+    let first = EntryId([1; 16]);
+    let second = EntryId([2; 16]);
     let lane = entry(vec![]).lane(0, &recipient("r@example.net"));
     let damage = |change: &dyn Fn(&mut estafette_storage::Transaction)| {
         let mut tx = store.transaction();
@@ -232,7 +234,8 @@ fn local_actions_round_trip() {
     let filing =
         FileTarget { target: Some(estafette_mailbox::Target::Inbox), flags: Default::default(), copy: 1 };
     let reply = Box::new(reply);
-    let (to, from) = (address("n@example.net"), address("r@example.org"));
+    let to = address("n@example.net");
+    let from = address("r@example.org");
     let notification = crate::Notification { to, from, importance: 1, subject: "s".into(), text: "t".into() };
     let relayed = crate::RelayedCopy {
         to: address("o@example.org"),
@@ -297,7 +300,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     #[test]
     fn queue_matches_the_model(steps in steps()) {
-        let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let one = tempfile::tempdir().unwrap();
+        let two = tempfile::tempdir().unwrap();
         let stores = [store(one.path()), store(two.path())];
         let mut plain: BTreeMap<u8, Plain> = BTreeMap::new();
         let mut gone: BTreeMap<u8, u64> = BTreeMap::new();

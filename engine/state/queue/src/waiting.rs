@@ -25,7 +25,8 @@ pub(crate) struct Totals {
 
 impl Totals {
     pub(crate) fn add(&mut self, size: u64) {
-        (self.copies, self.bytes) = (self.copies.saturating_add(1), self.bytes.saturating_add(size));
+        self.copies = self.copies.saturating_add(1);
+        self.bytes = self.bytes.saturating_add(size);
     }
 
     fn has_room(self) -> bool {

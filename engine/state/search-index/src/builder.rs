@@ -75,8 +75,10 @@ impl Builder {
     /// Adds the words of a message and, unless that fails, its sort keys. The small fields come first,
     /// so that a huge body leaves them exact.
     fn add_content(&mut self, content: &mut Content<'_>) -> Result<Arc<Structure>, Error> {
-        let (structure, header) = (content.structure()?, content.header_block()?);
-        let (mut keys, mut others) = (KeyHeaders::default(), std::mem::take(&mut self.headers));
+        let structure = content.structure()?;
+        let header = content.header_block()?;
+        let mut keys = KeyHeaders::default();
+        let mut others = std::mem::take(&mut self.headers);
         others.clear();
         for field in fields(&header) {
             keys.note(&field);

@@ -208,7 +208,8 @@ impl<'a> Content<'a> {
         if is_due && is_wrapped(&structure, Purpose::Inspection) {
             let view = View::of(&self.bytes(0..structure.octets())?, &structure, Purpose::Inspection);
             self.view = view.map(|view| {
-                let (structure, window) = (Some(Arc::new(view.structure)), (0, view.bytes));
+                let structure = Some(Arc::new(view.structure));
+                let window = (0, view.bytes);
                 Box::new(Content { structure, window, is_view: true, ..Content::new(self.source, self.hash) })
             });
         }

@@ -50,7 +50,8 @@ impl Draft {
         segments: &[SegmentRows<'_>],
         exists: impl Fn(EmailId) -> bool,
     ) -> Result<Draft, DamagedAt> {
-        let (mut draft, mut ordinals) = (Draft::default(), Vec::new());
+        let mut draft = Draft::default();
+        let mut ordinals = Vec::new();
         for (at, segment) in segments.iter().enumerate() {
             ordinals.push(draft.merge_emails(*segment, &exists).map_err(|Damaged| DamagedAt(at))?);
         }
@@ -87,7 +88,8 @@ impl Draft {
                 rows.push((at, ordinals, read(Part::Words(field))?, read(Part::Postings(field))?));
             }
         }
-        let (mut words, mut sources) = (Vec::new(), Vec::new());
+        let mut words = Vec::new();
+        let mut sources = Vec::new();
         for (source, (at, ordinals, list, postings)) in rows.iter().enumerate() {
             words.extend(listed(list).map(|word| (sort_prefix(word), word, source)));
             sources.push((*at, *ordinals, Postings::new(postings).map_err(|Damaged| DamagedAt(*at))?));
@@ -120,12 +122,14 @@ impl Draft {
             batch.put(Family::Search, &key, rows::seal(&key, payload));
             bytes += payload.len();
         };
-        let (mut ids, mut previous) = (Vec::new(), 0);
+        let mut ids = Vec::new();
+        let mut previous = 0;
         for email in &self.emails {
             put_number(&mut ids, email.0.saturating_sub(std::mem::replace(&mut previous, email.0)));
         }
         put(Part::Emails, &ids);
-        let (mut fields, most_words) = (Fields::default(), self.words.most_words());
+        let mut fields = Fields::default();
+        let most_words = self.words.most_words();
         for (field, list, postings) in self.words.finish() {
             put(Part::Words(field), &list);
             put(Part::Postings(field), &postings);

@@ -91,9 +91,11 @@ impl<'a, C: Clone> EmailSearch<'a, C> {
         index: &mut Reader<'_>,
         filter: &EmailFilter<C>,
     ) -> Result<EmailSearch<'a, C>, Error> {
-        let (mut others, mut texts) = (Vec::new(), Vec::new());
+        let mut others = Vec::new();
+        let mut texts = Vec::new();
         Node::new(filter, &mut 0)?.split(&mut others, &mut texts);
-        let (others, texts) = (Node::And(others), Node::And(texts));
+        let others = Node::And(others);
+        let texts = Node::And(texts);
         let candidates = index.candidates(&texts.words());
         Ok(EmailSearch { source, others, texts, candidates })
     }
@@ -138,7 +140,8 @@ impl<C> EmailSearch<'_, C> {
     /// # Errors
     /// [`Error`] if the message cannot be read.
     pub fn snippet(&self, email: &Email) -> Result<Snippet, Error> {
-        let (mut subject, mut body) = (Vec::new(), Vec::new());
+        let mut subject = Vec::new();
+        let mut body = Vec::new();
         self.texts.collect_terms(false, &mut subject, &mut body);
         if cold::email(self.source.store, self.source.at, email.id)?.is_some() {
             body.clear();
@@ -323,7 +326,8 @@ fn terms(mut text: &str) -> impl Iterator<Item = String> {
 
 /// Reads a phrase up to its closing quote, and returns it with the rest; `None` if it is not closed.
 fn phrase(text: &str, quote: char) -> Option<(String, &str)> {
-    let (mut phrase, mut chars) = (String::new(), text.chars());
+    let mut phrase = String::new();
+    let mut chars = text.chars();
     loop {
         match chars.next()? {
             '\\' if chars.as_str().starts_with(['"', '\'', '\\']) => phrase.push(chars.next()?),

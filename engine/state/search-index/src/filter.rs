@@ -138,7 +138,8 @@ struct Lookup<'a> {
 impl Lookup<'_> {
     fn run(&mut self, filter: &Filter) -> Result<Selection, Damaged> {
         let emails = self.segment.len();
-        let (none, all) = (|| Ordinals::none(emails), || Ordinals::none(emails).complement());
+        let none = || Ordinals::none(emails);
+        let all = || Ordinals::none(emails).complement();
         Ok(match &filter.0 {
             Node::Word(fields, pattern) if self.left > 0 => {
                 self.left -= 1;
@@ -180,7 +181,8 @@ impl Lookup<'_> {
                 unread => Ok(unread.insert(segment.read(part)?).clone()),
             }
         };
-        let (mut proven, mut possible) = (Ordinals::none(segment.len()), Ordinals::none(segment.len()));
+        let mut proven = Ordinals::none(segment.len());
+        let mut possible = Ordinals::none(segment.len());
         for field in fields.iter().filter(|field| segment.segment.fields.has(*field)) {
             let list = cached(&mut self.words, field, Part::Words(field))?;
             let mut words = pattern.matches(&list).peekable();

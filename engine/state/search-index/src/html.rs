@@ -10,7 +10,8 @@ const HIDDEN: [&str; 3] = ["script", "style", "title"];
 
 /// Removes tags and comments, and decodes character references.
 pub(crate) fn visible_text(html: &str) -> String {
-    let (mut text, mut rest) = (String::with_capacity(html.len() / 2), html);
+    let mut text = String::with_capacity(html.len() / 2);
+    let mut rest = html;
     while let Some((before, tag)) = split_at_byte(rest, b'<') {
         // Most tags are separated only by indentation.
         if before.trim_ascii_start().is_empty() {

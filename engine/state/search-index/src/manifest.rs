@@ -59,8 +59,10 @@ pub(crate) struct Segment {
 impl Manifest {
     /// The manifest of an account without an index.
     pub(crate) fn empty(view: &AccountView) -> Manifest {
-        let (created_ms, position) = (view.row().created_ms, view.row().log.last);
-        let (segments, epoch_ms) = (Vec::new(), NonZeroU64::new(view.row().epoch_ms));
+        let created_ms = view.row().created_ms;
+        let position = view.row().log.last;
+        let segments = Vec::new();
+        let epoch_ms = NonZeroU64::new(view.row().epoch_ms);
         Manifest { fold_tables: FOLD_TABLES, created_ms, position, last_number: 0, segments, epoch_ms }
     }
 
@@ -123,7 +125,9 @@ impl SegmentRows<'_> {
     /// Its emails, by ordinal. The row holds the differences between their IDs.
     pub(crate) fn emails(self) -> Result<Vec<EmailId>, Damaged> {
         let row = self.read(Part::Emails)?;
-        let (mut rest, mut emails, mut id) = (Cursor(&row), Vec::with_capacity(self.len()), 0_u64);
+        let mut rest = Cursor(&row);
+        let mut emails = Vec::with_capacity(self.len());
+        let mut id = 0_u64;
         for _ in 0..self.len() {
             let next = id.checked_add(rest.number()?);
             id = next.filter(|next| *next > id && self.segment.range.contains(next)).ok_or(Damaged)?;

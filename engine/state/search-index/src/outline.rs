@@ -30,7 +30,8 @@ const OUTLINE_MAX_BYTES: usize = 8 * 1024;
 const HASH_BYTES: usize = 8;
 
 fn key(at: AccountRef, page: u64) -> Vec<u8> {
-    let (shard, account) = (at.shard.0.to_be_bytes(), at.account.0.to_be_bytes());
+    let shard = at.shard.0.to_be_bytes();
+    let account = at.account.0.to_be_bytes();
     [&shard[..], &account, &u64::MAX.to_be_bytes(), &[0], &page.to_be_bytes()].concat()
 }
 

@@ -55,7 +55,9 @@ fn marked(text: &str, terms: &[&str], lead_bytes: usize, max_bytes: usize) -> Op
     if start > 0 {
         start += text.get(start..first)?.find(' ').map_or(0, |space| space + 1);
     }
-    let (mut html, mut is_open, mut buffer) = (String::new(), false, [0; 4]);
+    let mut html = String::new();
+    let mut is_open = false;
+    let mut buffer = [0; 4];
     let mut marks = marks.iter().peekable();
     let mut marked_until = 0;
     for (at, c) in text.char_indices().skip_while(|(at, _)| *at < start) {
@@ -87,7 +89,8 @@ fn marked(text: &str, terms: &[&str], lead_bytes: usize, max_bytes: usize) -> Op
 /// The matches of the terms, by ascending start. A character is marked if its first byte is in one.
 fn marks(text: &str, terms: &[&str]) -> Vec<Range<usize>> {
     // The offset in `text` of the character from which each byte of `folded` comes.
-    let (mut folded, mut origins) = (String::new(), Vec::new());
+    let mut folded = String::new();
+    let mut origins = Vec::new();
     for (at, c) in text.char_indices() {
         if c.is_ascii() {
             folded.push(c.to_ascii_lowercase());

@@ -136,7 +136,8 @@ impl<'a> KeyHeaders<'a> {
 pub(crate) fn compute(columns: &[Column], content: &mut Content<'_>) -> Result<Vec<Vec<u8>>, Error> {
     let mut records = vec![Vec::new(); columns.len()];
     if !columns.is_empty() {
-        let (structure, header) = (content.outline()?, content.fields_named(&KeyHeaders::NAMES)?);
+        let structure = content.outline()?;
+        let header = content.fields_named(&KeyHeaders::NAMES)?;
         let mut keys = KeyHeaders::default();
         fields(&header).for_each(|field| keys.note(&field));
         for (column, record) in columns.iter().zip(&mut records) {

@@ -61,7 +61,8 @@ pub(crate) struct Vocabulary {
 impl Vocabulary {
     /// Begins an email. The ordinals must ascend.
     pub(crate) fn begin(&mut self, ordinal: u16) {
-        (self.ordinal, self.earlier) = (ordinal, self.postings.len());
+        self.ordinal = ordinal;
+        self.earlier = self.postings.len();
     }
 
     /// Adds the words of a text to `field`, except those that the email has in one of `unless`.
@@ -74,11 +75,13 @@ impl Vocabulary {
         let mut folded = std::mem::take(&mut self.folded);
         fold_into(text, &mut folded);
         folded.push_str(PADDING);
-        let (bytes, mut encoded) = (folded.as_bytes(), 0_usize);
+        let bytes = folded.as_bytes();
+        let mut encoded = 0_usize;
         let is_whole = split(bytes.get(..bytes.len() - SHORT_BYTES).unwrap_or_default(), |word| {
             let fits = self.memory + word.len() <= memory_max && encoded <= ENCODED_MAX_BYTES;
             if fits {
-                let (known, len) = (self.words, word.len());
+                let known = self.words;
+                let len = word.len();
                 self.post(bytes.get(word.start..).unwrap_or_default(), len, field, unless);
                 let is_long_and_new = len > NATURAL_WORD_MAX_BYTES && self.words > known;
                 if is_long_and_new && bytes.get(word).is_some_and(<[u8]>::is_ascii) {
@@ -155,7 +158,8 @@ impl Vocabulary {
         let long = self.long.iter().map(|(word, slot)| (sort_prefix(word), word.as_slice(), slot.word));
         let mut words: Vec<(u64, &[u8], u32)> = short.chain(long).collect();
         words.sort_unstable_by(|one, other| one.0.cmp(&other.0).then_with(|| one.1.cmp(other.1)));
-        let ((grouped, ranges), mut ordinals) = (self.grouped(), Vec::new());
+        let (grouped, ranges) = self.grouped();
+        let mut ordinals = Vec::new();
         for (_, word, number) in words {
             let postings =
                 ranges.get(number as usize).and_then(|own| grouped.get(own.clone())).unwrap_or_default();
@@ -223,7 +227,8 @@ mod tests {
         fn a_text_has_the_words_that_a_search_string_would_have(
             text in "([azAZ09é東]{0,20}[\\x00-\\x7f]|[ab]{60,70}){0,12}",
         ) {
-            let (mut vocabulary, mut encoders) = (Vocabulary::default(), Encoders::default());
+            let mut vocabulary = Vocabulary::default();
+            let mut encoders = Encoders::default();
             prop_assert!(vocabulary.add(&text, Field::Body, Fields::default(), usize::MAX));
             vocabulary.encode(&mut encoders);
             let list = encoders.finish().next().map(|(_, list, _)| list).unwrap_or_default();

@@ -168,7 +168,8 @@ impl Encoders {
         let (Some(encoder), Some(last)) = (self.fields.get_mut(field as usize), ordinals.last()) else {
             return;
         };
-        let (Encoder { words, list, offsets, entries }, body) = (encoder, &mut self.body);
+        let Encoder { words, list, offsets, entries } = encoder;
+        let body = &mut self.body;
         list.push(0);
         list.extend_from_slice(word);
         if words.is_multiple_of(GROUP_WORDS) {
@@ -313,7 +314,8 @@ impl Pattern {
     pub(crate) fn matches<'a>(&'a self, list: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
         let lead = usize::from(self.0.needle().first() == Some(&0));
         // `number` counts the separators before `rest`.
-        let (mut rest, mut number) = (list, 0_usize);
+        let mut rest = list;
+        let mut number = 0_usize;
         let matches = std::iter::from_fn(move || {
             let (before, word) = rest.split_at_checked(self.0.find(rest)? + lead)?;
             number += memchr::memchr_iter(0, before).count();

@@ -117,7 +117,8 @@ impl<'a> Writer<'a> {
     /// # Errors
     /// As [`Writer::step`].
     pub fn lacking(&self, limits: Limits, now_ms: u64) -> Result<Vec<ColdEmail>, Error> {
-        let (mut lacking, mut mail_bytes) = (Vec::new(), 0_u64);
+        let mut lacking = Vec::new();
+        let mut mail_bytes = 0_u64;
         if let Some(Work::Build(gap)) = self.last_cold.and_then(|_| self.plan(limits, now_ms))
             && self.has_cold(&gap)
         {
@@ -206,7 +207,8 @@ impl<'a> Writer<'a> {
 
     /// Counts the dropped emails in the next changes. Returns whether the end of the log is reached.
     fn read_log(&mut self) -> Result<bool, Error> {
-        let (manifest, last) = (&mut self.manifest, self.view.row().log.last);
+        let manifest = &mut self.manifest;
+        let last = self.view.row().log.last;
         if manifest.position >= self.view.row().log.last_dropped {
             manifest.position = last;
             return Ok(true);
@@ -215,7 +217,8 @@ impl<'a> Writer<'a> {
         else {
             // The changes were trimmed, so any segment may have lost emails long ago.
             for segment in &mut manifest.segments {
-                (segment.dropped, segment.dropped_ms) = (segment.dropped.max(1), 0);
+                segment.dropped = segment.dropped.max(1);
+                segment.dropped_ms = 0;
             }
             manifest.position = last;
             return Ok(true);
@@ -236,7 +239,8 @@ impl<'a> Writer<'a> {
     }
 
     fn plan(&self, limits: Limits, now_ms: u64) -> Option<Work> {
-        let (segments, end) = (&self.manifest.segments, self.view.row().next_email.0);
+        let segments = &self.manifest.segments;
+        let end = self.view.row().next_email.0;
         // A search must not have to scan cold emails, however few they are.
         let is_due = |gap: &Range<u64>| {
             gap.end < end || gap.end - gap.start >= limits.batch_emails || self.has_cold(gap)
@@ -254,12 +258,14 @@ impl<'a> Writer<'a> {
         range: &Range<u64>,
     ) -> Result<impl Iterator<Item = Result<(EmailId, EmailRow), estafette_mailbox::Error>> + use<'a>, Error>
     {
-        let (emails, end) = (self.view.emails_after(EmailId(range.start.saturating_sub(1)))?, range.end);
+        let emails = self.view.emails_after(EmailId(range.start.saturating_sub(1)))?;
+        let end = range.end;
         Ok(emails.take_while(move |email| !matches!(email, Ok((id, _)) if id.0 >= end)))
     }
 
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
-        let (mut builder, mut mail_bytes) = (Builder::default(), 0_u64);
+        let mut builder = Builder::default();
+        let mut mail_bytes = 0_u64;
         let mut outlines = NewOutlines::default();
         let mail_bytes_max = if self.has_cold(&range) { STEP_COLD_BYTES } else { STEP_MAIL_BYTES };
         for email in self.emails(&range)? {
@@ -342,13 +348,16 @@ fn count_damage() {
 fn merge_length(segments: &[Segment], limits: Limits, now_ms: u64) -> Option<usize> {
     let first = segments.first().filter(|first| !first.is_stale)?;
     let live = |segment: &Segment| usize::from(segment.emails.saturating_sub(segment.dropped));
-    let (mut later, mut memory, mut end) = (0, first.memory as usize, first.range.end);
+    let mut later = 0;
+    let mut memory = first.memory as usize;
+    let mut end = first.range.end;
     for (length, next) in (2..).zip(segments.iter().skip(1)) {
         if next.is_stale || next.range.start != end {
             break;
         }
         let has_doubled = length > 2 && later >= live(first);
-        (later, memory) = (later + live(next), memory + next.memory as usize);
+        later += live(next);
+        memory += next.memory as usize;
         if live(first) + later > limits.segment_emails.into() || memory > MEMORY_MAX_BYTES {
             if has_doubled {
                 return Some(length - 1);

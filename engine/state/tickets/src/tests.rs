@@ -20,8 +20,10 @@ fn comment(id: u8, transition: Option<TicketAction>) -> Comment {
 }
 
 fn open(tx: &mut Transaction, account: u64, id: u8) -> Response {
-    let (account, domain, subject, category) =
-        (AccountId(account), DomainId(1), String::new(), String::new());
+    let account = AccountId(account);
+    let domain = DomainId(1);
+    let subject = String::new();
+    let category = String::new();
     apply(SHARD, 1, Command::Open { account, domain, subject, category, comment: comment(id, None) }, tx)
         .unwrap()
 }

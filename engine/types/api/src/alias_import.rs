@@ -161,7 +161,8 @@ pub fn header() -> String {
 /// The line of an alias in an export.
 pub fn row(alias: &AliasInfo) -> String {
     let word = |is_on: bool| if is_on { "yes" } else { "no" };
-    let (destinations, senders) = (alias.destinations.join(" "), alias.allowed_senders.join(" "));
+    let destinations = alias.destinations.join(" ");
+    let senders = alias.allowed_senders.join(" ");
     let AliasOptions { deliver_locally, bounce, everyone, writers, members_send_as } = alias.options;
     csv_file::line(&[
         alias.address.as_str(),

@@ -60,7 +60,8 @@ impl AuditEntry {
     /// The changed fields in one line.
     pub fn changes(&self) -> String {
         let change = |field: &AuditField| {
-            let (name, after) = (&field.name, field.after.as_deref().unwrap_or_default());
+            let name = &field.name;
+            let after = field.after.as_deref().unwrap_or_default();
             match field.before.as_deref() {
                 None | Some("") => format!("{name}: {after}"),
                 Some(before) => format!("{name}: {before} → {after}"),

@@ -116,7 +116,8 @@ fn columns<const N: usize>(
     header: &csv::StringRecord,
     names: &[&[&str]; N],
 ) -> Result<[Option<usize>; N], CsvError> {
-    let (mut columns, mut bad) = ([None; N], None);
+    let mut columns = [None; N];
+    let mut bad = None;
     for (index, cell) in header.iter().map(str::trim).enumerate().filter(|(_, cell)| !cell.is_empty()) {
         let name = cell.to_lowercase().replace([' ', '-'], "_");
         match names.iter().zip(&mut columns).find(|(names, _)| names.contains(&name.as_str())) {

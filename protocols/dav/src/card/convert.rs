@@ -105,7 +105,8 @@ fn unquote(text: &str) -> Vec<u8> {
 
 /// Rewrites the encodings, the escapes and the nameless parameters of 2.1 as 3.0.
 fn from_2_1(property: &mut Property) {
-    let (is_base64, mut value) = (property.is_base64(), property.value().to_owned());
+    let is_base64 = property.is_base64();
+    let mut value = property.value().to_owned();
     if is_quoted_printable(property.text().as_bytes()) {
         value = decode(&unquote(&value), property.parameter("CHARSET"));
     }
@@ -191,7 +192,8 @@ fn date_to_3(property: &mut Property) -> Option<()> {
 fn date_to_4(property: &mut Property) -> Option<()> {
     let value = property.value().to_owned();
     let (date, time) = value.split_at_checked(value.find('T').unwrap_or(value.len()))?;
-    let (digits, time) = (date.replace('-', ""), time.replace(':', ""));
+    let digits = date.replace('-', "");
+    let time = time.replace(':', "");
     let date = if date.starts_with("--") { format!("{NO_YEAR}{digits}") } else { digits };
     let (year, day) = date.split_at_checked(4).filter(|_| is_digits(&date, 8))?;
     let is_omitted = year == NO_YEAR || property.parameter(OMIT_YEAR) == Some(year);
@@ -226,7 +228,8 @@ fn property_to_3(property: &mut Property) {
         add_type(property, "pref");
     }
     move_rank(property, "PREF", "X-PREF");
-    let (value, is_text) = (property.value(), has_value_type(property, "text"));
+    let value = property.value();
+    let is_text = has_value_type(property, "text");
     match property.name.as_str() {
         "KIND" if value.eq_ignore_ascii_case("org") => *property = Property::new("X-ABSHOWAS", "COMPANY"),
         "KIND" => rename(property, KIND),
@@ -256,7 +259,8 @@ fn property_to_4(property: &mut Property, has_kind: bool) {
         property.set_parameter("PREF", Some("1"));
     }
     move_rank(property, "X-PREF", "PREF");
-    let (value, is_text) = (property.value(), has_value_type(property, "text"));
+    let value = property.value();
+    let is_text = has_value_type(property, "text");
     match property.name.as_str() {
         "X-ABSHOWAS" if !has_kind && value.eq_ignore_ascii_case("COMPANY") => {
             *property = Property::new("KIND", "org")

@@ -33,7 +33,8 @@ fn each_difference_is_converted_both_ways() {
         ("TZ:Europe/Paris", "TZ;VALUE=text:Europe/Paris"),
         ("GENDER:F\nx-odd;altid=1:a\n b", "GENDER:F\nx-odd;altid=1:a\n b"),
     ] {
-        let (four, three) = (card("4.0", four), card("3.0", three));
+        let four = card("4.0", four);
+        let three = card("3.0", three);
         assert_eq!(convert(four.clone(), "3.0").unwrap(), three);
         assert_eq!(convert(three, "4.0").unwrap(), four);
     }

@@ -96,7 +96,8 @@ pub(super) fn schedule(
     organizer: &str,
     actor: Actor<'_>,
 ) -> Result<Vec<Message>, Error> {
-    let (old, new) = (old.map(Version::new), new.map(Version::new));
+    let old = old.map(Version::new);
+    let new = new.map(Version::new);
     let Some(source) = new.as_ref().or(old.as_ref()) else { return Ok(Vec::new()) };
     let distinct: BTreeSet<String> = attendees(source.calendar).collect();
     let mut messages = Vec::new();

@@ -63,9 +63,11 @@ pub(super) struct Version<'a> {
 
 impl<'a> Version<'a> {
     pub(super) fn new(calendar: &'a Calendar) -> Version<'a> {
-        let (timeline, search) = (Timeline::new(calendar, None), Timeline::new(calendar, None));
+        let timeline = Timeline::new(calendar, None);
+        let search = Timeline::new(calendar, None);
         let master = calendar.items().find(|item| item.get("RECURRENCE-ID").is_none());
-        let (first, room) = (master.and_then(|master| timeline.own(0, master)), INSTANCES_MAX_BYTES.into());
+        let first = master.and_then(|master| timeline.own(0, master));
+        let room = INSTANCES_MAX_BYTES.into();
         let (items, excluded) = Default::default();
         let sequence = calendar.items().map(sequence).max().unwrap_or(0);
         let mut version = Version { calendar, timeline, search, room, first, items, excluded, sequence };
@@ -133,7 +135,8 @@ impl<'a> Version<'a> {
     /// Writes an instance in the zone of its series, which is how clients find it again.
     fn in_own_zone(&self, instance: Instance<'a>) -> Component {
         let mut item = single(&self.timeline, instance);
-        let (start, model) = (instance.start, instance.item.get("DTSTART"));
+        let start = instance.start;
+        let model = instance.item.get("DTSTART");
         let own = self.timeline.moment(instance.item, "DTSTART").and_then(|own| own.zone);
         let Some(model) = model.filter(|_| start.time.form == Form::Local) else { return item };
         let end = start.plus(instance.length.roughly());
@@ -193,7 +196,8 @@ fn added_dates(version: &Version<'_>, item: &Component) -> BTreeSet<i64> {
 
 /// Compares the recurrence of two masters. The removal of single instances is not a change of the series.
 fn compare_series((old, was): (&Version<'_>, &Component), (new, is): (&Version<'_>, &Component)) -> Change {
-    let (before, after) = (added_dates(old, was), added_dates(new, is));
+    let before = added_dates(old, was);
+    let after = added_dates(new, is);
     let has_other_rule = rule_parts(was, true) != rule_parts(is, true);
     let is_shortened = || {
         let is_ended = rule_parts(is, true).is_empty() || rule_parts(was, false) == rule_parts(is, false);

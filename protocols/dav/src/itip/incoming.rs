@@ -52,7 +52,8 @@ fn stamp(item: &Component, now: i64) -> String {
 
 /// Whether a reply may add an override to the organizer's object.
 fn has_room(stored: &Calendar, item: &Component) -> bool {
-    let (size, added) = (stored.root.size(), item.size());
+    let size = stored.root.size();
+    let added = item.size();
     size < OVERRIDES_MAX_BYTES || size + added <= LARGE_OVERRIDES_MAX_BYTES.min(LARGE_OVERRIDES_MAX * added)
 }
 
@@ -103,7 +104,8 @@ impl Incoming {
         }
         let before = stored.clone();
         let old = Version::new(&before);
-        let (answered, mut known) = (old.keys(&self.0), old.keys(&before));
+        let answered = old.keys(&self.0);
+        let mut known = old.keys(&before);
         let mut has_new_guest = false;
         for (key, reply) in answered.iter().zip(self.0.items()) {
             let Some(answer) = Reply::of(reply, author, &old, actor) else { continue };
@@ -192,7 +194,8 @@ impl Incoming {
     /// Gives an attendee's object the other attendees of this REQUEST with their answers, and changes
     /// nothing else. Returns the new text; `None` if it is the old one.
     pub fn refresh(&self, stored: &Calendar, is_own: &dyn Fn(&str) -> bool) -> Option<String> {
-        let (message, mut copy) = (Version::new(&self.0), stored.clone());
+        let message = Version::new(&self.0);
+        let mut copy = stored.clone();
         for (key, item) in message.keys(stored).into_iter().zip(copy.items_mut()) {
             if let Some(from) = message.items.get(&key).copied().or(message.master()) {
                 take_others(item, from, is_own);

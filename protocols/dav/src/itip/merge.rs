@@ -74,7 +74,9 @@ pub fn with_answer(stored: &Calendar, given: &Calendar, actor: Actor<'_>) -> Opt
         return None;
     }
     check_comparable(given, stored).ok()?;
-    let (old, mailed, mut copy) = (Version::new(stored), Version::new(given), stored.clone());
+    let old = Version::new(stored);
+    let mailed = Version::new(given);
+    let mut copy = stored.clone();
     let answers: BTreeMap<_, _> = old.keys(given).into_iter().zip(given.items()).collect();
     let mut is_answered = false;
     for (key, item) in old.keys(stored).into_iter().zip(copy.items_mut()) {

@@ -153,7 +153,8 @@ pub(super) fn strip(item: &mut Component, keeps_comment: bool) {
 
 /// Defines the zones that `items` name and that `source` leaves to the database (RFC 5545 §3.6.5).
 fn missing_zones(source: &Calendar, items: &[Component]) -> Vec<Component> {
-    let (timeline, mut earliest) = (Timeline::new(source, None), BTreeMap::<&str, i64>::new());
+    let timeline = Timeline::new(source, None);
+    let mut earliest = BTreeMap::<&str, i64>::new();
     for line in
         items.iter().flat_map(|item| &item.properties).filter(|one| TIMES.contains(&one.name.as_str()))
     {
@@ -203,14 +204,17 @@ impl Outbox {
         }
         let Some(first) = items.first().filter(|_| !to.is_empty()) else { return Ok(()) };
         let summary = first.get("SUMMARY").map(Property::unescaped).unwrap_or_default();
-        let (details, sequence) = (details(purpose, first), items.iter().map(sequence).max().unwrap_or(0));
+        let details = details(purpose, first);
+        let sequence = items.iter().map(sequence).max().unwrap_or(0);
         let zones = source.root.children.iter().filter(|child| child.name == "VTIMEZONE").cloned();
         let mut root = envelope(zones.chain(missing_zones(source, &items)).chain(items).collect());
         root.set(Property::new("METHOD", purpose.method()));
         let text = root.to_string();
         let text = self.texts.get(text.as_str()).cloned().unwrap_or_else(|| text.into());
         self.texts.insert(Arc::clone(&text));
-        let (from, to, still_invited) = (self.from.clone(), to.to_vec(), Vec::new());
+        let from = self.from.clone();
+        let to = to.to_vec();
+        let still_invited = Vec::new();
         self.messages.push(Message { purpose, from, to, still_invited, sequence, summary, details, text });
         if self.texts.iter().map(|text| text.len()).sum::<usize>() > TEXTS_MAX_BYTES
             || self.messages.iter().map(|message| message.text.len()).sum::<usize>() > MESSAGES_MAX_BYTES

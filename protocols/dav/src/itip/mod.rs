@@ -96,8 +96,8 @@ pub fn attendees(calendar: &Calendar) -> impl Iterator<Item = String> {
 }
 
 fn is_coming(calendar: &Calendar, now: i64) -> bool {
-    let (timeline, future) =
-        (Timeline::new(calendar, None), TimeRange { start: now - DAY, ..TimeRange::ALL });
+    let timeline = Timeline::new(calendar, None);
+    let future = TimeRange { start: now - DAY, ..TimeRange::ALL };
     calendar.kind() == "VTODO" || timeline.each(future, &mut |_| ControlFlow::Break(())).is_break()
 }
 
@@ -153,7 +153,8 @@ pub fn note_untold(old: &Calendar, new: Option<&mut Calendar>, actor: Actor<'_>)
 
 /// Notes why the parties that the user would have told are not told.
 fn refuse(calendar: &mut Calendar, is_attendee: bool, status: &str) {
-    let (organizer, role) = (organizer(calendar), if is_attendee { "ORGANIZER" } else { "ATTENDEE" });
+    let organizer = organizer(calendar);
+    let role = if is_attendee { "ORGANIZER" } else { "ATTENDEE" };
     for party in calendar.items_mut().flat_map(|item| &mut item.properties) {
         let is_other = is_attendee || organizer.is_none() || address(party) != organizer;
         if party.name == role && is_other && is_scheduled(party) && party.parameter(STATUS).is_none() {
@@ -169,7 +170,8 @@ fn mark_pending(calendar: &mut Calendar, messages: &[Message]) {
 }
 
 fn set_statuses(calendar: &mut Calendar, statuses: &BTreeMap<String, &str>, only_pending: bool) -> bool {
-    let (organizer, mut is_changed) = (organizer(calendar), false);
+    let organizer = organizer(calendar);
+    let mut is_changed = false;
     for party in calendar.items_mut().flat_map(|item| &mut item.properties) {
         let Some(address) = address(party) else { continue };
         let role = if Some(&address) == organizer.as_ref() { "ORGANIZER" } else { "ATTENDEE" };

@@ -39,7 +39,8 @@ fn revision(
     (key, item): (Key, &Component),
     dropped: &BTreeSet<String>,
 ) -> Revision {
-    let (next, invited) = (old.sequence().saturating_add(1), guests(item));
+    let next = old.sequence().saturating_add(1);
+    let invited = guests(item);
     let keeps_dropped = invited.iter().any(|guest| dropped.contains(guest));
     let Some(earlier) = old.instance(key) else {
         return Revision {
@@ -86,15 +87,16 @@ fn revise(old: Option<&Version<'_>>, new: &mut Calendar, floor: u32, actor: Acto
     let keys = old.map(|old| old.keys(new)).unwrap_or_default();
     let mut stored = keys.iter().map(|key| old.and_then(|old| old.items.get(key).copied()));
     for (item, revision) in new.items_mut().zip(revisions) {
-        let (stored, invited) =
-            (stored.next().flatten().map(|one| (one, party::positions(one))), guests(item));
+        let stored = stored.next().flatten().map(|one| (one, party::positions(one)));
+        let invited = guests(item);
         if sequence(item) < revision.least {
             item.set(Property::new("SEQUENCE", revision.least.to_string()));
         }
         let asked = revision.asked.filter(|asked| *asked < sequence(item)).map(|asked| asked.to_string());
         party::organizer_mut(item).into_iter().for_each(|line| line.set_parameter(ASKED, asked.as_deref()));
         for line in item.properties.iter_mut().filter(|one| one.name == "ATTENDEE") {
-            let (address, is_member) = (address(line), line.parameter("MEMBER").is_some());
+            let address = address(line);
+            let is_member = line.parameter("MEMBER").is_some();
             let is_guest = address != organizer && address.as_ref().is_some_and(|one| !(actor.is_own)(one));
             if revision.is_rescheduled && is_guest && (is_scheduled(line) || is_member) {
                 party::unanswer(line);
@@ -268,7 +270,8 @@ impl<'a> Edit<'a> {
         (audience, to): (&Audience, &[String]),
         (occurrences, has_changed_series): (&[Occurrence<'a>], bool),
     ) -> Result<(), Error> {
-        let (had_series, has_series) = (audience.before.contains(&None), audience.after.contains(&None));
+        let had_series = audience.before.contains(&None);
+        let has_series = audience.after.contains(&None);
         let is_dropped = had_series && !has_series;
         if is_dropped {
             self.cancel(outbox, to, None, self.old.and_then(Version::master).into_iter().cloned().collect())?;
@@ -280,7 +283,8 @@ impl<'a> Edit<'a> {
                 &Some(key).filter(|key| version.is_some_and(|one| one.items.contains_key(&Some(*key)))),
             )
         };
-        let (mut gone, mut sent) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut sent = Vec::new();
         for one in occurrences {
             let before =
                 one.before.as_deref().filter(|_| !is_dropped && attends(self.old, &audience.before, one.key));
@@ -309,8 +313,10 @@ impl<'a> Edit<'a> {
     }
 
     fn messages(&self, from: String) -> Result<Vec<Message>, Error> {
-        let (audiences, occurrences) = (self.audiences(&from)?, self.occurrences());
-        let (has_changed_series, has_other_answers) = (self.has_changed_series(), self.has_other_answers());
+        let audiences = self.audiences(&from)?;
+        let occurrences = self.occurrences();
+        let has_changed_series = self.has_changed_series();
+        let has_other_answers = self.has_other_answers();
         let sent_by = (!(self.actor.is_own)(&from)).then(|| self.actor.address.to_owned());
         let mut outbox = Outbox { sent_by, ..Outbox::new(from, self.actor.now) };
         for (audience, to) in audiences {
@@ -351,7 +357,8 @@ pub(super) fn schedule(
 /// The guests who would be told of a change if the organizer had made it.
 pub(super) fn concerned(old: &Calendar, new: Option<&Calendar>, actor: Actor<'_>) -> Vec<String> {
     let Some(from) = organizer(old) else { return Vec::new() };
-    let (old, new) = (Version::new(old), new.map(Version::new));
+    let old = Version::new(old);
+    let new = new.map(Version::new);
     let actor = Actor { is_own: &|_| false, is_colleague: &|_| true, ..actor };
     let edit = Edit { old: in_effect(Some(&old)), new: in_effect(new.as_ref()), actor, is_internal: true };
     let messages = edit.messages(from).unwrap_or_default().into_iter();
@@ -361,6 +368,7 @@ pub(super) fn concerned(old: &Calendar, new: Option<&Calendar>, actor: Actor<'_>
 /// The messages that show colleagues the effect of a reply, and invite a colleague who is a delegate.
 pub(super) fn after_reply(old: &Calendar, new: &Calendar, actor: Actor<'_>) -> Result<Vec<Message>, Error> {
     let Some(from) = organizer(new) else { return Ok(Vec::new()) };
-    let (old, new) = (Version::new(old), Version::new(new));
+    let old = Version::new(old);
+    let new = Version::new(new);
     Edit { old: in_effect(Some(&old)), new: in_effect(Some(&new)), actor, is_internal: true }.messages(from)
 }

@@ -63,8 +63,8 @@ fn is_control(character: char) -> bool {
 fn without_controls(line: &str) -> String {
     let value =
         Property::parse(&line.replace(is_control, ""), String::new()).map(|property| property.value().len());
-    let (mut left, mut text) =
-        (line.chars().filter(|one| !is_control(*one)).map(char::len_utf8).sum::<usize>(), String::new());
+    let mut left = line.chars().filter(|one| !is_control(*one)).map(char::len_utf8).sum::<usize>();
+    let mut text = String::new();
     for character in line.chars() {
         if !is_control(character) {
             left -= character.len_utf8();
@@ -87,12 +87,14 @@ impl Line {
             Err(error) => Line::decoded(error.as_bytes()),
         };
         if line.text.contains(is_control) {
-            (line.text, line.original) = (without_controls(&line.text), None);
+            line.text = without_controls(&line.text);
+            line.original = None;
         }
         let start = line.text.trim_start_matches([' ', '\t', '\u{feff}']);
         let is_indented = written.first().is_some_and(u8::is_ascii_whitespace) && !start.is_empty();
         if start.len() < line.text.len() || is_indented {
-            (line.text, line.original) = (start.to_owned(), None);
+            line.text = start.to_owned();
+            line.original = None;
         }
         line
     }
@@ -137,7 +139,8 @@ pub(super) fn split(mut bytes: &[u8]) -> impl Iterator<Item = Line> {
     std::iter::from_fn(move || {
         let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
         let first = lines.next()?;
-        let (mut length, mut joined) = (first.len(), without_ending(first).to_vec());
+        let mut length = first.len();
+        let mut joined = without_ending(first).to_vec();
         let mut has_soft_breaks = is_quoted_printable(&joined);
         for line in lines {
             match without_ending(line) {

@@ -251,7 +251,8 @@ impl<'a> Repair<'a> {
 
     /// Defines the zones that this server understands, and that clients cannot look up by their names.
     fn add_zones(&mut self) {
-        let (Zones { place, named, defined }, mut added) = (std::mem::take(&mut self.zones), String::new());
+        let Zones { place, named, defined } = std::mem::take(&mut self.zones);
+        let mut added = String::new();
         for name in named.difference(&defined) {
             if self.definitions.len() < ZONES_MAX && !self.definitions.contains_key(name) {
                 let zone = Zone::named(name, None).filter(|_| !Zone::is_standard(name));

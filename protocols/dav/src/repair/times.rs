@@ -17,7 +17,8 @@ fn read(text: &str) -> Option<Time> {
     let rest = rest.strip_prefix(['T', ' ']).unwrap_or(rest);
     let (clock, zone) = rest.split_at_checked(rest.find(['Z', '+', '-']).unwrap_or(rest.len()))?;
     let (clock, fraction) = clock.split_once('.').unwrap_or((clock, ""));
-    let (clock, is_plain) = (clock.replace(':', ""), zone.bytes().all(|byte| byte == b'Z'));
+    let clock = clock.replace(':', "");
+    let is_plain = zone.bytes().all(|byte| byte == b'Z');
     let seconds = match clock.as_str() {
         _ if !fraction.bytes().all(|byte| byte.is_ascii_digit()) => return None,
         "" => return is_plain.then_some(day),
@@ -55,7 +56,8 @@ fn list(text: &str) -> Option<Vec<String>> {
 
 /// Reads a line such as `DTSTART;TZID=GMT+02:00:20270301T090000`, whose value begins within the zone.
 fn quote_zone(property: &mut Property) -> Option<Vec<String>> {
-    let (zone, value) = (property.parameter("TZID")?, property.value());
+    let zone = property.parameter("TZID")?;
+    let value = property.value();
     let (name, times) = value.match_indices(':').take(COLONS_MAX).find_map(|(at, _)| {
         Some((
             format!("{zone}:{}", value.get(..at)?),
@@ -99,14 +101,16 @@ fn rule(text: &str) -> String {
 
 /// Rewrites a duration whose `T` is missing or misplaced, such as `-PT2D`. `M` without `T` may mean months.
 fn duration(text: &str) -> Option<String> {
-    let (Duration { days, seconds }, (before, after)) =
-        (Duration::parse(text)?, text.split_once('T').unwrap_or((text, "")));
+    let Duration { days, seconds } = Duration::parse(text)?;
+    let (before, after) = text.split_once('T').unwrap_or((text, ""));
     if before.contains('M')
         || !(before.contains(['H', 'S']) || after.contains(['D', 'W']) || text.ends_with('T'))
     {
         return None;
     }
-    let (sign, days, seconds) = (if text.starts_with('-') { "-" } else { "" }, days.abs(), seconds.abs());
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    let days = days.abs();
+    let seconds = seconds.abs();
     Some(match seconds {
         0 => format!("{sign}P{days}D"),
         _ => format!("{sign}P{days}DT{}H{}M{}S", seconds / 3600, seconds / 60 % 60, seconds % 60),
@@ -115,7 +119,8 @@ fn duration(text: &str) -> Option<String> {
 
 /// Repairs a property of iCalendar. Returns false if it is empty, and must be left out.
 pub(super) fn repair(property: &mut Property, is_in_item: bool) -> bool {
-    let (name, value) = (property.name.as_str(), property.value());
+    let name = property.name.as_str();
+    let value = property.value();
     let repaired = match name {
         "TZOFFSETFROM" | "TZOFFSETTO" if parse_offset(value).is_none() => {
             parse_loose_offset(value.trim()).map(format_offset)

@@ -34,20 +34,23 @@ struct Run {
 impl Run {
     /// Adds a single change if it continues the run.
     fn extend(&mut self, next: &Run) -> bool {
-        let (last, new) = (to_civil(self.last), to_civil(next.first));
+        let last = to_civil(self.last);
+        let new = to_civil(next.first);
         let days = (self.days.0.min(new.day()), self.days.1.max(new.day()));
         let continues = (self.from, self.to, self.is_summer) == (next.from, next.to, next.is_summer)
             && (last.year() + 1, last.month()) == (new.year(), new.month())
             && (next.first - self.last) % (7 * DAY) == 0
             && days.1 - days.0 < 7;
         if continues {
-            (self.last, self.days) = (next.first, days);
+            self.last = next.first;
+            self.days = days;
         }
         continues
     }
 
     fn rule(&self, horizon: i64) -> String {
-        let (date, (lowest, highest)) = (to_civil(self.first).date(), self.days);
+        let date = to_civil(self.first).date();
+        let (lowest, highest) = self.days;
         let weekday = usize::try_from(date.weekday().to_monday_zero_offset()).ok();
         let weekday = weekday.and_then(|day| WEEKDAYS.get(day)).unwrap_or(&"SU");
         let day = if date.month() != 2 && lowest + 7 > date.days_in_month() {
@@ -79,19 +82,24 @@ impl Run {
 /// The change at a time in seconds since 1970.
 fn change(zone: &TimeZone, time: i64) -> Run {
     let at = |time| Timestamp::from_second(time).unwrap_or_default();
-    let (from, after) = (i64::from(zone.to_offset(at(time - 1)).seconds()), zone.to_offset_info(at(time)));
-    let (wall, to) = (time + from, after.offset().seconds().into());
-    let (day, abbreviation) = (to_civil(wall).day(), after.abbreviation().to_owned());
+    let from = i64::from(zone.to_offset(at(time - 1)).seconds());
+    let after = zone.to_offset_info(at(time));
+    let wall = time + from;
+    let to = after.offset().seconds().into();
+    let day = to_civil(wall).day();
+    let abbreviation = after.abbreviation().to_owned();
     Run { first: wall, last: wall, days: (day, day), from, to, is_summer: after.dst().is_dst(), abbreviation }
 }
 
 /// Writes the rules of `zone` for all times from `since`, in seconds since 1970, under the TZID `name`.
 pub(super) fn write(zone: &TimeZone, name: &str, since: i64) -> Component {
     let since = since.clamp(EARLIEST + 2 * YEAR, LATEST - 2 * SAMPLE);
-    let (start, horizon) = (since - YEAR, since.max(SETTLED) + SAMPLE);
+    let start = since - YEAR;
+    let horizon = since.max(SETTLED) + SAMPLE;
     let following = zone.following(Timestamp::from_second(start).unwrap_or_default());
     let times = following.map(|one| one.timestamp().as_second()).take_while(|time| *time < horizon);
-    let (mut times, mut runs) = (times.take(CHANGES_MAX).peekable(), Vec::new());
+    let mut times = times.take(CHANGES_MAX).peekable();
+    let mut runs = Vec::new();
     if times.peek().is_none_or(|first| *first > since - DAY) {
         runs.push(change(zone, start));
     }

@@ -123,7 +123,8 @@ mod tests {
                 bytes.extend_from_slice(literal);
                 bytes.extend_from_slice(b")\r\n");
             }
-            let (mut whole, mut cut) = (Boundary::default(), Boundary::default());
+            let mut whole = Boundary::default();
+            let mut cut = Boundary::default();
             whole.feed(&bytes);
             for piece in bytes.chunks(step) {
                 cut.feed(piece);

@@ -27,7 +27,9 @@ impl Date {
     /// Reads `1-Feb-1994` or `01-Feb-1994`.
     pub fn parse(text: &str) -> Option<Date> {
         let mut parts = text.split('-');
-        let (day, month, year) = (parts.next()?, parts.next()?, parts.next()?);
+        let day = parts.next()?;
+        let month = parts.next()?;
+        let year = parts.next()?;
         let whole = parts.next().is_none() && matches!(day.len(), 1 | 2) && year.len() == 4;
         if !whole {
             return None;
@@ -79,7 +81,9 @@ impl DateTime {
     /// may be padded with a space or a zero. A leap second maps to the preceding second.
     pub fn parse(text: &str) -> Option<DateTime> {
         let mut words = text.trim_start_matches(' ').split(' ');
-        let (date, clock, zone) = (words.next()?, words.next()?, words.next()?);
+        let date = words.next()?;
+        let clock = words.next()?;
+        let zone = words.next()?;
         if words.next().is_some() || !matches!(text.len(), 25 | 26) {
             return None;
         }
@@ -87,7 +91,9 @@ impl DateTime {
         let mut parts = clock.split(':');
         let mut part =
             |max: u16| parts.next().filter(|p| p.len() == 2).and_then(digits).filter(|n| *n <= max);
-        let (hour, minute, second) = (part(23)?, part(59)?, part(60)?);
+        let hour = part(23)?;
+        let minute = part(59)?;
+        let second = part(60)?;
         let zone_minutes = zone_minutes(zone)?;
         if parts.next().is_some() {
             return None;
@@ -112,7 +118,9 @@ impl fmt::Display for DateTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let date = self.date();
         let second = self.local_seconds().rem_euclid(SECONDS_OF_DAY);
-        let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
+        let hour = second / 3600;
+        let minute = second / 60 % 60;
+        let second = second % 60;
         let sign = if self.zone_minutes < 0 { '-' } else { '+' };
         let zone = self.zone_minutes.unsigned_abs();
         write!(f, "{:2}-{}-{:04} ", date.0.day(), date.month_name(), date.0.year())?;

@@ -81,10 +81,12 @@ impl Encoder {
     /// Writes a decimal number without `fmt`, because this is a hot path.
     pub(super) fn number(&mut self, number: u64) {
         let mut digits = [b'0'; DIGITS_MAX];
-        let (mut rest, mut used) = (number, 0);
+        let mut rest = number;
+        let mut used = 0;
         for place in digits.iter_mut().rev() {
             *place += (rest % 10).to_le_bytes()[0];
-            (rest, used) = (rest / 10, used + 1);
+            rest /= 10;
+            used += 1;
             if rest == 0 {
                 break;
             }

@@ -316,7 +316,8 @@ impl Framer {
             if !due {
                 return Some(Framed::Incomplete);
             }
-            let (first, size) = (parts.bytes == 0, *size);
+            let first = parts.bytes == 0;
+            let size = *size;
             parts.bytes += literal.body.len() as u64;
             return Some(Framed::Part {
                 first,
@@ -373,7 +374,8 @@ impl Draft {
             return;
         }
         let mut words = line.get(..limit).unwrap_or(line).splitn(3, |b| *b == b' ');
-        let (tag, verb) = (words.next(), words.next());
+        let tag = words.next();
+        let verb = words.next();
         let tag = tag.filter(|_| verb.is_some()).and_then(|word| std::str::from_utf8(word).ok());
         self.tag = tag.and_then(Tag::new);
         let is = |word: Option<&[u8]>, name: &[u8]| word.is_some_and(|word| word.eq_ignore_ascii_case(name));

@@ -152,7 +152,8 @@ mod tests {
     proptest! {
         #[test]
         fn agrees_with_the_definition(pattern in "[ab/%*]{0,8}", name in "[ab/]{0,8}") {
-            let (p, n): (Vec<char>, Vec<char>) = (pattern.chars().collect(), name.chars().collect());
+            let p: Vec<char> = pattern.chars().collect();
+            let n: Vec<char> = name.chars().collect();
             prop_assert_eq!(matches(&pattern, &name), slow(&p, &n));
         }
     }

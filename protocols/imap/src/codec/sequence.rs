@@ -116,7 +116,8 @@ pub struct PartialRange {
 impl PartialRange {
     /// Returns the members of `uids` at these positions.
     pub fn of(self, uids: &UidSet) -> UidSet {
-        let (before, through) = (self.first.get() - 1, self.last.get());
+        let before = self.first.get() - 1;
+        let through = self.last.get();
         let (before, through) = match self.from_end {
             true => (uids.len().saturating_sub(through), uids.len().saturating_sub(before)),
             false => (before, through),

@@ -69,7 +69,8 @@ fn partial(text: &str) -> Option<Partial> {
 }
 
 fn percent_decoded(text: &str) -> Option<Vec<u8>> {
-    let (mut decoded, mut bytes) = (Vec::with_capacity(text.len()), text.bytes());
+    let mut decoded = Vec::with_capacity(text.len());
+    let mut bytes = text.bytes();
     while let Some(byte) = bytes.next() {
         if byte != b'%' {
             decoded.push(byte);

@@ -50,12 +50,13 @@ impl Compression {
         let step = input.get(..STEP_BYTES).unwrap_or(input);
         let end = memchr::memmem::find(step, FLUSH_MARKER).map_or(step.len(), |at| at + FLUSH_MARKER.len());
         let mut buffer = [0; STEP_BYTES];
-        let (read, written) = (self.inflater.total_in(), self.inflater.total_out());
+        let read = self.inflater.total_in();
+        let written = self.inflater.total_out();
         let status =
             self.inflater.decompress(step.get(..end).unwrap_or(step), &mut buffer, FlushDecompress::None);
         self.ended = status.map_err(|_| Corrupt)? == Status::StreamEnd;
-        let (read, written) =
-            (count(read, self.inflater.total_in()), count(written, self.inflater.total_out()));
+        let read = count(read, self.inflater.total_in());
+        let written = count(written, self.inflater.total_out());
         input.advance(read.min(end));
         self.plain.extend_from_slice(buffer.get(..written).unwrap_or_default());
         Ok(read > 0 || written > 0)
@@ -95,7 +96,8 @@ impl Compression {
 fn compress(deflater: &mut Compress, mut input: &[u8], flush: FlushCompress, out: &mut Vec<u8>) {
     let mut buffer = [0; STEP_BYTES];
     loop {
-        let (read, written) = (deflater.total_in(), deflater.total_out());
+        let read = deflater.total_in();
+        let written = deflater.total_out();
         let failed = deflater.compress(input, &mut buffer, flush).is_err();
         let written = count(written, deflater.total_out());
         input = input.get(count(read, deflater.total_in())..).unwrap_or_default();

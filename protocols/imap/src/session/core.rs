@@ -410,7 +410,8 @@ impl Core {
         if flags {
             self.learn_keywords(&changed.flags.keywords);
         }
-        let (condstore, recent) = (self.enabled.condstore, self.is_recent(changed.uid));
+        let condstore = self.enabled.condstore;
+        let recent = self.is_recent(changed.uid);
         let Some(mut line) = self.begin_fetch(changed.uid, uid) else { return };
         if flags {
             line.flags(changed.flags.names(), recent);

@@ -278,7 +278,8 @@ impl Session {
     fn refused(&mut self, error: &CommandError) -> Next {
         self.core.spool_handles.clear();
         let condition = error.fault.condition();
-        let (code, text) = (error.fault.code(), error.fault.to_string());
+        let code = error.fault.code();
+        let text = error.fault.to_string();
         match &error.tag {
             Some(tag) => self.core.encoder.tagged(tag, condition, code.as_ref(), &text),
             None => self.core.encoder.untagged(condition, code.as_ref(), &text),
@@ -337,7 +338,8 @@ impl Session {
     }
 
     fn finish(&mut self, finished: Finished) -> Next {
-        let (expunges, sync_mode) = (finished.expunges, finished.sync_mode);
+        let expunges = finished.expunges;
+        let sync_mode = finished.sync_mode;
         sync::begin(&mut self.core, Then::Finish(finished), expunges, sync_mode)
     }
 
@@ -437,7 +439,8 @@ impl Session {
     }
 
     fn close(&mut self, out: &mut Actions<Request>) {
-        (self.core.view, self.core.notify) = (None, None);
+        self.core.view = None;
+        self.core.notify = None;
         self.core.spool_handles.clear();
         self.flush(out);
         out.push(Action::Close);

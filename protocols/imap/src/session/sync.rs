@@ -75,7 +75,8 @@ pub(crate) fn begin_selected(core: &mut Core, then: Then, expunges: bool, sync_m
     // NOTIFY restricts the updates, unless a command needs them to show its own effect.
     let is_required = sync_mode == SyncMode::Local && matches!(then, Then::Finish(_));
     let wanted = core.notify.as_ref().filter(|_| !is_required).map(|notify| notify.selected.as_ref());
-    let (is_snapshot, flags) = (wanted == Some(None), wanted.flatten().is_none_or(|events| events.flags));
+    let is_snapshot = wanted == Some(None);
+    let flags = wanted.flatten().is_none_or(|events| events.flags);
     let sync = Sync { then, expunges, flags, linearizable: sync_mode == SyncMode::Linearizable };
     if !is_snapshot && (sync_mode != SyncMode::IfPending || view.behind()) {
         return sync.request(core);
@@ -89,8 +90,11 @@ pub(crate) fn begin_selected(core: &mut Core, then: Then, expunges: bool, sync_m
 impl Sync {
     fn request(mut self, core: &mut Core) -> Next {
         let Some(view) = &core.view else { return self.complete(core) };
-        let (mailbox, since, known) = (view.id, view.synced_modseq(), view.uids().clone());
-        let (limit, linearizable) = (core.config.changes_batch, self.linearizable);
+        let mailbox = view.id;
+        let since = view.synced_modseq();
+        let known = view.uids().clone();
+        let limit = core.config.changes_batch;
+        let linearizable = self.linearizable;
         self.linearizable = false;
         Next::Request(
             Request::Changes { mailbox, since, known, limit, linearizable },

@@ -224,7 +224,8 @@ impl Part {
             }
             return Part::parse(structure, None).map(Some);
         }
-        let (mut related, mut mixed) = (Vec::from_iter(html), Vec::new());
+        let mut related = Vec::from_iter(html);
+        let mut mixed = Vec::new();
         for attachment in attachments {
             let mut part = Part::parse(attachment, None)?;
             if !related.is_empty() && part.cid.is_some() && part.disposition.as_deref() != Some("attachment")

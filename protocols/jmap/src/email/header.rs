@@ -144,7 +144,8 @@ fn address(entry: &EnvelopeAddress) -> Option<Address> {
 
 /// Parses an address list.
 pub(crate) fn groups(value: &[u8]) -> Vec<Group> {
-    let (mut groups, mut is_open) = (Vec::new(), false);
+    let mut groups = Vec::new();
+    let mut is_open = false;
     for entry in address_list(&unfolded(value), ADDRESSES_MAX) {
         if entry.host.is_none() {
             // The start of a group has a name, and its end has none.
@@ -163,7 +164,9 @@ pub(crate) fn groups(value: &[u8]) -> Vec<Group> {
 
 /// The texts between angle brackets outside comments, without white space.
 pub(crate) fn bracketed(value: &[u8]) -> Vec<String> {
-    let (mut items, mut item, mut depth) = (Vec::new(), None::<Vec<u8>>, 0_usize);
+    let mut items = Vec::new();
+    let mut item = None::<Vec<u8>>;
+    let mut depth = 0_usize;
     for byte in value.iter().filter(|byte| !byte.is_ascii_whitespace()) {
         match (*byte, &mut item) {
             (b'>', Some(_)) => {

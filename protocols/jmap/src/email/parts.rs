@@ -56,11 +56,13 @@ impl<'a> Lists<'a> {
 
     /// The algorithm of the RFC. The structure limits the depth of the recursion.
     fn add(&mut self, parts: Vec<PartRef<'a>>, parent: &str, mut place: Place) {
-        let (text_before, html_before) = (self.text.len(), self.html.len());
+        let text_before = self.text.len();
+        let html_before = self.html.len();
         let is_alternative = parent == "multipart/alternative";
         for (index, part) in parts.into_iter().enumerate() {
             let kind = media_type(part);
-            let (is_text, is_html) = (kind == "text/plain", kind == "text/html");
+            let is_text = kind == "text/plain";
+            let is_html = kind == "text/html";
             let is_media = ["image/", "audio/", "video/"].iter().any(|prefix| kind.starts_with(prefix));
             let is_inline = disposition(part).as_deref() != Some("attachment")
                 && (is_text || is_html || is_media)

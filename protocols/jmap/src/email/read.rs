@@ -292,7 +292,8 @@ impl<'a> Reader<'a> {
     }
 
     fn part(&self, part: PartRef<'a>) -> Result<Value, Error> {
-        let (names, is_leaf) = (&self.shape.part_properties, !is_multipart(part));
+        let names = &self.shape.part_properties;
+        let is_leaf = !is_multipart(part);
         self.budget.spend_on_members(names)?;
         let block = match names.iter().any(|name| name.starts_with("header")) {
             true => header_block(self.structure, self.source, part.index())?,
@@ -345,8 +346,9 @@ impl<'a> Reader<'a> {
         if let Some(size) = self.sizes.borrow().get(&part.index()) {
             return Ok(*size);
         }
-        let (mut decoder, mut decoded, mut size) =
-            (BodyDecoder::new(part.encoding.as_deref()), Vec::new(), 0);
+        let mut decoder = BodyDecoder::new(part.encoding.as_deref());
+        let mut decoded = Vec::new();
+        let mut size = 0;
         for chunk in chunks(self.source, part.body_range()) {
             decoder.push(&chunk?, &mut decoded);
             size += decoded.len() as u64;

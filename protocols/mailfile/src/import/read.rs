@@ -79,7 +79,9 @@ type MboxFile = Mbox<BufReader<Box<dyn Read>>>;
 /// # Errors
 /// Fails only before the first event.
 pub fn read(source: &Source, limits: Limits, events: Events<'_>) -> Result<(), SourceError> {
-    let (path, naming, wrong) = (&source.path, &source.naming, SourceError::Format);
+    let path = &source.path;
+    let naming = &source.naming;
+    let wrong = SourceError::Format;
     let (tree, first) = match source.format {
         Format::Maildir => {
             let reason =
@@ -114,7 +116,8 @@ pub fn read_stream(
 ) -> Result<(), SourceError> {
     const NO_MAIL: SourceError =
         SourceError::Format("neither an mbox file nor a message; unpack an archive first");
-    let (mut reader, mut start) = (Reader::new(naming, limits, events), Vec::new());
+    let mut reader = Reader::new(naming, limits, events);
+    let mut start = Vec::new();
     Read::take(&mut *stream, START_BYTES).read_to_end(&mut start)?;
     let start = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start);
     let whole = BufReader::with_capacity(BUFFER_BYTES, start.chain(stream));
@@ -227,7 +230,8 @@ impl<'a> Reader<'a> {
             return self.too_large("");
         }
         self.create(folder)?;
-        let (flags, date_ms) = (State::of(&body, Writer::Other).flags, header::date_ms(&body));
+        let flags = State::of(&body, Writer::Other).flags;
+        let date_ms = header::date_ms(&body);
         self.add(&folder.mailbox, Message { body, flags, date_ms, place: String::new() })
     }
 
@@ -278,12 +282,15 @@ impl<'a> Reader<'a> {
         use_labels: bool,
     ) -> Result<(), Stopped> {
         let place = |offset: u64| format!("{} at byte {offset}", folder.path.display());
-        let (start, length) = (self.packer.position, size(&folder.path));
+        let start = self.packer.position;
+        let length = size(&folder.path);
         // Takeout can write one file for each label, and a message into several of them. Counting
         // identical messages for each file gives all those copies the same IDs.
         let mut labelled_ids = Ids::default();
         // A file with labelled messages only is no folder itself.
-        let (mut is_first, mut is_created, mut has_labels) = (true, false, false);
+        let mut is_first = true;
+        let mut is_created = false;
+        let mut has_labels = false;
         loop {
             let reached = file.offset();
             self.packer.position = start + reached.min(length);

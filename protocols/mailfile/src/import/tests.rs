@@ -13,7 +13,8 @@ use std::path::PathBuf;
 fn import_ids_are_repeatable_and_distinguish_identical_messages() {
     let run = || {
         let mut ids = Ids::default();
-        let (inbox, other) = (MailboxName::inbox(), MailboxName::parse("x").unwrap());
+        let inbox = MailboxName::inbox();
+        let other = MailboxName::parse("x").unwrap();
         [ids.next(&inbox, b"a"), ids.next(&inbox, b"a"), ids.next(&inbox, b"b"), ids.next(&other, b"a")]
     };
     let first = run();
@@ -25,7 +26,8 @@ fn import_ids_are_repeatable_and_distinguish_identical_messages() {
 
 #[test]
 fn import_ids_of_messages_without_state_fields_never_change() {
-    let (mailbox, body) = (MailboxName::inbox(), b"Subject: a\r\n\r\nb\r\n");
+    let mailbox = MailboxName::inbox();
+    let body = b"Subject: a\r\n\r\nb\r\n";
     let mut hasher = blake3::Hasher::new_derive_key("estafette import of messages, 1");
     hasher.update(&5u64.to_le_bytes()).update(b"INBOX").update(blake3::hash(body).as_bytes());
     hasher.update(&0u64.to_le_bytes());
@@ -93,7 +95,8 @@ fn batches_keep_to_the_limits_and_the_order() {
     let limits = Limits { message_bytes: 400, batch_messages: 3, batch_bytes: 1000 };
     let events = events(mbox(path), limits);
     let mut places = Vec::new();
-    let (mut skipped, mut last) = (0, 0);
+    let mut skipped = 0;
+    let mut last = 0;
     for event in events {
         match event {
             Event::Total { amount, bytes } => assert!(bytes && amount == text.len() as u64),

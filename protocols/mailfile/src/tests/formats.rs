@@ -245,7 +245,8 @@ fn paths_become_mailbox_names() {
 
 #[test]
 fn whatever_a_maildir_tree_leaves_out_has_a_remark() {
-    let (root, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let root = tempfile::tempdir().unwrap();
+    let outside = tempfile::tempdir().unwrap();
     let root = root.path();
     for folder in ["cur", ".A/cur", "B/new/cur", "example.org/jane/cur", "..DOVECOT-TRASHED/cur"] {
         write(&root.join(folder), "1", "A: 1\n");
@@ -277,7 +278,8 @@ fn whatever_a_maildir_tree_leaves_out_has_a_remark() {
 #[test]
 fn binary_parts_keep_their_line_endings() {
     let before = "Content-Type: multipart/mixed; boundary=b\n\n--b\nContent-Transfer-Encoding: binary\n\n";
-    let (content, after) = ("\n\0\n\r\n\nx\r\n\n", "--b\n\ntext\n--b--\n");
+    let content = "\n\0\n\r\n\nx\r\n\n";
+    let after = "--b\n\ntext\n--b--\n";
     let message = [before, content, after].concat();
     let expected = [&before.replace('\n', "\r\n"), content, &after.replace('\n', "\r\n")].concat();
     assert_eq!(bodies(format!("{FROM}{message}\n{FROM}{message}\n").as_bytes()), [expected.as_str(); 2]);

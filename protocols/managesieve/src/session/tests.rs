@@ -44,7 +44,8 @@ impl Client {
 
     /// Runs one step and the requests that follow from it, and returns the output.
     fn step(&mut self, act: impl FnOnce(&mut Session, Now, &mut BytesMut, &mut Out)) -> String {
-        let (mut out, mut text) = (Vec::new(), String::new());
+        let mut out = Vec::new();
+        let mut text = String::new();
         act(&mut self.session, self.now, &mut self.input, &mut out);
         while !out.is_empty() {
             for action in std::mem::take(&mut out) {
@@ -93,7 +94,8 @@ impl Client {
 
 /// Returns the output and the requests of a client that `start` makes.
 fn play(start: fn() -> Client, input: impl AsRef<[u8]>) -> (String, Vec<Request>) {
-    let (mut whole, mut slow) = (start(), start());
+    let mut whole = start();
+    let mut slow = start();
     let output = whole.say(&input);
     assert_eq!(input.as_ref().iter().map(|byte| slow.say([*byte])).collect::<String>(), output);
     assert_eq!(slow.requests, whole.requests);
@@ -108,7 +110,8 @@ fn before_login(input: impl AsRef<[u8]>) -> String {
 
 #[test]
 fn passwords_need_tls_and_the_capabilities_follow_the_state() {
-    let (extensions, notify_methods) = ("fileinto enotify".to_owned(), "mailto".to_owned());
+    let extensions = "fileinto enotify".to_owned();
+    let notify_methods = "mailto".to_owned();
     let (mut client, greeting) = Client::open(Config { extensions, notify_methods, ..Config::default() });
     let with = |mechanisms: &str, more: &str| {
         format!(

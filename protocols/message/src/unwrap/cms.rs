@@ -41,7 +41,8 @@ impl<'a> Input<'a> {
     /// Reads one value, and appends the octets of the primitive values in it.
     fn octets(&mut self, out: &mut Vec<u8>) -> Option<()> {
         // The open values of indefinite length, and the input that follows all those of definite length.
-        let (mut open, mut after) = (0_usize, self.0.len());
+        let mut open = 0_usize;
+        let mut after = self.0.len();
         let mut is_cut = false;
         loop {
             let header = self.header()?;
@@ -80,7 +81,8 @@ pub fn read(object: &[u8]) -> Option<Cms> {
     }
     input.enter(Class::ContextSpecific, Tag(0))?;
     input.enter(Class::Universal, Tag::Sequence)?;
-    let (_version, _digest_algorithms) = (input.value()?, input.value()?);
+    let _version = input.value()?;
+    let _digest_algorithms = input.value()?;
     input.enter(Class::Universal, Tag::Sequence)?;
     let _content_type = input.value()?;
     input.enter(Class::ContextSpecific, Tag(0))?;

@@ -89,7 +89,8 @@ impl Body {
         let Some(mut value) = properties.get(key) else { return };
         self.is_damaged |= value.bytes.len() > BODY_MAX_BYTES;
         value.bytes = value.bytes.get(..BODY_MAX_BYTES).unwrap_or(value.bytes);
-        (self.text, self.is_html) = (value.text(codepage), key == BODY_HTML);
+        self.text = value.text(codepage);
+        self.is_html = key == BODY_HTML;
     }
 
     /// Drops the body or its cover, if the other has all its words.
@@ -102,7 +103,8 @@ impl Body {
         if visible.len() > TEXT_MAX_BYTES {
             return;
         }
-        let (own, other) = (words(visible), words(&cover.text));
+        let own = words(visible);
+        let other = words(&cover.text);
         if cover.is_plain && !other.is_empty() && other.is_subset(&own) {
             cover.is_replaced = true;
         } else if !own.is_empty() && own.is_subset(&other) {
@@ -273,7 +275,9 @@ fn mailbox(properties: &Properties<'_>, names: &[Key], addresses: &[Key]) -> Vec
 
 /// The header of an attached item, without the empty line.
 fn header_of(item: &Item<'_>) -> String {
-    let (properties, mut to, mut cc) = (&item.properties, Vec::<String>::new(), Vec::new());
+    let properties = &item.properties;
+    let mut to = Vec::<String>::new();
+    let mut cc = Vec::new();
     for recipient in item.recipients() {
         let words = mailbox(&recipient, &[DISPLAY_NAME], &RECIPIENT_ADDRESSES);
         let list = match recipient.number(RECIPIENT_TYPE) {

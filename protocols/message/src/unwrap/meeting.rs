@@ -46,7 +46,8 @@ const METHODS: [([&str; 2], &str, &str); 5] = [
 
 /// Returns the method and the iCalendar object. `header` is that of the message around the item.
 pub(super) fn calendar(item: &Item<'_>, header: &[u8]) -> Option<(&'static str, String)> {
-    let (class, properties) = (item.class(), &item.properties);
+    let class = item.class();
+    let properties = &item.properties;
     let (method, answer) = match METHODS.iter().find(|(ends, ..)| ends.iter().any(|end| class.ends_with(end)))
     {
         Some((_, method, answer)) => (*method, *answer),
@@ -109,7 +110,9 @@ fn uid(item: &Item<'_>) -> (String, bool) {
     let of_global_id = || {
         let mut id =
             Input(item.properties.get(GLOBAL_ID).filter(|id| id.bytes.len() <= TEXT_MAX_BYTES)?.bytes);
-        let (class, day, stamp_and_size) = (id.bytes(16)?, id.long()?, id.bytes(20)?);
+        let class = id.bytes(16)?;
+        let day = id.long()?;
+        let stamp_and_size = id.bytes(20)?;
         let uid = match id.0.strip_prefix(b"vCal-Uid\x01\0\0\0") {
             Some(foreign) => escaped(&String::from_utf8_lossy(foreign)),
             None => hex::encode_upper([class, &[0; 4], stamp_and_size, id.0].concat()),
@@ -133,16 +136,23 @@ impl Zone {
         let mut input = Input(bytes);
         let mut bias = || input.long().map(u32::cast_signed).filter(|bias| bias.unsigned_abs() < DAY_MINUTES);
         let base = bias()?;
-        let (standard, daylight) = (-base - bias()?, -base - bias()?);
+        let standard = -base - bias()?;
+        let daylight = -base - bias()?;
         let offset = |minutes: i32| format!("{:+05}", minutes / 60 * 100 + minutes % 60);
         let id = format!("Outlook-{:.8}", blake3::hash(bytes).to_hex().as_str());
         let mut component = format!("BEGIN:VTIMEZONE\r\nTZID:{id}\r\n");
         for (name, from, to) in [("STANDARD", daylight, standard), ("DAYLIGHT", standard, daylight)] {
-            let (_years, month, weekday, week) =
-                (input.long()?, input.short()?, input.short()?, input.short()?);
-            let (hour, minute, _seconds) = (input.short()?, input.short()?, input.long()?);
-            let (from, to) = (offset(if month == 0 { to } else { from }), offset(to));
-            let (week, day) = (position(week.into()), WEEKDAYS.get(usize::from(weekday))?);
+            let _years = input.long()?;
+            let month = input.short()?;
+            let weekday = input.short()?;
+            let week = input.short()?;
+            let hour = input.short()?;
+            let minute = input.short()?;
+            let _seconds = input.long()?;
+            let from = offset(if month == 0 { to } else { from });
+            let to = offset(to);
+            let week = position(week.into());
+            let day = WEEKDAYS.get(usize::from(weekday))?;
             component += &format!("BEGIN:{name}\r\nDTSTART:16010101T{hour:02}{minute:02}00\r\n");
             component.extend(
                 (month != 0).then(|| format!("RRULE:FREQ=YEARLY;BYDAY={week}{day};BYMONTH={month}\r\n")),
@@ -168,8 +178,12 @@ fn position(week: u32) -> i64 {
 /// The frequency of a `RecurrencePattern` in the Gregorian calendar (MS-OXOCAL §2.2.1.44.1). A yearly
 /// series is a monthly one with an interval of 12.
 fn frequency(input: &mut Input<'_>) -> Option<String> {
-    let (_versions_and_frequency, pattern, calendar) = (input.bytes(6)?, input.short()?, input.short()?);
-    let (_first, period, _sliding) = (input.long()?, input.long()?.max(1), input.long()?);
+    let _versions_and_frequency = input.bytes(6)?;
+    let pattern = input.short()?;
+    let calendar = input.short()?;
+    let _first = input.long()?;
+    let period = input.long()?.max(1);
+    let _sliding = input.long()?;
     let days = |mask: u32| {
         let days = WEEKDAYS.iter().zip(0..).filter(|(_, bit)| (mask >> bit) & 1 == 1);
         days.map(|(day, _)| *day).collect::<Vec<_>>().join(",")
@@ -197,14 +211,19 @@ fn series(mut input: Input<'_>, zone: Option<&Zone>) -> Option<Vec<String>> {
     const ENDS_ON_DATE: u32 = 0x2021;
     const ENDS_AFTER_COUNT: u32 = 0x2022;
     let frequency = frequency(&mut input)?;
-    let (ending, count) = (input.long()?, input.long()?);
+    let ending = input.long()?;
+    let count = input.long()?;
     let week_start = WEEKDAYS.get(usize::try_from(input.long()?).ok()?)?;
     let mut days = || -> Option<Vec<u32>> {
         (0..input.long().filter(|count| *count <= EXCEPTIONS_MAX)?).map(|_| input.long()).collect()
     };
-    let (mut deleted, mut moved) = (days()?, days()?);
-    let (first, last, _versions) = (input.long()?, input.long()?, input.bytes(8)?);
-    let (start, end) = (input.long()?, input.long()?);
+    let mut deleted = days()?;
+    let mut moved = days()?;
+    let first = input.long()?;
+    let last = input.long()?;
+    let _versions = input.bytes(8)?;
+    let start = input.long()?;
+    let end = input.long()?;
     let local = |day: u32, minutes: u32| {
         OffsetDateTime::from_unix_timestamp((i64::from(day) + i64::from(minutes)) * 60 - EPOCH_SECONDS).ok()
     };

@@ -37,7 +37,9 @@ pub fn decompress(compressed: &[u8], limit: usize) -> (Vec<u8>, bool) {
 }
 
 fn expand(mut input: Input<'_>, out: &mut Vec<u8>, limit: usize) -> Option<()> {
-    let (_sizes, method, _checksum) = (input.bytes(8)?, input.bytes(4)?, input.bytes(4)?);
+    let _sizes = input.bytes(8)?;
+    let method = input.bytes(4)?;
+    let _checksum = input.bytes(4)?;
     if method != b"LZFu" {
         return (method == b"MELA").then(|| out.extend_from_slice(input.0));
     }
@@ -195,7 +197,8 @@ impl Page {
 
     fn end_paragraph(&mut self) {
         self.end_row();
-        let (text, table) = (self.take_block(), if take(&mut self.is_in_table) { "</table>" } else { "" });
+        let text = self.take_block();
+        let table = if take(&mut self.is_in_table) { "</table>" } else { "" };
         self.done.extend([table, "<div>", if text.is_empty() { "<br>" } else { &text }, "</div>"]);
     }
 
@@ -307,9 +310,11 @@ impl Reader {
             self.group.destination = destination;
             return;
         }
-        let (value, is_on) = (number.unwrap_or(0), number != Some(0));
+        let value = number.unwrap_or(0);
+        let is_on = number != Some(0);
         let is_page = self.origin == Origin::Native && self.group.destination == Destination::Body;
-        let (group, [channel, ..]) = (&mut self.group, value.to_le_bytes());
+        let group = &mut self.group;
+        let [channel, ..] = value.to_le_bytes();
         match word {
             "*" => self.is_optional = true,
             "fromhtml" if is_on && !self.page.has_text => self.origin = Origin::Html,
@@ -336,7 +341,8 @@ impl Reader {
             }
             "plain" => {
                 group.style = Style { is_link: group.style.is_link, ..Style::default() };
-                (group.font, group.is_hidden) = (None, false);
+                group.font = None;
+                group.is_hidden = false;
             }
             "fldrslt" => {
                 self.page.set_style(Style::default(), "");
@@ -366,7 +372,10 @@ impl Reader {
                     self.skipped = 0;
                 }
                 Token::Close if self.outer.len() == 1 => return Some(()),
-                Token::Close => (self.group, self.skipped) = (self.outer.pop()?, 0),
+                Token::Close => {
+                    self.group = self.outer.pop()?;
+                    self.skipped = 0;
+                }
                 _ if self.group.destination == Destination::Ignored => {}
                 _ if self.skipped > 0 => self.skipped -= 1,
                 Token::Control(word, number) => self.control(word, number),

@@ -88,7 +88,9 @@ impl<'a> Input<'a> {
     }
 
     fn attribute(&mut self) -> Option<(u16, Value<'a>)> {
-        let (_level, id, _kind) = (self.bytes(1)?, self.short()?, self.short()?);
+        let _level = self.bytes(1)?;
+        let id = self.short()?;
+        let _kind = self.short()?;
         let (bytes, is_whole) = self.counted()?;
         self.0 = self.0.get(2..).unwrap_or_default();
         Some((id, Value { kind: STRING, bytes, is_whole }))
@@ -96,7 +98,8 @@ impl<'a> Input<'a> {
 
     /// Reads a property, and returns its last value (MS-OXTNEF §2.1.3.4).
     fn property(&mut self) -> Option<(Key, Value<'a>)> {
-        let (kind, id) = (self.short()?, self.short()?);
+        let kind = self.short()?;
+        let id = self.short()?;
         let mut key = Key::Tag(id);
         if id >= FIRST_NAMED {
             let set = Input(self.bytes(GUID_BYTES)?).long()?;
@@ -113,7 +116,8 @@ impl<'a> Input<'a> {
             _ => return None,
         };
         let count = if size.is_none() || kind & MULTIPLE != 0 { self.long()? } else { 1 };
-        let (mut bytes, mut is_whole) = (&[][..], true);
+        let mut bytes = &[][..];
+        let mut is_whole = true;
         for _ in 0..count {
             (bytes, is_whole) = match size {
                 Some(size) => (self.bytes(size)?, true),

@@ -21,7 +21,8 @@ impl Session {
                 out.push(Action::StartTls);
             }
             Command::Xclient(client) if self.trusts_proxy => {
-                (self.named_client, self.trusts_proxy) = (client, client.is_none());
+                self.named_client = client;
+                self.trusts_proxy = client.is_none();
                 self.reply("+OK Updated", out);
             }
             Command::Xclient(_) => self.reply("-ERR XCLIENT is not allowed from this address", out),
@@ -123,7 +124,8 @@ impl Session {
         let response = match response {
             Response::Opened(snapshot) => match Maildrop::new(snapshot) {
                 Some(maildrop) => {
-                    let (count, octets) = (maildrop.count(), maildrop.octets());
+                    let count = maildrop.count();
+                    let octets = maildrop.octets();
                     self.state = State::Transaction(maildrop);
                     self.reply(&format!("+OK {count} messages ({octets} octets)"), out);
                     return self.arm(out);

@@ -57,7 +57,8 @@ impl Backend {
                 let Some(message) = self.messages.get(&uid.value()) else { return Response::Gone };
                 let end = usize::try_from(range.end).unwrap().min(message.len());
                 let start = usize::try_from(range.start).unwrap().min(end);
-                let (one, other) = (start, start + (end - start) / 2);
+                let one = start;
+                let other = start + (end - start) / 2;
                 Response::Data(vec![message.slice(one..other), message.slice(other..end)])
             }
             Request::Delete { uids } if !self.delete_fails => {
@@ -231,7 +232,8 @@ fn a_proxied_session_starts_with_the_login_response() {
 #[test]
 fn unprocessed_input_is_passed_to_the_backend_node() {
     let mut session = Session::new(Arc::new(Config { require_tls_for_auth: false, ..Config::default() }));
-    let (mut out, mut input) = (Vec::new(), BytesMut::from(&b"USER a\r\nPASS b\r\nSTAT\r\nLI"[..]));
+    let mut out = Vec::new();
+    let mut input = BytesMut::from(&b"USER a\r\nPASS b\r\nSTAT\r\nLI"[..]);
     session.opened(Now::default(), &mut out);
     session.received(Now::default(), &mut input, &mut out);
     assert!(matches!(out.last(), Some(Action::Request(Request::Authenticate { .. }))));

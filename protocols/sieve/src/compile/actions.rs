@@ -18,12 +18,15 @@ impl Compiler {
     /// `notify` (RFC 5435 §3). An unsupported method is an error only at run time (§3.2).
     pub(super) fn notify(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("enotify", arguments.position())?;
-        let (mut from, mut importance, mut message) = (None, None, None);
+        let mut from = None;
+        let mut importance = None;
+        let mut message = None;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "from" => from = Some(self.text(arguments.text("an address")?)),
                 "importance" => {
-                    let (given, what) = (arguments.text("an importance")?, "importance from \"1\" to \"3\"");
+                    let given = arguments.text("an importance")?;
+                    let what = "importance from \"1\" to \"3\"";
                     importance =
                         Some(self.checked(arguments, given, what, |n| matches!(n, "1" | "2" | "3"))?);
                 }
@@ -41,8 +44,10 @@ impl Compiler {
 
     /// `notify` of draft-martin-sieve-notify-01, in which `:options` holds the recipients.
     pub(super) fn legacy_notify(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
-        let (mut method, mut message) = ("mailto".to_owned(), "$from$: $subject$".to_owned());
-        let (mut importance, mut recipients) = ("2", Vec::new());
+        let mut method = "mailto".to_owned();
+        let mut message = "$from$: $subject$".to_owned();
+        let mut importance = "2";
+        let mut recipients = Vec::new();
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "method" => method = arguments.text("a method")?,

@@ -72,7 +72,8 @@ impl Compiler {
         if self.loops.is_empty() {
             return Err(arguments.missing("an enclosing 'foreverypart'"));
         }
-        let (mut modifiers, mut first) = (Vec::new(), None);
+        let mut modifiers = Vec::new();
+        let mut first = None;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "first" => first = Some(arguments.number("a number of characters")?),

@@ -227,7 +227,9 @@ impl Compiler {
 
     fn file_into(&self, arguments: &mut Arguments<'_>) -> Result<Step, Error> {
         self.need("fileinto", arguments.position())?;
-        let (mut copy, mut flags, mut special_use) = (false, None, None);
+        let mut copy = false;
+        let mut flags = None;
+        let mut special_use = None;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "copy" => copy = self.need("copy", arguments.position()).map(|()| true)?,
@@ -326,8 +328,12 @@ impl Compiler {
 
     fn vacation(&self, arguments: &mut Arguments<'_>) -> Result<Vacation, Error> {
         self.need("vacation", arguments.position())?;
-        let (mut interval_ms, mut subject, mut from, mut handle) = (None, None, None, None);
-        let (mut addresses, mut is_mime) = (Vec::new(), false);
+        let mut interval_ms = None;
+        let mut subject = None;
+        let mut from = None;
+        let mut handle = None;
+        let mut addresses = Vec::new();
+        let mut is_mime = false;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 // The minimum of `:days` is 1 (RFC 5230 §4.1).

@@ -140,7 +140,8 @@ impl Compiler {
             }
             _ if needed.is_some() || matches!(name, "header" | "address") => {
                 let tags = self.tags(name, arguments)?;
-                let (matcher, source) = (tags.matcher, self.source(name, tags, arguments)?);
+                let matcher = tags.matcher;
+                let source = self.source(name, tags, arguments)?;
                 let keys = arguments.texts("a key list")?;
                 Test::Compare { source, matcher, keys: self.keys(matcher, keys, arguments)? }
             }
@@ -161,7 +162,8 @@ impl Compiler {
 
     /// Compiles the arguments before the key list of a test that compares values.
     fn source(&self, name: &str, tags: Tags, arguments: &mut Arguments<'_>) -> Result<Source, Error> {
-        let (index, parts) = (tags.index, tags.parts());
+        let index = tags.index;
+        let parts = tags.parts();
         let fields = |names| Fields { names: self.texts(names), index, parts };
         let mut text = |what| arguments.text(what).map(|text| self.text(text));
         Ok(match name {
@@ -236,13 +238,19 @@ impl Compiler {
     }
 
     fn duplicate(&self, arguments: &mut Arguments<'_>) -> Result<Duplicate, Error> {
-        let (mut handle, mut id, mut is_header) = (None, None, true);
-        let (mut lifetime_ms, mut renews) = (TRACKING_MS, false);
+        let mut handle = None;
+        let mut id = None;
+        let mut is_header = true;
+        let mut lifetime_ms = TRACKING_MS;
+        let mut renews = false;
         while let Some(tag) = arguments.tag() {
             match tag.as_str() {
                 "handle" => handle = Some(self.text(arguments.text("a handle")?)),
                 "header" if id.is_none() => id = Some(arguments.text("a header name")?),
-                "uniqueid" if id.is_none() => (id, is_header) = (Some(arguments.text("an ID")?), false),
+                "uniqueid" if id.is_none() => {
+                    id = Some(arguments.text("an ID")?);
+                    is_header = false;
+                }
                 "seconds" => lifetime_ms = arguments.number("a number of seconds")?.saturating_mul(1000),
                 "last" => renews = true,
                 _ => return Err(arguments.unknown(&tag)),

@@ -70,7 +70,8 @@ fn discard_if(field: Field, comparison: Comparison, value: &str) -> Rule {
 }
 
 fn run(rule: Rule, header: &str) -> Vec<Action> {
-    let (header, script) = (format!("{header}\r\n\r\n"), write(&[rule]).unwrap());
+    let header = format!("{header}\r\n\r\n");
+    let script = write(&[rule]).unwrap();
     let message = format!("{header}Your invoice\r\n");
     let mail = Mail {
         header: header.as_bytes(),

@@ -54,7 +54,8 @@ impl Run<'_> {
         };
         let from = self.maybe(notify.from.as_ref())?.and_then(|from| address::mailbox(&from));
         let limited = |text: Option<String>| text.map(|text| truncated(text, VARIABLE_MAX_BYTES));
-        let (subject, body) = (limited(message.or(uri.subject)), limited(uri.body));
+        let subject = limited(message.or(uri.subject));
+        let body = limited(uri.body);
         for to in uri.recipients {
             let notified = self.actions.iter().filter_map(|action| match action {
                 Action::Notify(notification) => Some(notification.to.as_str()),
@@ -67,7 +68,9 @@ impl Run<'_> {
             if notified.len() >= NOTIFICATIONS_MAX {
                 return Err(Problem::TooManyNotifications);
             }
-            let (from, subject, body) = (from.clone(), subject.clone(), body.clone());
+            let from = from.clone();
+            let subject = subject.clone();
+            let body = body.clone();
             self.actions.push(Action::Notify(Box::new(Notification { to, from, importance, subject, body })));
         }
         Ok(())
@@ -91,7 +94,8 @@ impl Run<'_> {
 
     /// An edit of a protected field is ignored (RFC 5293 §6).
     pub(super) fn add_header(&mut self, name: &Text, value: &Text, is_last: bool) -> Result<(), Problem> {
-        let (name, value) = (self.field_name(name)?, self.expand(value)?);
+        let name = self.field_name(name)?;
+        let value = self.expand(value)?;
         if is_among(&name, &SERVER_FIELDS) {
             return Ok(());
         }
@@ -105,7 +109,8 @@ impl Run<'_> {
         matcher: Matcher,
         patterns: Option<&[Text]>,
     ) -> Result<(), Problem> {
-        let (name, header) = (self.field_name(name)?, Rc::clone(&self.header));
+        let name = self.field_name(name)?;
+        let header = Rc::clone(&self.header);
         if is_among(&name, &SERVER_FIELDS) || is_among(&name, &KEPT_FIELDS) {
             return Ok(());
         }

@@ -89,7 +89,8 @@ impl Run<'_> {
     /// The outermost loop begins with the message itself. An inner one visits the descendants of the
     /// current part.
     fn for_every_part(&mut self, block: &[Step]) -> Result<Flow, Problem> {
-        let (outer, mut flow) = (self.part, Flow::On);
+        let outer = self.part;
+        let mut flow = Flow::On;
         for part in self.subtree()?.skip(usize::from(outer.is_some())) {
             self.part = Some(part);
             flow = self.block(block)?;

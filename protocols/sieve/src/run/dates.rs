@@ -28,8 +28,12 @@ fn shown(date: OffsetDateTime, zone: Zone, part: DatePart) -> Option<String> {
         Zone::Fixed(minutes) => UtcOffset::from_whole_seconds(i32::from(minutes) * 60).ok()?,
     };
     let date = date.checked_to_offset(offset)?;
-    let (year, month, day) = (date.year(), u8::from(date.month()), date.day());
-    let (hour, minute, second) = (date.hour(), date.minute(), date.second());
+    let year = date.year();
+    let month = u8::from(date.month());
+    let day = date.day();
+    let hour = date.hour();
+    let minute = date.minute();
+    let second = date.second();
     Some(match part {
         DatePart::Year => format!("{year:04}"),
         DatePart::Month => format!("{month:02}"),

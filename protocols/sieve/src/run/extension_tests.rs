@@ -135,7 +135,9 @@ fn notifications() {
     let script = r#"set :encodeurl "b" "a&é"; notify :from "B <b@x.example>" :importance "1"
         "mailto:a@x.example?subject=Hi&body=${b}&cc=c@x.example&bcc=d@x.example"; notify "mailto:A@x.example";"#;
     assert_eq!(shown(run(script)), "notify a@x.example, notify c@x.example, keep");
-    let (from, subject, body) = (Some("b@x.example".into()), Some("Hi".into()), Some("a&é".into()));
+    let from = Some("b@x.example".into());
+    let subject = Some("Hi".into());
+    let body = Some("a&é".into());
     let first = Notification { to: "a@x.example".into(), from, importance: 1, subject, body };
     assert_eq!(run(script).actions[0], Action::Notify(Box::new(first)));
     assert_eq!(run(r#"notify "tel:+1555";"#).problem, Some(Problem::Invalid("notification method")));

@@ -194,7 +194,8 @@ fn wildcards(
     work: &mut usize,
 ) -> Result<Option<Vec<(usize, usize)>>, Problem> {
     let bytes = text.as_bytes();
-    let (mut place, mut at) = (0, 0);
+    let mut place = 0;
+    let mut at = 0;
     let mut found: Vec<(usize, usize)> = Vec::new();
     // The most recent `*`: its pattern index, its capture index and its current end in the text.
     let mut star: Option<(usize, usize, usize)> = None;
@@ -247,7 +248,8 @@ fn wildcards(
         if let Some((_, last)) = found.last_mut() {
             *last = *end;
         }
-        (place, at) = (*of + 1, *end);
+        place = *of + 1;
+        at = *end;
     }
 }
 

@@ -82,7 +82,8 @@ impl Run<'_> {
         passes: usize,
         read: impl Fn(&str, &[u8]) -> Vec<String>,
     ) -> Result<Vec<String>, Problem> {
-        let (names, mut values) = (self.expand_all(&fields.names)?, Vec::new());
+        let names = self.expand_all(&fields.names)?;
+        let mut values = Vec::new();
         for header in self.part_headers(fields.parts)? {
             let mut found = Vec::new();
             for name in &names {
@@ -128,7 +129,8 @@ impl Run<'_> {
 
 /// Extracts the type, the subtype or both from the field `name` (RFC 5703 §4.1).
 fn media_type(option: &MimeOption, name: &str, value: &[u8]) -> String {
-    let (mut text, mut comments) = (String::new(), 0_usize);
+    let mut text = String::new();
+    let mut comments = 0_usize;
     for letter in String::from_utf8_lossy(value).chars() {
         match letter {
             '(' => comments += 1,

@@ -22,7 +22,8 @@ impl Run<'_> {
             return Ok(text.text.clone());
         }
         let most = text.text.len().saturating_add(VARIABLE_MAX_BYTES);
-        let (mut out, mut rest) = (String::new(), text.text.as_str());
+        let mut out = String::new();
+        let mut rest = text.text.as_str();
         while let Some(at) = rest.find("${") {
             let (before, here) = rest.split_at_checked(at).unwrap_or((rest, ""));
             out.push_str(before);
@@ -84,7 +85,8 @@ impl Run<'_> {
                 values
             }
             Source::Date { header, zone, part } => {
-                let (zone, part) = (self.keyword(zone)?, self.keyword(part)?);
+                let zone = self.keyword(zone)?;
+                let part = self.keyword(part)?;
                 match header {
                     None => Vec::from_iter(dates::now(self.mail.now_ms, zone, part)),
                     Some(fields) => self.fields(fields, 1, |_, value| {
@@ -103,7 +105,8 @@ impl Run<'_> {
                 return self.item(self.mail.context.environment(&item), is_counted);
             }
             Source::Annotation { mailbox, name } => {
-                let (mailbox, name) = (self.maybe_mailbox(mailbox.as_ref())?, self.expand(name)?);
+                let mailbox = self.maybe_mailbox(mailbox.as_ref())?;
+                let name = self.expand(name)?;
                 return self.item(self.mail.context.annotation(mailbox.as_deref(), &name)?, is_counted);
             }
             // Nobody knows whether the recipient of a mail is online (RFC 5436 §2.2).

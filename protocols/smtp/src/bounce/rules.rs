@@ -108,7 +108,8 @@ pub(super) fn find<T>(
     text: &str,
     result: fn(&Rule) -> Option<T>,
 ) -> Option<T> {
-    let (status, words) = (status_of(status, text), words(text));
+    let status = status_of(status, text);
+    let words = words(text);
     let installed = INSTALLED.read().unwrap_or_else(PoisonError::into_inner);
     installed
         .0

@@ -238,7 +238,8 @@ impl Sending {
 
     /// Returns about one window of message data, or nothing if none is available.
     pub(super) fn pump(&mut self) -> Vec<Bytes> {
-        let (mut pieces, mut bytes) = (Vec::new(), 0);
+        let mut pieces = Vec::new();
+        let mut bytes = 0;
         while bytes < WINDOW {
             let piece = match &mut self.body {
                 Some(Body::Dots(encoder)) => encoder.next(),

@@ -60,7 +60,9 @@ pub fn mail(arguments: &str, requiretls: bool) -> Result<Envelope, Error> {
 pub fn recipient(arguments: &str) -> Result<Recipient, Error> {
     let text = after_keyword(arguments, "TO:").ok_or(Error::Syntax("RCPT TO:<address>"))?;
     let (path, parameters) = split_path(text).ok_or(Error::ForwardPath)?;
-    let (mut notify, mut original, mut seen) = (None, None, Seen::default());
+    let mut notify = None;
+    let mut original = None;
+    let mut seen = Seen::default();
     for (name, value) in parameters_of(parameters) {
         if name.eq_ignore_ascii_case("NOTIFY") {
             notify = Some(seen.value("NOTIFY", value, dsn_notify)?);
@@ -167,7 +169,9 @@ fn dsn_notify(text: &str) -> Option<DsnNotify> {
     if text.eq_ignore_ascii_case("NEVER") {
         return Some(DsnNotify::Never);
     }
-    let (mut success, mut failure, mut delay) = (false, false, false);
+    let mut success = false;
+    let mut failure = false;
+    let mut delay = false;
     for word in text.strip_suffix(',').unwrap_or(text).split(',') {
         let given = if word.eq_ignore_ascii_case("SUCCESS") {
             &mut success

@@ -11,7 +11,8 @@ const REPAIRING: BodyLimits = BodyLimits { normalize_newlines: true, ..LIMITS };
 type Outcome = (Progress, Result<Vec<u8>, Error>, Vec<u8>);
 
 fn data(bytes: &[u8], step: usize, limits: BodyLimits) -> Outcome {
-    let (mut receiver, mut input) = (Receiver::new(Framing::Dots, limits), BytesMut::new());
+    let mut receiver = Receiver::new(Framing::Dots, limits);
+    let mut input = BytesMut::new();
     let mut at = 0;
     let mut progress = Progress::More;
     while at < bytes.len() && progress == Progress::More {
@@ -188,7 +189,8 @@ fn chunks_keep_the_state_of_lines_between_them() {
     let run = |framing, chunks: &[&[u8]]| {
         let mut receiver = Receiver::new(framing, LIMITS);
         for chunk in chunks {
-            let (mut input, mut remaining) = (BytesMut::from(*chunk), chunk.len() as u64);
+            let mut input = BytesMut::from(*chunk);
+            let mut remaining = chunk.len() as u64;
             assert_eq!(receiver.chunk(&mut input, &mut remaining), Progress::End);
         }
         receiver.finish().map(|message| message.pieces.concat())

@@ -41,7 +41,8 @@ impl DotEncoder {
 
     /// Starts with the first pieces of a message. The iterator pauses when it runs out of input.
     pub fn open(pieces: Vec<Bytes>) -> DotEncoder {
-        let (pieces, current) = (pieces.into(), Bytes::new());
+        let pieces = pieces.into();
+        let current = Bytes::new();
         DotEncoder { pieces, whole: false, current, line_start: true, after_cr: false, done: false }
     }
 
@@ -75,7 +76,8 @@ impl DotEncoder {
                 self.current.advance(1);
             }
             out.extend_from_slice(b"\n");
-            (self.after_cr, self.line_start) = (false, true);
+            self.after_cr = false;
+            self.line_start = true;
         } else if next == b'\n' {
             self.current.advance(1);
             out.extend_from_slice(b"\r\n");
@@ -89,7 +91,8 @@ impl DotEncoder {
     /// Finds the longest prefix of the current piece that needs no change.
     fn run(&self) -> Run {
         let text = self.current.get(..PIECE_MAX).unwrap_or(&self.current);
-        let (mut at, mut line_start) = (0, self.line_start);
+        let mut at = 0;
+        let mut line_start = self.line_start;
         while let Some(rest @ [first, ..]) = text.get(at..) {
             if line_start && *first == b'.' {
                 break;
@@ -100,7 +103,10 @@ impl DotEncoder {
             line_start = found == 0 && line_start;
             at += found;
             match text.get(at..at + 2) {
-                Some(b"\r\n") => (at, line_start) = (at + 2, true),
+                Some(b"\r\n") => {
+                    at += 2;
+                    line_start = true;
+                }
                 _ if text.get(at) == Some(&b'\r') => {
                     return Run { length: at + 1, line_start: false, after_cr: true };
                 }
@@ -147,7 +153,8 @@ impl Iterator for DotEncoder {
                 break;
             }
             let text = self.current.split_to(run.length.min(self.current.len()));
-            (self.line_start, self.after_cr) = (run.line_start, run.after_cr);
+            self.line_start = run.line_start;
+            self.after_cr = run.after_cr;
             if run.length >= COPY_BELOW {
                 return Some(text);
             }
@@ -185,7 +192,8 @@ mod tests {
     #[test]
     fn long_runs_are_slices() {
         let body = Bytes::from(format!("{}\r\n", "x".repeat(98)).repeat(1000));
-        let (start, end) = (body.as_ptr(), body.len());
+        let start = body.as_ptr();
+        let end = body.len();
         let pieces: Vec<Bytes> = DotEncoder::new(vec![body]).collect();
         assert_eq!(pieces[0].as_ptr(), start);
         assert!(pieces.iter().all(|piece| piece.len() <= PIECE_MAX));

@@ -77,7 +77,9 @@ mod tests {
     use super::*;
 
     fn all(bytes: &[u8], step: usize, max: usize) -> Vec<Result<Vec<u8>, Error>> {
-        let (mut reader, mut input, mut found) = (LineReader::default(), BytesMut::new(), Vec::new());
+        let mut reader = LineReader::default();
+        let mut input = BytesMut::new();
+        let mut found = Vec::new();
         for piece in bytes.chunks(step) {
             input.extend_from_slice(piece);
             loop {
@@ -121,7 +123,8 @@ mod tests {
 
     #[test]
     fn endless_lines_hold_no_memory() {
-        let (mut reader, mut input) = (LineReader::default(), BytesMut::new());
+        let mut reader = LineReader::default();
+        let mut input = BytesMut::new();
         for _ in 0..LINE_ENDLESS / 4096 {
             input.extend_from_slice(&[b'a'; 4096]);
             assert_eq!(reader.take(&mut input, 512), Ok(None));

@@ -22,7 +22,9 @@ pub(crate) const BLANKS: [char; 2] = [' ', '\t'];
 /// Splits `path parameters` at the first white space outside quotes and angle brackets. Returns
 /// `None` if the path is empty, too long or not closed.
 pub fn split_path(text: &str) -> Option<(&str, &str)> {
-    let (mut quoted, mut escaped, mut depth) = (false, false, 0_usize);
+    let mut quoted = false;
+    let mut escaped = false;
+    let mut depth = 0_usize;
     let end = text.bytes().position(|byte| {
         match byte {
             _ if escaped => escaped = false,
@@ -78,10 +80,13 @@ fn address(text: &str) -> Option<Address> {
 /// Reduces a path to its address, without brackets, display name, source route, comments and
 /// quoting. Returns `None` if the path has more than one address or an unclosed construct.
 fn address_text(path: &str) -> Option<String> {
-    let (mut text, mut chars) = (String::new(), path.chars());
+    let mut text = String::new();
+    let mut chars = path.chars();
     // `has_gap`: white space or a comma followed the text. `is_split`: more text followed that gap,
     // which is valid only in a display name or a source route.
-    let (mut has_gap, mut is_split, mut is_closed) = (false, false, false);
+    let mut has_gap = false;
+    let mut is_split = false;
+    let mut is_closed = false;
     while let Some(next) = chars.next() {
         match next {
             '(' => skip_comment(&mut chars)?,
@@ -94,7 +99,8 @@ fn address_text(path: &str) -> Option<String> {
                     return None;
                 }
                 text.clear();
-                (has_gap, is_split) = (false, false);
+                has_gap = false;
+                is_split = false;
             }
             _ => {
                 is_split |= has_gap;

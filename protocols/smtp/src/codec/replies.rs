@@ -103,7 +103,9 @@ mod tests {
     use proptest::prelude::*;
 
     fn read(bytes: &[u8], step: usize) -> Vec<Result<Reply, Error>> {
-        let (mut reader, mut input, mut found) = (ReplyReader::default(), BytesMut::new(), Vec::new());
+        let mut reader = ReplyReader::default();
+        let mut input = BytesMut::new();
+        let mut found = Vec::new();
         for piece in bytes.chunks(step) {
             input.extend_from_slice(piece);
             loop {

@@ -4,7 +4,8 @@
 use estafette_dav::{Calendar, CalendarFile, Extent, card, repair};
 
 pub(super) fn run(data: &[u8]) {
-    let (events, cards) = (repair::calendar(data, None), repair::cards(data, None));
+    let events = repair::calendar(data, None);
+    let cards = repair::cards(data, None);
     for text in [&events, &cards, &repair::upload(data, Some("shift_jis"), false, Some("1"))] {
         assert!(text.bytes().all(|byte| byte >= b' ' || b"\t\r\n".contains(&byte)));
     }

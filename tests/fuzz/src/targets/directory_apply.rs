@@ -84,7 +84,8 @@ fn addresses(directory: &Directory) -> Vec<Address> {
 
 pub(super) fn run(data: &[u8]) {
     let (_, mut rng, mut rest) = head(data);
-    let (mut directory, mut rows) = (Directory::default(), Memory::default());
+    let mut directory = Directory::default();
+    let mut rows = Memory::default();
     let mut at = At { time_ms: 1_790_000_000_000, index: 1, seed: [7; 16] };
     for change in initial_state() {
         let command = Command { actor: Actor::Console, origin: Origin::Internal, change };

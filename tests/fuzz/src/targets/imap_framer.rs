@@ -26,7 +26,9 @@ enum Found {
 /// Frames the input until it ends or a fatal error occurs. Whether a single line is expected next
 /// depends only on the frames so far, so it is the same for every segmentation.
 fn read(limits: Limits, pieces: Vec<&[u8]>, mut choices: Rng) -> Vec<Found> {
-    let (mut framer, mut buffer, mut found) = (Framer::new(limits), BytesMut::new(), Vec::new());
+    let mut framer = Framer::new(limits);
+    let mut buffer = BytesMut::new();
+    let mut found = Vec::new();
     let mut single = false;
     let most = framer.input_limit() - limits.line - 1;
     'pieces: for piece in pieces.into_iter().flat_map(|piece| piece.chunks(most)) {

@@ -36,7 +36,9 @@ pub(super) fn run(data: &[u8]) {
     let text = String::from_utf8_lossy(input);
     let mut parts = text.splitn(3, '\n');
     let mut next = || parts.next().unwrap_or_default();
-    let (name, reference, pattern) = (next(), next(), next());
+    let name = next();
+    let reference = next();
+    let pattern = next();
     let mut chars: Vec<char> = reference.chars().chain(pattern.chars()).collect();
     if chars.len() * name.len() > 100_000 {
         return;

@@ -21,8 +21,10 @@ pub(super) fn run(data: &[u8]) {
     let options: Object = options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
     let properties = PROPERTIES.split(' ').map(str::to_owned).collect();
     let shape = Shape::parse(&mut Fields::arguments(options), Some(properties), true).unwrap();
-    let (message, structure) = (Bytes::copy_from_slice(data), Structure::of([data]));
-    let (id, budget) = (BlobId::of(BlobRoot::Email(1)), Budget::new(4 << 20));
+    let message = Bytes::copy_from_slice(data);
+    let structure = Structure::of([data]);
+    let id = BlobId::of(BlobRoot::Email(1));
+    let budget = Budget::new(4 << 20);
     let _ = (
         header::received_ms(data),
         header::is_message(data),

@@ -57,8 +57,9 @@ pub(super) fn run(data: &[u8]) {
     let range = byte_range(&format!("bytes={}", String::from_utf8_lossy(data)), 100);
     assert!(range.is_none_or(|range| range.start <= range.end && range.end <= 100));
     let Ok(request) = Request::parse(data) else { return };
-    let (ids, budget, mut responses) =
-        (request.created_ids.unwrap_or_default(), Budget::new(1 << 20), Vec::new());
+    let ids = request.created_ids.unwrap_or_default();
+    let budget = Budget::new(1 << 20);
+    let mut responses = Vec::new();
     for mut call in request.calls {
         if resolve_references(&mut call.arguments, &responses, &budget).is_ok() {
             read(&call.arguments, &ids);

@@ -13,7 +13,8 @@ use frame::{Frame, FrameError, HEADER_BYTES, decode, encode, wanted_bytes};
 const CONTENT_MAX_BYTES: usize = 2000;
 
 fn frames(pieces: impl Iterator<Item = impl AsRef<[u8]>>) -> (Vec<Frame>, Option<FrameError>, usize) {
-    let (mut buffer, mut found) = (BytesMut::new(), Vec::new());
+    let mut buffer = BytesMut::new();
+    let mut found = Vec::new();
     for piece in pieces {
         buffer.extend_from_slice(piece.as_ref());
         loop {

@@ -25,10 +25,13 @@ pub(super) fn run(data: &[u8]) {
     let Some(command) = decoded else { return };
     let mut tx = super::shard_apply::store().transaction();
     Writer::new(SHARD, &mut tx).apply(&command).expect("rows that can be read");
-    let (viewer, filter, before) = (Viewer::Operator, Filter::default(), Position::at(u64::MAX));
+    let viewer = Viewer::Operator;
+    let filter = Filter::default();
+    let before = Position::at(u64::MAX);
     let search =
         Search { scopes: vec![Scope::All], viewer, filter, before, after: None, since_ms: 0, limit: 10 };
-    let (parties, days) = (vec![Party::default()], 0..=u32::MAX);
+    let parties = vec![Party::default()];
+    let days = 0..=u32::MAX;
     let counters = CountersQuery {
         parties,
         except: Default::default(),

@@ -14,12 +14,14 @@ pub(super) fn run(data: &[u8]) {
     bounded(1024 * 1024 + 100 * data.len(), || {
         let Some(header) = Header::parse(&Bytes::copy_from_slice(header)) else { return };
         let was_valid = is_one_header(&header);
-        let (peer, envelope) = (&Peer::default(), &Envelope::new(ReversePath::Null, Vec::new()));
+        let peer = &Peer::default();
+        let envelope = &Envelope::new(ReversePath::Null, Vec::new());
         let address = [192, 0, 2, 1].into();
         let transaction = Transaction { hostname: "mx", queue_id: "1", address, name: None, peer, envelope };
         let mut client = Client::new(&transaction, header, BODY_MAX_BYTES);
         let mut pieces = responses.chunks(usize::from(*piece) + 1);
-        let (mut body, mut new_bytes) = (Bytes::from_static(b"text\r\n"), 0);
+        let mut body = Bytes::from_static(b"text\r\n");
+        let mut new_bytes = 0;
         while let Ok(step) = client.step() {
             match step {
                 Step::Send(bytes) => assert!(!bytes.is_empty()),

@@ -78,7 +78,8 @@ fn as_lines(message: &[u8]) -> Vec<u8> {
 
 /// The message in a RETR response, and the output that follows it.
 fn retrieved(output: &[u8]) -> (Vec<u8>, &[u8]) {
-    let (mut text, mut rest) = (Vec::new(), output);
+    let mut text = Vec::new();
+    let mut rest = output;
     loop {
         let end = rest.iter().position(|byte| *byte == b'\n').expect("a response has no end") + 1;
         let (line, after) = rest.split_at(end);

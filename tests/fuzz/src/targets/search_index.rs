@@ -43,7 +43,8 @@ struct Account<'a> {
 
 impl Account<'_> {
     fn apply(&self, action: Action) {
-        let (context, mut tx) = (Context { shard: self.at.shard, time_ms: NOW_MS }, store().transaction());
+        let context = Context { shard: self.at.shard, time_ms: NOW_MS };
+        let mut tx = store().transaction();
         apply(&context, &Command::new(self.at.account, action), &mut tx, &mut Vec::new()).expect("rows");
         store().apply(tx).expect("a store that works");
     }
@@ -67,8 +68,8 @@ impl Account<'_> {
     /// Whether the first email is a candidate for all filters. It also reads its keys and snippets.
     fn is_proposed(&self, filters: &[Filter], text: &str) -> bool {
         let view = self.view();
-        let (mut index, email) =
-            (Reader::open(&view), view.email(EmailId(1)).expect("rows").expect("an email"));
+        let mut index = Reader::open(&view);
+        let email = view.email(EmailId(1)).expect("rows").expect("an email");
         let keys =
             index.sort_keys(self.source, &[email.blob], |blob| (email.id, *blob), ALL_KEYS, drop, |_, _| ());
         assert_eq!(keys.expect("a message that can be read").len(), 1);
@@ -91,7 +92,8 @@ pub(super) fn run(data: &[u8]) {
     let at = AccountRef { shard: ShardId(1), account: AccountId(ACCOUNTS.fetch_add(1, Ordering::Relaxed)) };
     let blob = NewBlob::of(vec![Bytes::copy_from_slice(rest)]);
     let account = Account { source: Source { store: store(), structures: &structures, at }, at, blob };
-    let (mut batch, (done, wait)) = (Batch::new(), std::sync::mpsc::channel());
+    let mut batch = Batch::new();
+    let (done, wait) = std::sync::mpsc::channel();
     batch.add_blob(account.blob.clone());
     store().commit(batch, Vec::new(), move |result| drop(done.send(result)));
     wait.recv().expect("a result").expect("a store that works");
@@ -99,7 +101,8 @@ pub(super) fn run(data: &[u8]) {
     account.append(1);
     account.settle();
 
-    let (mut filters, mut last) = (Vec::new(), String::new());
+    let mut filters = Vec::new();
+    let mut last = String::new();
     let mut excerpt = |text: &str| {
         last = text.chars().skip(rng.below(text.len() + 1)).take(1 + rng.below(12)).collect();
         let folded = Folded::new(&last);

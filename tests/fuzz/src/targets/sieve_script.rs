@@ -42,7 +42,8 @@ fn with_value(text: &str) -> String {
 }
 
 fn round_trip(text: &str) {
-    let (field, comparison) = (rules::Field::Subject, rules::Comparison::StartsWith);
+    let field = rules::Field::Subject;
+    let comparison = rules::Comparison::StartsWith;
     let conditions = vec![rules::Condition::Compare { field, comparison, value: text.to_owned() }];
     let actions = rules::Actions { move_to: Some(text.to_owned()), ..rules::Actions::default() };
     let list =

@@ -12,7 +12,8 @@ fn receive(framing: Framing, limits: BodyLimits, input: &[u8], cut: Option<Rng>)
     let mut receiver = Receiver::new(framing, limits);
     let mut pieces = cut.map_or(vec![input], |mut rng| rng.cut(input));
     pieces.push(&[]);
-    let (mut buffer, mut remaining) = (BytesMut::new(), input.len() as u64);
+    let mut buffer = BytesMut::new();
+    let mut remaining = input.len() as u64;
     let mut pieces = pieces.into_iter();
     while let Some(piece) = pieces.next() {
         buffer.extend_from_slice(piece);

@@ -139,13 +139,15 @@ impl Cut {
 
 fn converse(config: &Arc<ClientConfig>, input: &[u8], mut cut: Cut, end: u8) -> Report {
     let client = Client::new(Arc::clone(config));
-    let (mails, report) = (mails().into(), Report::default());
+    let mails = mails().into();
+    let report = Report::default();
     let mut run = Run { client, mails, open: None, securing: false, report };
     if config.tls == TlsPolicy::Implicit {
         run.step(Event::Secured);
     }
     run.step(Event::Connected);
-    let (mut rest, mut buffer) = (Some(input), BytesMut::new());
+    let mut rest = Some(input);
+    let mut buffer = BytesMut::new();
     while let Some(data) = rest {
         let at = data.windows(HANDSHAKE.len()).position(|window| window == HANDSHAKE);
         let section = &data[..at.unwrap_or(data.len())];

@@ -73,7 +73,8 @@ impl Backend<Session> for Mailer {
 
 impl Mailer {
     fn check(&self, delivery: &Delivery) {
-        let (envelope, limits) = (&delivery.envelope, &self.limits.body);
+        let envelope = &delivery.envelope;
+        let limits = &self.limits.body;
         assert!((1..=self.limits.recipients).contains(&envelope.recipients.len()));
         let body = delivery.body.concat();
         assert_eq!(body.len() as u64, delivery.size);

@@ -187,7 +187,8 @@ async fn set(
 fn grants(api: &Api, account: AccountId, objects: &Objects) -> wire::Page<wire::MailboxGrant> {
     let directory = api.directory();
     let shown = directory.grants_of(account).filter_map(|(on, grantee, rights)| {
-        let (mailbox, grantee) = (objects.get(on)?.clone(), directory.grantee_name(grantee)?);
+        let mailbox = objects.get(on)?.clone();
+        let grantee = directory.grantee_name(grantee)?;
         Some(wire::MailboxGrant { kind: kind_of(on), mailbox, grantee, rights: rights.to_string() })
     });
     let mut items: Vec<_> = shown.collect();

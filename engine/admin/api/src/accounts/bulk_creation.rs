@@ -206,7 +206,8 @@ async fn create(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
-    let (own_api, own_input) = (api.clone(), input.clone());
+    let own_api = api.clone();
+    let own_input = input.clone();
     let judged = tokio::task::spawn_blocking(move || judge(&own_api, caller, &domain, &own_input)).await??;
     let bad = judged.iter().find(|(_, result)| result.error.is_some()).filter(|_| input.lines.is_none());
     if let Some((Row { line, .. }, _)) = bad {
@@ -215,7 +216,8 @@ async fn create(
     if judged.len() > CREATED_MAX {
         return Err(Refusal::TooMany { field: "lines".to_owned(), max: CREATED_MAX as u64 }.into());
     }
-    let (mut rows, ignored_columns) = (Vec::new(), ignored_columns(&judged));
+    let mut rows = Vec::new();
+    let ignored_columns = ignored_columns(&judged);
     for (row, mut result) in judged {
         if result.error.is_none() {
             let new = wire::NewAccount {
@@ -229,7 +231,8 @@ async fn create(
             match accounts::create(State(api.clone()), caller, JsonBody(new)).await {
                 Ok(Json(created)) => {
                     result.username = Some(created.account.account.username);
-                    (result.password, result.onboarding) = (created.password, created.onboarding);
+                    result.password = created.password;
+                    result.onboarding = created.onboarding;
                 }
                 Err(error) => result.error = Some(error.into_body()),
             }

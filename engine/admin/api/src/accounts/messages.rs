@@ -134,7 +134,8 @@ pub(crate) fn check_headers(headers: &HeaderMap, kind: &'static str, limit: u64)
 async fn collect(mut body: Body, limit: u64, memory: Permit) -> Result<(Bytes, Permit), ApiError> {
     // The pages of the buffer take memory only when they are written.
     let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
-    let (mut kept, mut size) = (Ok((Vec::with_capacity(announced.min(BATCH_BYTES)), memory)), 0);
+    let mut kept = Ok((Vec::with_capacity(announced.min(BATCH_BYTES)), memory));
+    let mut size = 0;
     while let Some(frame) = body.frame().await {
         let piece = frame.map_err(|_| ApiError::IncompleteBody)?.into_data().unwrap_or_default();
         size += piece.len() as u64;

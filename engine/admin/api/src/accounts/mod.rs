@@ -190,7 +190,8 @@ async fn change(
         locked: input.locked,
         primary,
     };
-    let (quota, change) = (change.quota, Change::ChangeAccount { account, change });
+    let quota = change.quota;
+    let change = Change::ChangeAccount { account, change };
     if let Some(quota) = quota {
         caller.require_permission(&api.directory(), &change)?;
         check_quota(&api, caller, account, quota).await?;

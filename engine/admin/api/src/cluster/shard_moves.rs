@@ -86,7 +86,8 @@ async fn rebalance(
             return Err(ApiError::invalid("without", "no-other-shard", reason));
         }
     }
-    let (before, format) = (api.directory().rebalancing().clone(), api.directory().format());
+    let before = api.directory().rebalancing().clone();
+    let format = api.directory().format();
     let has_changed = before.draining != without;
     let change = Change::SetRebalancing(Rebalancing { draining: without.clone(), ..before });
     if has_changed && !input.dry_run && change.format() <= format {

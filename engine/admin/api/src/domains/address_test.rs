@@ -31,7 +31,8 @@ async fn test(
     QueryParams(query): QueryParams<wire::AddressTestQuery>,
 ) -> Result<Json<wire::AddressTest>, ApiError> {
     let (address, sender) = addresses(&api.directory(), &domain, &query)?;
-    let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
+    let acceptor = api.notifier.acceptor();
+    let path = ForwardPath::Address(address.clone());
     let mut route = acceptor.resolve(&path, false);
     let is_asked = route.needs_verification();
     if is_asked {
@@ -48,7 +49,9 @@ async fn test(
     let verdict = verdict(acceptor, &path, route).await;
     // The directory knows neither the routes in the settings nor the reply of the old server.
     if let Some(first) = steps.first_mut().filter(|_| is_relayed) {
-        (first.outcome, first.account, first.taken_by) = (wire::RouteOutcome::OldServer, None, None);
+        first.outcome = wire::RouteOutcome::OldServer;
+        first.account = None;
+        first.taken_by = None;
         steps.truncate(1);
     }
     let mailbox = |step: &RouteStep| step.account.filter(|_| step.outcome == wire::RouteOutcome::Mailbox);
@@ -87,7 +90,8 @@ pub(crate) fn address_in(
     field: &'static str,
     text: &str,
 ) -> Result<Address, ApiError> {
-    let (text, name) = (text.trim(), domain.name.as_str());
+    let text = text.trim();
+    let name = domain.name.as_str();
     let text = if text.contains('@') { text.to_owned() } else { format!("{text}@{name}") };
     let address = extract::address(field, &text)?;
     if directory.domain_named(&address.domain).is_none_or(|found| found.id != domain.id) {

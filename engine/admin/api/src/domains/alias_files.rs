@@ -150,7 +150,8 @@ impl Judge {
             let needs: Vec<String> = entries.filter_map(free).collect();
             (free(&row.address), needs, row)
         });
-        let (mut waiting, mut ordered): (Vec<_>, Vec<Row>) = (with_names.collect(), Vec::new());
+        let mut waiting: Vec<_> = with_names.collect();
+        let mut ordered: Vec<Row> = Vec::new();
         for _ in 0..DEPTH_MAX {
             let later: HashSet<String> = waiting.iter().filter_map(|(name, ..)| name.clone()).collect();
             let ready =
@@ -222,7 +223,8 @@ async fn import(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AliasImport>,
 ) -> Result<Json<wire::AliasImportResult>, ApiError> {
-    let (judge, takes_all) = (Judge::new(&api, caller, &domain), input.lines.is_none());
+    let judge = Judge::new(&api, caller, &domain);
+    let takes_all = input.lines.is_none();
     let judged = tokio::task::spawn_blocking(move || judge.run(&input)).await??;
     if let Some((row, _)) = judged.iter().find(|(_, result)| takes_all && result.error.is_some()) {
         return Err(refuse_bad_row(row.line));
@@ -232,12 +234,14 @@ async fn import(
     if judged.iter().filter(|(_, result)| is_due(result)).count() > SAVED_MAX {
         return Err(Refusal::TooMany { field: "lines".to_owned(), max: SAVED_MAX as u64 }.into());
     }
-    let (saver, mut rows) = (Judge::new(&api, caller, &domain), Vec::new());
+    let saver = Judge::new(&api, caller, &domain);
+    let mut rows = Vec::new();
     for (row, mut result) in judged {
         if is_due(&result)
             && let Err(error) = saver.save(&row).await
         {
-            (result.action, result.error) = (None, Some(error.into_body()));
+            result.action = None;
+            result.error = Some(error.into_body());
         }
         rows.push(result);
     }

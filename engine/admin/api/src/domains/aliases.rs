@@ -124,7 +124,8 @@ async fn change(
             writers: input.writers.unwrap_or(alias.options.writers),
             members_send_as: input.members_send_as.unwrap_or(alias.options.members_send_as),
         };
-        let (at, senders) = ((alias.domain, alias.local.clone()), input.allowed_senders.as_deref());
+        let at = (alias.domain, alias.local.clone());
+        let senders = input.allowed_senders.as_deref();
         Edit::new(&directory, caller, at, Some(&*alias), (destinations, options), senders)?
     };
     let alias = edit.commit(&api, caller).await?;

@@ -87,7 +87,8 @@ async fn request(
     }
     let name =
         Domain::parse(&input.name).map_err(|error| ApiError::invalid("name", "invalid-domain", error))?;
-    let (certificates, by) = (&api.group.certificates, (caller.actor, caller.origin));
+    let certificates = &api.group.certificates;
+    let by = (caller.actor, caller.origin);
     let items = match rollover {
         true => certificates.roll_over(by, &name).await?,
         false => certificates.request(by, &name, is_operator, input.renew).await?,

@@ -41,7 +41,8 @@ async fn check(
     }
 
     api.group.certificates.check_own_hosts(domain.id).await?;
-    let (setup, began_ms) = (api.health.records.setup(&name, keys), now_ms());
+    let setup = api.health.records.setup(&name, keys);
+    let began_ms = now_ms();
     let checked = estafette_domain_setup::check(&setup, &api.group.net).await;
     if name == domain.name {
         api.health.note_dns(&domain, began_ms, &checked).await;

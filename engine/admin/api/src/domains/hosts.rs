@@ -20,7 +20,8 @@ pub(super) fn changes(
     wanted: [Option<Option<String>>; 4],
 ) -> Result<Vec<HostingChange>, ApiError> {
     let of_server = [api.public.configured_names(), api.public.node_hosts()].concat();
-    let (directory, mut changes) = (api.directory(), Vec::new());
+    let directory = api.directory();
+    let mut changes = Vec::new();
     let is_available = |host: &Domain| {
         directory.controls_host(domain, host)
             && !RESERVED_LABELS.iter().any(|label| host.as_str().starts_with(label))

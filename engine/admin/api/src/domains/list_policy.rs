@@ -59,7 +59,8 @@ pub(super) fn allowed_senders(
         return Err(ApiError::invalid(FIELD, "no-allowed-senders", "name at least one sender"));
     }
     if given.len() > ALLOWED_SENDERS_MAX {
-        let (field, max) = ("allowed senders".to_owned(), ALLOWED_SENDERS_MAX as u64);
+        let field = "allowed senders".to_owned();
+        let max = ALLOWED_SENDERS_MAX as u64;
         return Err(Refusal::TooMany { field, max }.into());
     }
     let all = given.iter().map(|text| allowed_sender(directory, caller, customer, text));
@@ -96,7 +97,8 @@ async fn change(
             writers: input.writers.unwrap_or(before.writers),
             members_send_as: input.members_send_as.unwrap_or(before.members_send_as),
         };
-        let (writers, texts) = ((before.writers, policy.writers), input.allowed_senders.as_deref());
+        let writers = (before.writers, policy.writers);
+        let texts = input.allowed_senders.as_deref();
         let senders = allowed_senders(&directory, (caller, customer), writers, texts)?;
         (id, Change::List(ListChange::Group(id, policy, senders)))
     };

@@ -22,7 +22,8 @@ pub(crate) fn routes() -> Vec<Route> {
 
 fn describe(api: &DomainApi) -> wire::ServiceMail {
     let directory = api.directory();
-    let (settings, from) = (directory.service_mail(), api.notifier.sender(&directory));
+    let settings = directory.service_mail();
+    let from = api.notifier.sender(&directory);
     let signer = directory.closest_hosted(from.domain()).filter(|_| api.group.keyring.signs());
     wire::ServiceMail {
         address: directory.service_address().map(ToString::to_string),

@@ -105,7 +105,8 @@ async fn begin(
     let name = input.account.xor(input.customer);
     let name = name.ok_or_else(|| ApiError::field("account", "name either an account or a customer"))?;
     confirm(&wire::ConfirmQuery { confirm: input.confirm }, &name)?;
-    let (reader, wanted) = (api.clone(), name.clone());
+    let reader = api.clone();
+    let wanted = name.clone();
     let mut found = tokio::task::spawn_blocking(move || holders(&reader, &wanted, is_account)).await??;
     found.retain(|one| input.id.as_ref().is_none_or(|id| *id == Erasure::id_of(one.owner)));
     let subject = match found.as_slice() {

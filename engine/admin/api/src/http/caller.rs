@@ -186,7 +186,8 @@ impl Caller {
     /// Removes from the entry of a list where a closed account passes its mail on to.
     pub(crate) fn redact(self, directory: &Directory, info: &mut AccountInfo) {
         if !self.manages(directory, AccountId(info.id)) {
-            (info.forward_to, info.members) = (Vec::new(), Vec::new());
+            info.forward_to = Vec::new();
+            info.members = Vec::new();
             info.addresses.iter_mut().for_each(|address| address.bcc.clear());
         }
     }

@@ -148,7 +148,8 @@ pub(crate) async fn handle(
     mut router: Router,
 ) -> Result<Response, Infallible> {
     let expects_continue = request.headers().contains_key(EXPECT);
-    let (drain, limits) = (Drain::default(), AnonymousLimits::default());
+    let drain = Drain::default();
+    let limits = AnonymousLimits::default();
     let mut request = request.map(|body| limits.wrap(drain.wrap(body)));
     if let Peer::Client(address, proxies) = peer {
         let has_tls = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");

@@ -61,7 +61,8 @@ impl<T> ShortList<T> {
     ) -> Result<wire::Page<T>, ApiError> {
         let key_of = sort_key(self.sorts, query)?;
         let search = fold(query.search.trim());
-        let (mut found, mut positions) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut positions = Vec::new();
         for item in items {
             if search.is_empty() || fold(&(self.text)(&item)).contains(&search) {
                 positions.push(((key_of(&item), (self.id)(&item)), found.len()));

@@ -70,7 +70,8 @@ impl Startup {
     /// # Errors
     /// If the control socket cannot be created.
     pub fn serve(data: &Path, listeners: Vec<TcpListener>) -> std::io::Result<Startup> {
-        let (socket, (phase, current)) = (crate::http::socket::listen(data)?, watch::channel(Phase::Loading));
+        let socket = crate::http::socket::listen(data)?;
+        let (phase, current) = watch::channel(Phase::Loading);
         let router = Router::new()
             .route(op::CheckLiveness::declaration().path, get(live))
             .route(op::CheckReadiness::declaration().path, get(ready))

@@ -93,7 +93,8 @@ fn of_alias(directory: &Directory, id: u64) -> Option<(DomainId, AddressSuggesti
 
 /// How well a suggestion matches a folded text, with 0 for the best; `None` if it does not.
 fn rank(suggestion: &AddressSuggestion, text: &str) -> Option<usize> {
-    let (address, name) = (fold(&suggestion.address), fold(&suggestion.name));
+    let address = fold(&suggestion.address);
+    let name = fold(&suggestion.name);
     let local = address.rsplit_once('@').map_or(address.as_str(), |(local, _)| local);
     let matches = [
         local == text,

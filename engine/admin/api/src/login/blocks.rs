@@ -112,7 +112,9 @@ async fn lift(
     let before = visible_blocks(&api, caller).await?.len();
     api.auth.reset_failures(client, account).await?;
     let lifted = before.saturating_sub(visible_blocks(&api, caller).await?.len());
-    let (by, address, account) = (caller.name(&api.directory()), params.client, params.account);
+    let by = caller.name(&api.directory());
+    let address = params.client;
+    let account = params.account;
     tracing::info!(by, lifted, address, account, "login blocks lifted");
     Ok(Json(wire::LiftedBlocks { lifted }))
 }

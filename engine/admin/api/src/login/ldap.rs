@@ -145,7 +145,8 @@ async fn items(
         || Coded::new(StatusCode::NOT_FOUND, "unknown-ldap-run", "the report of this run is no longer kept");
     let first = query.after.as_deref().map_or(Ok(0), str::parse::<usize>);
     let first = first.map_err(|error| ApiError::invalid("after", "invalid-cursor", error))?;
-    let (run, limit) = (run.parse().map_err(|_| unknown())?, page_limit(&query));
+    let run = run.parse().map_err(|_| unknown())?;
+    let limit = page_limit(&query);
     let (items, total) =
         api.auth.ldap_items(customer, run, query.search, first, limit).await.ok_or_else(unknown)?;
     let next =

@@ -75,7 +75,8 @@ fn status(api: &Api, owner: Owner) -> Json<wire::OpenIdStatus> {
 async fn forget_shut_out(api: &Api, account: Option<AccountId>) -> Result<(), ApiError> {
     api.sign_ins.barrier().await?;
     let ended: Vec<u64> = {
-        let (sessions, directory) = (api.sign_ins.list(account), api.directory());
+        let sessions = api.sign_ins.list(account);
+        let directory = api.directory();
         let requires =
             |id: AccountId| directory.account(id).is_some_and(|one| directory.requires_openid(one));
         let affected = sessions.iter().filter(|one| requires(one.home) || requires(one.account));
@@ -136,7 +137,8 @@ async fn remove(api: &Api, caller: Caller, owner: Owner) -> Status {
 async fn run_test(api: &Api, owner: Owner, input: wire::OpenIdTest) -> Tested {
     let provider = api.directory().openid_provider(owner).cloned();
     let provider = provider.ok_or(Refusal::OpenId(OpenIdRefusal::NoProvider))?;
-    let (origin, token) = (url_at(api, api.public.hostname(), ""), input.token.unwrap_or_default());
+    let origin = url_at(api, api.public.hostname(), "");
+    let token = input.token.unwrap_or_default();
     let found = api.auth.diagnose_provider(provider, origin, token.trim()).await;
     Ok(Json(wire::OpenIdTestResult {
         problem: found.error.as_ref().map(|error| error.problem.code().to_owned()),

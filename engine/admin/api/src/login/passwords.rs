@@ -45,7 +45,8 @@ impl Api {
             None => (random()?, true),
         };
         let generated = is_generated.then(|| password.clone());
-        let (hasher, text) = (self.auth.hasher(), password.clone());
+        let hasher = self.auth.hasher();
+        let text = password.clone();
         let claimant =
             Claimant::login(&self.directory(), names.addresses.first().map_or("", String::as_str), None);
         let hash = self.auth.hashes().run(claimant, move || hasher.hash(&password)).await??;

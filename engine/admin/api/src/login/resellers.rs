@@ -46,7 +46,8 @@ fn describe(directory: &Directory, id: AccountId) -> Result<wire::Reseller, Refu
     let Allowance { ref plans, customers, domains, mailboxes, storage_bytes, any_domain } = *allowance;
     let plans =
         plans.iter().filter_map(|id| directory.plan(*id)).map(|plan| plan.fields.name.clone()).collect();
-    let (totals, limited) = (directory.totals_of(id), |amount: u64| (amount != u64::MAX).then_some(amount));
+    let totals = directory.totals_of(id);
+    let limited = |amount: u64| (amount != u64::MAX).then_some(amount);
     Ok(wire::Reseller {
         username: account.username.to_string(),
         real_name: account.real_name.to_string(),
@@ -99,7 +100,8 @@ async fn create_account(
         .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password = api.password(input.password, names).await?;
-    let (real_name, password_hash) = (input.real_name, password.hash);
+    let real_name = input.real_name;
+    let password_hash = password.hash;
     let change = Change::Role(RoleChange::CreateAccount { username, real_name, password_hash, allowance });
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     let Reply::Account { id, .. } = reply else { return Err(ApiError::Unexpected) };

@@ -244,7 +244,8 @@ async fn execute_web(api: &Api, request: &NodeRequest) -> Result<NodeResponse, A
 
 /// Executes a request on the sessions of this node. It may examine all of them, so it blocks.
 fn execute(services: &Services, NodeRequest { caller, conditions, action }: NodeRequest) -> NodeResponse {
-    let (node, registry) = (services.peers.id().0, services.auth.sessions());
+    let node = services.peers.id().0;
+    let registry = services.auth.sessions();
     let directory = services.peers.directory().read();
     let wanted = |session: &SessionInfo| {
         caller.manages(&directory, session.account.id)

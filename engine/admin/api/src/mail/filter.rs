@@ -95,7 +95,8 @@ fn limited(field: &str, text: Option<&Option<String>>, max: usize) -> Result<Opt
 /// A number that does not fit is beyond its limit too, which the directory reports.
 fn options_change(input: &wire::FilterPolicyUpdate) -> Result<FilterOptionsChange, ApiError> {
     let tenths = |score: Option<f64>| score.map(|score| scaled("reject_threshold", score, 10.0)).transpose();
-    let (days, percent) = (input.junk_days, input.quota_warning_percent);
+    let days = input.junk_days;
+    let percent = input.quota_warning_percent;
     Ok(FilterOptionsChange {
         subject_tag: limited("subject_tag", input.subject_tag.as_ref(), SUBJECT_TAG_MAX_BYTES)?,
         warning_text: limited("warning_text", input.warning_text.as_ref(), WARNING_TEXT_MAX_BYTES)?,

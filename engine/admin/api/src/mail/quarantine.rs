@@ -50,7 +50,8 @@ fn mailbox(api: &Api, at: AccountRef, name: &MailboxName) -> Result<Option<Mailb
 }
 
 async fn header(api: &Api, at: AccountRef, message: &MessageRow) -> Result<Vec<u8>, ApiError> {
-    let (store, end) = (api.mail.store(), HEADER_MAX_BYTES.min(message.size));
+    let store = api.mail.store();
+    let end = HEADER_MAX_BYTES.min(message.size);
     let read = || Ok(store.blob_with_len(message.blob, message.size).read(0..end)?.concat());
     Ok(api.mail.read_fetching(at, read).await?)
 }

@@ -133,7 +133,8 @@ impl<'a> Walk<'a> {
     }
 
     async fn fetch(&mut self, shard: ShardId) -> Result<Vec<EntryInfo>, Error> {
-        let (mail, filter) = (&self.api.mail, self.filter.clone());
+        let mail = &self.api.mail;
+        let filter = self.filter.clone();
         let Some(key) = self.only else {
             let page = mail.queue_select(shard, filter, self.after, FETCHED_ENTRIES_MAX).await?;
             self.after = page.next;
@@ -200,7 +201,8 @@ async fn list(
         return sorted::page(&api, caller, query, limit).await.map(Json);
     }
     let mut walk = Walk::new(&api, caller, &query)?;
-    let (mut items, mut recipients) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut recipients = 0;
     while let Some((_, entries)) = walk.next().await? {
         let is_sparse = entries.len() < FETCHED_ENTRIES_MAX && query.id.is_none();
         for entry in entries {
@@ -302,7 +304,8 @@ impl Action {
     fn command(&self, api: &Api, entry: &EntryInfo) -> Option<Command> {
         use wire::QueueActionKind::{Bounce, Delete, Hold, Release, Reroute, Retry};
         let id = entry.id.parse::<EntryKey>().ok()?.id;
-        let (domain, reason) = (self.domain.clone(), self.reason.clone());
+        let domain = self.domain.clone();
+        let reason = self.reason.clone();
         let is_account_held =
             || entry.submitter.is_some_and(|account| api.directory().is_sending_stopped(AccountId(account)));
         match self.kind {
@@ -322,8 +325,10 @@ async fn perform(
 ) -> Result<wire::QueueActionResult, ApiError> {
     let wire::QueueAction { id, sender, account, destination, held, after, .. } = input.clone();
     let query = wire::QueueQuery { id, sender, account, destination, held, after, ..Default::default() };
-    let (mut walk, action) = (Walk::new(api, caller, &query)?, Action::new(input)?);
-    let (queue, started) = (QueueClient::new(api.mail.shards().clone()), Instant::now());
+    let mut walk = Walk::new(api, caller, &query)?;
+    let action = Action::new(input)?;
+    let queue = QueueClient::new(api.mail.shards().clone());
+    let started = Instant::now();
     let mut result = wire::QueueActionResult::default();
     while let Some((shard, entries)) = walk.next().await? {
         let commands: Vec<Command> = entries.iter().filter_map(|entry| action.command(api, entry)).collect();
@@ -343,7 +348,8 @@ async fn perform(
         return Err(walk.nothing_found());
     }
     if result.changed > 0 {
-        let (by, entries) = (caller.name(&api.directory()), result.changed);
+        let by = caller.name(&api.directory());
+        let entries = result.changed;
         let wire::QueueAction { action, id, sender, account, destination, host, .. } = input;
         tracing::info!(
             ?action,

@@ -50,18 +50,20 @@ fn own_limits(api: &Api, subject: Subject) -> SendingLimits {
 /// The limits of a domain's parent and customer.
 fn shared_limits(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
     let Subject::Domain(_) = subject else { return Vec::new() };
-    let (settings, directory) = (api.group.limiter.settings(), api.directory());
+    let settings = api.group.limiter.settings();
+    let directory = api.directory();
     subject.enclosing(&directory).into_iter().flat_map(|wider| settings.allowed(&directory, wider)).collect()
 }
 
 fn limits(api: &MailApi, subject: Subject, activity: &Activity) -> Vec<wire::SendingLimit> {
-    let (own, shared) = (own_limits(api, subject), shared_limits(api, subject));
+    let own = own_limits(api, subject);
+    let shared = shared_limits(api, subject);
     let of_plan = subject.plan_rates(&api.directory());
     let describe = |(limit, default): (SendingLimit, u64)| {
         // No domain can exceed the server's size limit.
         let most = if limit == SendingLimit::MessageSize { default } else { UNLIMITED };
-        let (ceiling, effective) =
-            (own.ceiling(limit, default).min(most), own.effective(limit, default).min(most));
+        let ceiling = own.ceiling(limit, default).min(most);
+        let effective = own.effective(limit, default).min(most);
         let source = match (effective < ceiling, own.operator.contains_key(&limit)) {
             (true, _) => "administrator",
             (false, true) => "operator",
@@ -89,7 +91,8 @@ fn limit_changes(
     subject: Subject,
     wanted: &BTreeMap<String, wire::LimitValue>,
 ) -> Result<LimitChanges, ApiError> {
-    let (defaults, own) = (defaults(api, subject), own_limits(api, subject));
+    let defaults = defaults(api, subject);
+    let own = own_limits(api, subject);
     let is_operator = caller.is_operator(&api.directory());
     let parse = |(name, value): (&String, &wire::LimitValue)| {
         let &(limit, default) = choose("limits", name, &defaults, |(limit, _)| limit.as_str())?;
@@ -152,7 +155,8 @@ fn customer_pool(api: &Api, id: CustomerId) -> Option<String> {
 }
 
 fn domain_details(api: &MailApi, domain: DomainId, name: String) -> wire::DomainSending {
-    let (sending, subject) = (api.directory().domain_sending(domain).clone(), Subject::Domain(domain));
+    let sending = api.directory().domain_sending(domain).clone();
+    let subject = Subject::Domain(domain);
     let customer = api.directory().customer_of_domain(domain);
     let language = estafette_delivery::generated::language(&api.directory(), None, Some(domain));
     wire::DomainSending {
@@ -306,11 +310,14 @@ async fn show(
     if sees_recipients(&api, caller, account)
         && let Ok(scheduled) = list_scheduled(&api.mail, account).await
     {
-        (sender.scheduled, sender.scheduled_count) = (Some(scheduled.first), Some(scheduled.count));
+        sender.scheduled = Some(scheduled.first);
+        sender.scheduled_count = Some(scheduled.count);
     }
     // A hijacker has the owner's password, and could tune the spam until it passes.
     if caller.own() == Some(account) && caller.require_administrator(&api.directory()).is_err() {
-        (sender.hour.spam_recipients, sender.day.spam_recipients, sender.busiest_day) = (0, 0, 0);
+        sender.hour.spam_recipients = 0;
+        sender.day.spam_recipients = 0;
+        sender.busiest_day = 0;
         sender.hold.iter_mut().for_each(|hold| hold.reason.clear());
     }
     Ok(Json(sender))

@@ -53,7 +53,8 @@ async fn show(
     let query = query_of(&api, caller, &params)?;
     flush(&api).await;
     let mut sums = api.mail.log_counters(query.clone()).await;
-    let (mut rows, mut total) = (BTreeMap::<String, (Counters, Option<u64>)>::new(), Counters::default());
+    let mut rows = BTreeMap::<String, (Counters, Option<u64>)>::new();
+    let mut total = Counters::default();
     for (of, counters) in sums.value {
         total.add(&counters);
         rows.entry(name(&api, of)).or_default().0.add(&counters);
@@ -110,7 +111,8 @@ async fn storage(api: &Api, mut query: CountersQuery) -> Gathered<BTreeMap<Total
         }
         measured(&directory, &query)
     };
-    let (grouping, has_today) = (query.grouping, query.days.contains(&today));
+    let grouping = query.grouping;
+    let has_today = query.days.contains(&today);
     let mut sums = api.mail.log_storage(query).await;
     if has_today && let Some(present) = present {
         let (parties, accounts): (Vec<Party>, Vec<AccountRef>) = present.into_iter().unzip();

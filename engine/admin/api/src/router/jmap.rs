@@ -54,7 +54,8 @@ pub(crate) fn needs_preflight(headers: &HeaderMap) -> bool {
 
 pub(super) fn routes(api: &Api, jmap: &Arc<Jmap>) -> Router<Api> {
     let shares = Shares::new(PLAIN_STREAMS_MAX, PLAIN_STREAMS_MAX / 2);
-    let (jmap, streams) = (Arc::clone(jmap), Pool::new("jmap-plain-events", shares));
+    let jmap = Arc::clone(jmap);
+    let streams = Pool::new("jmap-plain-events", shares);
     let handler = any(move |State(api): State<Api>, request: Request| {
         serve((Arc::clone(&jmap), streams.clone()), api, request)
     });

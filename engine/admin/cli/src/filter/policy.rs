@@ -143,7 +143,8 @@ impl PolicyArguments {
     fn into_update(self) -> Result<wire::FilterPolicyUpdate, CliError> {
         let action = |text: &str| wire::SpamMode::ALL.into_iter().find(|action| action.as_str() == text);
         let number = |text: &str| text.parse::<f64>().ok();
-        let (text, whole) = (|text: &str| Some(text.to_owned()), |text: &str| text.parse::<u32>().ok());
+        let text = |text: &str| Some(text.to_owned());
+        let whole = |text: &str| text.parse::<u32>().ok();
         let stages = [(self.on, Some(true)), (self.off, Some(false)), (self.inherit, None)];
         let stages =
             stages.into_iter().flat_map(|(names, state)| names.into_iter().map(move |name| (name, state)));

@@ -83,7 +83,8 @@ const PREVIEW: [Column<wire::QuarantinePreview>; 8] = [
 
 impl QuarantineCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
-        let (mut client, output) = (context.client()?, context.output);
+        let mut client = context.client()?;
+        let output = context.output;
         match self {
             QuarantineCommand::List { account, domain, search, reverse } => {
                 let order = reverse.then_some(wire::Order::Asc);

@@ -191,8 +191,8 @@ impl Files {
 
     /// Finds the collections of an unpacked export. An empty one has only its file of properties.
     fn add_export(&mut self, root: &Path) {
-        let (home, described) =
-            (root.join(self.kind.as_str()), root.join("account").join(self.kind.as_str()));
+        let home = root.join(self.kind.as_str());
+        let described = root.join("account").join(self.kind.as_str());
         if home.symlink_metadata().is_ok_and(|found| found.is_dir()) {
             self.add_folder(&home, true);
         }
@@ -212,7 +212,8 @@ impl Files {
     /// Finds the collection in a folder, and with `is_top` those in its subfolders. Deeper folders usually
     /// belong to several accounts.
     fn add_folder(&mut self, folder: &Path, is_top: bool) {
-        let (name, home) = (name_of(folder), folder.parent().unwrap_or(folder));
+        let name = name_of(folder);
+        let home = folder.parent().unwrap_or(folder);
         let exported = home.with_file_name("account").join(name_of(home)).join(format!("{name}.xml"));
         let places =
             DESCRIPTIONS.map(|one| (one, folder.join(one))).into_iter().chain([("export.xml", exported)]);
@@ -241,7 +242,8 @@ impl Files {
             } else if let Some(kind) = tagged.or_else(|| kind_of(&path)).filter(|_| path.is_file()) {
                 files.extend((kind == self.kind).then_some(path));
             } else if !DESCRIPTIONS.contains(&name_of(&path).as_str()) {
-                let (what, reason) = (path.display().to_string(), "it is no .ics or .vcf file".to_owned());
+                let what = path.display().to_string();
+                let reason = "it is no .ics or .vcf file".to_owned();
                 self.done.notes.push(wire::DavRemark { what, code: DavOmission::Invalid, reason });
             }
         }
@@ -259,7 +261,8 @@ impl Files {
             }
             Ok(archive)
         };
-        let (mut archive, mut bytes) = (begin()?, 0);
+        let mut archive = begin()?;
+        let mut bytes = 0;
         for file in &collection.files {
             let content = match read(file, ARCHIVE_MAX_BYTES - ENTRY_MAX_BYTES) {
                 Ok(content) => content,

@@ -240,7 +240,9 @@ impl DovecotArguments {
         let tree = tree.ok_or_else(|| CliError::Source { path: self.path.clone(), reason })?;
         let mut client = context.client()?;
         let limits = super::limits(&mut client)?;
-        let (request, summary, bar) = (wire::MirrorRequest::default(), Summary::default(), super::bar());
+        let request = wire::MirrorRequest::default();
+        let summary = Summary::default();
+        let bar = super::bar();
         let maildir = &Maildir { root, control };
         let mut pass = Pass { maildir, arguments: &self, client, limits, request, summary, bar };
         let outcome = pass.copy_tree(&maildir.root, &tree);
@@ -471,7 +473,9 @@ impl Pass<'_> {
         self.bar.set_length(positions.len() as u64);
         self.bar.set_message(folder.mailbox.to_string());
         let uidl_format = folder.mailbox.is_inbox().then(|| self.arguments.uidl_format.clone());
-        let (folder, listing, limits) = (folder.path.clone(), Arc::clone(listing), self.limits);
+        let folder = folder.path.clone();
+        let listing = Arc::clone(listing);
+        let limits = self.limits;
         let is_export = self.maildir.is_export();
         let reader = Reader { folder, listing, limits, with_uids, is_export, uidl_format };
         let (sender, mut batches) = mpsc::channel(super::BATCHES_AHEAD);

@@ -195,7 +195,8 @@ impl ImapArguments {
             test: self.test,
         };
         let rows = client.send(&op::StartImapImports {}, &request)?.items;
-        let (mut failed, all) = (rows.iter().filter(|row| row.error.is_some()).count(), rows.len());
+        let mut failed = rows.iter().filter(|row| row.error.is_some()).count();
+        let all = rows.len();
         if self.wait && failed == 0 {
             let ended = wait(&mut client, rows)?;
             failed = all - ended.iter().filter(|job| job.state == wire::ImapImportState::Done).count();
@@ -215,7 +216,8 @@ impl ImapArguments {
 
 /// Waits for the jobs one after the other, and shows the progress of each.
 fn wait(client: &mut Client, rows: Vec<wire::ImapImportStart>) -> Result<Vec<wire::ImapImport>, CliError> {
-    let (bar, mut ended) = (super::bar(), Vec::new());
+    let bar = super::bar();
+    let mut ended = Vec::new();
     for row in rows {
         let show = op::ShowImapImport { account: row.account };
         ended.push(loop {

@@ -87,7 +87,8 @@ fn await_move(session: &mut Session, address: &str) -> Result<Option<&'static st
 impl PasswdArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let text = read_text(&self.table.file)?;
-        let (mut session, mut seen) = (Session::open(context, self.table.dry_run)?, HashSet::new());
+        let mut session = Session::open(context, self.table.dry_run)?;
+        let mut seen = HashSet::new();
         let entries = || text.lines().filter_map(PasswdEntry::parse);
         let users: HashSet<String> = entries().map(|entry| entry.user.to_lowercase()).collect();
         // Two users of the old server must not share an account: one would get the other's mail.
@@ -109,7 +110,9 @@ impl PasswdArguments {
     fn import(&self, session: &mut Session, entry: &PasswdEntry<'_>) -> Result<String, CliError> {
         let address = self.table.address(entry.user)?;
         let domain = session.require_domain(address.domain.as_str())?;
-        let (address, mut actions, mut problems) = (address.to_string(), Vec::new(), Vec::new());
+        let address = address.to_string();
+        let mut actions = Vec::new();
+        let mut problems = Vec::new();
         let account = session.find(&op::ShowAccount { account: address.clone() })?.map(|found| found.account);
         let is_new = account.is_none();
         let is_generated = account.is_some_and(|account| {

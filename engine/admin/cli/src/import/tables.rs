@@ -166,8 +166,10 @@ impl TableArguments {
     }
 
     pub(super) fn import_virtual(self, context: &Context) -> Result<(), CliError> {
-        let (text, mut session) = (read_text(&self.file)?, Session::open(context, self.dry_run)?);
-        let (mut entries, mut seen) = (postfix::table(&text), HashSet::new());
+        let text = read_text(&self.file)?;
+        let mut session = Session::open(context, self.dry_run)?;
+        let mut entries = postfix::table(&text);
+        let mut seen = HashSet::new();
         for entry in entries.extract_if(.., |entry| !seen.insert(entry.key.to_lowercase())) {
             session.record(entry.key, Ok("nothing: an earlier line has this key".to_owned()))?;
         }
@@ -219,7 +221,8 @@ impl TableArguments {
         let mut to = to.collect::<Result<Vec<_>, _>>()?;
         let count = to.len();
         to.retain(|to| !to.eq_ignore_ascii_case(&address));
-        let (keep_copy, list) = (to.len() < count, to.join(", "));
+        let keep_copy = to.len() < count;
+        let list = to.join(", ");
         if session.find(&op::ShowAccount { account: address.clone() })?.is_some() {
             if to.is_empty() {
                 return Ok("nothing: the account exists".to_owned());
@@ -236,7 +239,8 @@ impl TableArguments {
             session.change(&op::ChangeAlias { alias: address }, &update)?;
             return Ok(format!("set the alias to {list}"));
         }
-        let (options, allowed_senders) = (wire::AliasOptions::default(), Vec::new());
+        let options = wire::AliasOptions::default();
+        let allowed_senders = Vec::new();
         let alias = wire::NewAlias { address, destinations: to, options, allowed_senders };
         session.change(&op::CreateAlias {}, &alias)?;
         Ok(format!("create an alias to {list}"))

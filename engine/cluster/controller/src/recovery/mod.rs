@@ -85,7 +85,8 @@ impl RecoveryPlan {
             )));
         }
         for one in self.shards.iter_mut().filter(|one| is_stale(GroupId::shard(one.shard))) {
-            (one.changed_ms, one.survivor) = (None, None);
+            one.changed_ms = None;
+            one.survivor = None;
         }
         self.backup = self.shards.iter().any(|one| one.survivor.is_none()).then_some((id, time_ms));
         Ok(())
@@ -141,8 +142,8 @@ impl RecoveryPlan {
     /// [`Error::Recovery`] if enough members for a quorum accept connections. Learners count too,
     /// because they may have become voters since this node stopped.
     pub fn check_quorum_is_lost(&self) -> Result<(), Error> {
-        let (members, listening) =
-            (self.former_nodes.len() + 1, self.former_nodes.iter().filter(|one| one.is_listening).count());
+        let members = self.former_nodes.len() + 1;
+        let listening = self.former_nodes.iter().filter(|one| one.is_listening).count();
         if listening > self.voters / 2 {
             return Err(refuse(format!(
                 "{listening} of {members} nodes accept connections, so the cluster may still have a quorum; \
@@ -252,7 +253,8 @@ pub fn begin(node: &Survivor, others: &[Survivor], plan: &RecoveryPlan) -> Resul
     let recalled = recall_erased_names(node, others)?;
     estafette_node::begin_recovery(&node.data)?;
     survivors::gather(node, others, &plan.shards)?;
-    let (rows, mut tx) = (StoreRows(&node.store), node.store.transaction());
+    let rows = StoreRows(&node.store);
+    let mut tx = node.store.transaction();
     Identities::store(recalled, now_ms(), &rows, &mut TransactionRows(&mut tx)).map_err(failed)?;
     node.store.apply(tx).map_err(failed)?;
     Ok(recovery::make_sole_member(&node.store, FIRST_NODE)?)
@@ -260,7 +262,8 @@ pub fn begin(node: &Survivor, others: &[Survivor], plan: &RecoveryPlan) -> Resul
 
 /// The erased names that stale survivors still know, and that their shards may therefore hold.
 fn recall_erased_names(node: &Survivor, others: &[Survivor]) -> Result<Vec<Identity>, Error> {
-    let (best, mut recalled) = (survivors::best(node, others)?, Vec::new());
+    let best = survivors::best(node, others)?;
+    let mut recalled = Vec::new();
     let Some((_, holder)) = best.get(&GroupId::CONTROL) else { return Ok(recalled) };
     let directory = Directory::load(&StoreRows(&holder.store)).map_err(failed)?;
     for survivor in others.iter().chain([node]) {
@@ -282,7 +285,8 @@ fn recall_erased_names(node: &Survivor, others: &[Survivor]) -> Result<Vec<Ident
 /// [`Error::Raft`] if a group fails.
 #[crate::boxed]
 pub async fn replay(mail: &MailStore) -> Result<(), Error> {
-    let (raft, shards) = (mail.peers().raft(), mail.directory().read().shards().to_vec());
+    let raft = mail.peers().raft();
+    let shards = mail.directory().read().shards().to_vec();
     let replayed = async {
         for shard in shards {
             let id = GroupId::shard(shard.0);
@@ -303,7 +307,8 @@ pub async fn replay(mail: &MailStore) -> Result<(), Error> {
 /// If the store cannot be read.
 pub fn gaps(store: &Store) -> Result<(Vec<ShardId>, Vec<AccountRef>), Error> {
     let directory = Directory::load(&StoreRows(store)).map_err(failed)?;
-    let (shards, mut accounts) = (lost_shards(&directory, &recovery::replicas(store)?), Vec::new());
+    let shards = lost_shards(&directory, &recovery::replicas(store)?);
+    let mut accounts = Vec::new();
     for account in
         directory.kept_accounts().filter(|account| !directory.is_erased(Owner::Account(account.id)))
     {
@@ -326,8 +331,8 @@ fn lost_shards(directory: &Directory, replicas: &[Replica]) -> Vec<ShardId> {
 /// # Errors
 /// If the store cannot be read.
 pub fn oldest_state_ms(store: &Store, backup_ms: u64) -> Result<u64, Error> {
-    let (directory, replicas) =
-        (Directory::load(&StoreRows(store)).map_err(failed)?, recovery::replicas(store)?);
+    let directory = Directory::load(&StoreRows(store)).map_err(failed)?;
+    let replicas = recovery::replicas(store)?;
     let of = |group| changed_ms(&replicas, group).unwrap_or(backup_ms);
     let accounts = directory
         .kept_accounts()
@@ -357,20 +362,23 @@ pub fn finish(
     // They may say that a recipient has a message which is lost now.
     tx.delete_range(Family::SharedState, prefix_range(&[DEFERRED_PREFIX]));
     store.apply(tx).map_err(failed)?;
-    let (replicas, mut tx) = (recovery::replicas(store)?, store.transaction());
+    let replicas = recovery::replicas(store)?;
+    let mut tx = store.transaction();
     let age_ms =
         changed_ms(&replicas, GroupId::CONTROL).map_or(0, |time_ms| now_ms().saturating_sub(time_ms));
     load()?.advance_ids(age_ms.saturating_add(skipped_ms), &mut TransactionRows(&mut tx)).map_err(failed)?;
     store.apply(tx).map_err(failed)?;
     restart_erasures(&load()?, store)?;
-    let (mut directory, mut awaiting) = (load()?, Vec::new());
+    let mut directory = load()?;
+    let mut awaiting = Vec::new();
     let accounts = directory.kept_accounts().filter_map(|account| {
         Some((account.id, account.shard?, account.created_ms, directory.address_or_username(&account)))
     });
     for (account, home, created_ms, name) in accounts.collect::<Vec<_>>() {
         let (shard, is_complete) =
             best_shard(store, directory.shards(), AccountRef { shard: home, account })?;
-        let (changed_ms, mut tx) = (changed_ms(&replicas, GroupId::shard(shard.0)), store.transaction());
+        let changed_ms = changed_ms(&replicas, GroupId::shard(shard.0));
+        let mut tx = store.transaction();
         if shard != home {
             let change = Change::AssignShard { account, shard };
             let command = Command { actor: Actor::System, origin: Origin::Internal, change };
@@ -378,7 +386,8 @@ pub fn finish(
             // It is refused for a deleted account, which stays where it is.
             let _ = directory.apply(&at, &command, &mut TransactionRows(&mut tx)).map_err(failed)?;
         }
-        let (at, (mark, value)) = (AccountRef { shard, account }, awaits_data_row(account));
+        let at = AccountRef { shard, account };
+        let (mark, value) = awaits_data_row(account);
         // The remains of a shard move show that the account had data, which this replica never received.
         let has_no_row =
             |shard: &ShardId| matches!(read::account(store, AccountRef { shard: *shard, account }), Ok(None));
@@ -432,7 +441,8 @@ fn choose_shard(
     shards: &[ShardId],
     copy: impl Fn(ShardId) -> Result<Option<(AccountState, u64)>, Error>,
 ) -> Result<(ShardId, bool), Error> {
-    let (mut newest, mut empty) = (None, None);
+    let mut newest = None;
+    let mut empty = None;
     for shard in std::iter::once(home).chain(shards.iter().copied()) {
         let Some((state, change)) = copy(shard)? else {
             empty = empty.or(Some(shard));

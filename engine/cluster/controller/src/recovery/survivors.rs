@@ -92,7 +92,9 @@ fn blob(store: &Store, hash: BlobHash) -> Option<NewBlob> {
 }
 
 fn copy_blobs(store: &Store, others: &[Survivor]) -> Result<(), Error> {
-    let (mut after, mut batch, mut bytes) = (None, Batch::new(), 0);
+    let mut after = None;
+    let mut batch = Batch::new();
+    let mut bytes = 0;
     loop {
         let missing = store.missing(after, PAGE_BLOBS).map_err(failed)?;
         let Some((last, _)) = missing.last() else { return store.commit_and_wait(batch).map_err(failed) };

@@ -84,13 +84,14 @@ impl Rebalancer {
         if !is_healthy || directory.format() < FORMAT_REBALANCING {
             return None;
         }
-        let (settings, free) =
-            (directory.rebalancing(), WAITING_MAX.saturating_sub(directory.shard_moves().count()));
+        let settings = directory.rebalancing();
+        let free = WAITING_MAX.saturating_sub(directory.shard_moves().count());
         let automatic = settings.automatic && directory.cluster().is_some();
         let chosen = choose(&loads(&directory), &settings.draining, automatic, self.pair);
         self.pair = chosen.map(|(pair, _)| pair);
         let (pair, amount) = chosen?;
-        let (wanted, mut accounts) = (free.min(usize::try_from(amount).unwrap_or(free)), Vec::new());
+        let wanted = free.min(usize::try_from(amount).unwrap_or(free));
+        let mut accounts = Vec::new();
         let mut ids = directory.account_ids(AccountId(self.next)).peekable();
         for _ in 0..EXAMINED_MAX {
             let Some(id) = ids.next_if(|_| accounts.len() < wanted) else { break };
@@ -127,7 +128,8 @@ mod tests {
     /// The loads after all shard moves that are chosen.
     fn settled(loads: &[u64], draining: &[u32], automatic: bool) -> Vec<u64> {
         let mut loads: BTreeMap<ShardId, u64> = (1..).map(ShardId).zip(loads.iter().copied()).collect();
-        let (draining, mut pair): (Vec<_>, _) = (draining.iter().copied().map(ShardId).collect(), None);
+        let draining: Vec<_> = draining.iter().copied().map(ShardId).collect();
+        let mut pair = None;
         for _ in 0..100_000 {
             let Some(((from, to), _)) = choose(&loads, &draining, automatic, pair) else {
                 return loads.into_values().collect();

@@ -157,7 +157,9 @@ impl Job {
     /// Runs the shard move up to the directory's decision, and returns the error that stopped it, if
     /// any. [`Job::clean_up`] updates the shards afterwards.
     pub(crate) async fn run(self) -> Option<String> {
-        let (account, from, to) = (self.shard_move.account.0, self.from.shard.0, self.to.shard.0);
+        let account = self.shard_move.account.0;
+        let from = self.from.shard.0;
+        let to = self.to.shard.0;
         let mut was_closing = false;
         match self.move_accounts(&mut was_closing).await {
             Ok(()) => None,
@@ -278,7 +280,8 @@ impl Job {
 
     /// Runs copy passes until few rows differ and the target is ready for the cutover.
     async fn copy_passes(&self) -> Result<(), JobError> {
-        let (mut unready, mut lacking) = (NotReady::Busy, 0);
+        let mut unready = NotReady::Busy;
+        let mut lacking = 0;
         for number in 1..=PASSES_MAX {
             self.fresh().await?;
             let pass = self.send(None).await?;
@@ -327,7 +330,9 @@ impl Job {
             finished => drop(finished?),
         }
         let sealed_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let (account, from, to) = (self.shard_move.account.0, self.from.shard.0, self.to.shard.0);
+        let account = self.shard_move.account.0;
+        let from = self.from.shard.0;
+        let to = self.to.shard.0;
         tracing::info!(account, from, to, sealed_ms, "migration finished");
         metrics::histogram!("estafette_migration_cutover_duration_seconds").record(since.elapsed());
         Ok(())

@@ -53,7 +53,9 @@ pub async fn plan(mail: &Arc<MailStore>, without: Vec<ShardId>) -> Vec<Planned> 
     let at: Vec<AccountRef> = accounts.iter().map(|(at, ..)| *at).collect();
     let usage = mail.usage(&at).await;
     let work = move || {
-        let (mut sizes, mut names, mut fixed) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut sizes = BTreeMap::new();
+        let mut names = BTreeMap::new();
+        let mut fixed = Vec::new();
         for ((at, name, moving), usage) in accounts.into_iter().zip(usage) {
             match (usage, moving) {
                 (None, _) => {}
@@ -86,8 +88,8 @@ fn sample(directory: &View) -> BTreeSet<AccountId> {
     if count <= SAMPLE_MAX as usize {
         return directory.read().account_ids(AccountId(0)).collect();
     }
-    let (start, scale) =
-        (estafette_storage::now_ms(), |point: u64| (u128::from(point) * u128::from(end.0)) >> 64);
+    let start = estafette_storage::now_ms();
+    let scale = |point: u64| (u128::from(point) * u128::from(end.0)) >> 64;
     let points = (0..SAMPLE_MAX).map(|turn| scale(start.wrapping_add(turn.into()).wrapping_mul(STEP)));
     points
         .filter_map(|point| directory.read().account_ids(AccountId(u64::try_from(point).ok()?)).next())
@@ -194,7 +196,8 @@ mod tests {
     #[test]
     fn equal_accounts_are_spread_evenly() {
         let list: Vec<_> = (0..12).map(|id| (id, 1, 100)).collect();
-        let (accounts, shards) = (accounts(&list), [ShardId(1), ShardId(2), ShardId(3)]);
+        let accounts = accounts(&list);
+        let shards = [ShardId(1), ShardId(2), ShardId(3)];
         let moves = even_out(&shards, &accounts, &[]);
         assert_eq!(moves.len(), 8);
         assert_eq!(counts(&accounts, &moves).into_values().collect::<Vec<_>>(), [4, 4, 4]);

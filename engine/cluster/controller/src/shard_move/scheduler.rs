@@ -115,7 +115,9 @@ impl Scheduler {
 
     /// Starts the cleanup of shard moves that the directory has removed or given a new id.
     fn start_cleanups(&mut self, shard_moves: &[ShardMove]) {
-        let (work, cluster, cleanups) = (&self.work, &self.cluster, &mut self.cleanups);
+        let work = &self.work;
+        let cluster = &self.cluster;
+        let cleanups = &mut self.cleanups;
         let cleaning = &mut self.cleaning;
         self.seen.retain(|account, shard_move| {
             let is_running = work.get(account).is_some_and(Attempts::is_running);
@@ -178,7 +180,8 @@ impl Scheduler {
         work.failures = work.failures.saturating_add(1);
         let pause = backoff_after(work.failures);
         work.retry_at = Instant::now() + pause;
-        let (failures, seconds) = (work.failures, pause.as_secs());
+        let failures = work.failures;
+        let seconds = pause.as_secs();
         tracing::warn!(account = account.0, failures, seconds, error, "migration failed; will retry");
         errors.insert(account, format!("{error} (failed {failures} times; retry in {seconds} s)"));
     }

@@ -59,9 +59,12 @@ impl Drop for Turn<'_> {
 }
 
 fn read_page(mail: &MailStore, (shard, account, AsBytes(after)): Request) -> Option<Page> {
-    let (view, keys) = (mail.store.view(), key_range(AccountRef { shard, account }));
+    let view = mail.store.view();
+    let keys = key_range(AccountRef { shard, account });
     let manifest = view.read(Family::Search, &keys.start).ok()??.into_bytes();
-    let (start, mut rows, mut bytes) = ([&after[..], &[0]].concat().max(keys.start), Vec::new(), 0);
+    let start = [&after[..], &[0]].concat().max(keys.start);
+    let mut rows = Vec::new();
+    let mut bytes = 0;
     for row in view.scan(Family::Search, start..keys.end, Direction::Forward).ok()? {
         let row = row.ok()?;
         bytes += row.value.len();
@@ -83,7 +86,8 @@ impl MailStore {
     /// Makes one step for the account that has waited longest.
     async fn index_cold(self: Arc<Self>) -> JobResult {
         let Some(at) = self.indexer.queue.lock().cold_order.pop_front() else { return Ok(NotDue) };
-        let (_turn, [first, second, third]) = (Turn(&self.indexer, at), [(); 3].map(|()| Arc::clone(&self)));
+        let _turn = Turn(&self.indexer, at);
+        let [first, second, third] = [(); 3].map(|()| Arc::clone(&self));
         if blocking(move || first.with_writer(at, |writer| Ok(writer.starts_cold()))).await? == Some(true) {
             for node in self.peers.replicas_of(at.shard) {
                 if node != self.peers.id() && self.peers.reaches(node) && self.copy_index(at, node).await? {
@@ -104,13 +108,17 @@ impl MailStore {
 
     /// Replaces the index of an account with that of another node. Returns whether that node had one.
     async fn copy_index(&self, at: AccountRef, node: NodeId) -> Result<bool, Error> {
-        let (keys, store) = (key_range(at), self.store.clone());
+        let keys = key_range(at);
+        let store = self.store.clone();
         blocking(move || Ok(estafette_search_index::remove(&store, at)?)).await?;
-        let (mut after, mut first) = (Bytes::from(keys.start.clone()), None);
+        let mut after = Bytes::from(keys.start.clone());
+        let mut first = None;
         loop {
             let page = self.peers.call(ROWS, node, &(at.shard, at.account, AsBytes(after.clone()))).await;
             let Ok(Some((AsBytes(manifest), rows))) = page else { return Ok(false) };
-            let (mut batch, store, is_last) = (Batch::new(), self.store.clone(), rows.is_empty());
+            let mut batch = Batch::new();
+            let store = self.store.clone();
+            let is_last = rows.is_empty();
             if *first.get_or_insert_with(|| manifest.clone()) != manifest {
                 return Ok(false);
             }

@@ -171,7 +171,8 @@ impl MailStore {
     }
 
     async fn sweep_if_due(self: Arc<Self>, swept: &mut Sweeps) -> JobResult {
-        let (local, store) = (self.shards.all(), self.store.clone());
+        let local = self.shards.all();
+        let store = self.store.clone();
         // A message that has not arrived yet would be indexed as unreadable.
         if local != swept.complete && spawn_blocking(move || store.missing(None, 1)).await??.is_empty() {
             *swept = Sweeps { complete: local, due: Due::default() };
@@ -185,7 +186,8 @@ impl MailStore {
 
     /// Works on the queue for one turn. While accounts change, a pause of `pause_ratio` turns follows.
     async fn index_turn(self: Arc<Self>, pause_ratio: f64) -> JobResult {
-        let (indexer, began) = (Arc::clone(&self.indexer), Instant::now());
+        let indexer = Arc::clone(&self.indexer);
+        let began = Instant::now();
         if indexer.queue.lock().order.is_empty() {
             return Ok(NotDue);
         }

@@ -30,13 +30,15 @@ async fn round(mail: Arc<MailStore>, shard: ShardId, due: &mut Due<u64>) -> JobR
     }
     let shards = &mail.shards;
     loop {
-        let (view, settings) = (mail.store.view(), shards.recorder().settings());
+        let view = mail.store.view();
+        let settings = shards.recorder().settings();
         let due =
             estafette_raft::blocking(&mail.store, move || due_expiry(&view, shard, &settings, now_ms()));
         let Some(command) = due.await?? else { break };
         shards.log(shard, &command, shards.deadline()).await?;
     }
-    let (view, began) = (mail.store.view(), Instant::now());
+    let view = mail.store.view();
+    let began = Instant::now();
     let listed = estafette_raft::blocking(&mail.store, move || accounts(&view, shard));
     let mut deleted = listed.await??;
     let is_unknown = |account: &AccountId| !mail.directory().read().is_kept(*account);

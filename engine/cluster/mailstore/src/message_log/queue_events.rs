@@ -42,7 +42,8 @@ fn is_for_owner(change: &Change, recipient: &Recipient) -> bool {
 }
 
 fn event_of(change: &Change, index: u32, recipient: &Recipient, time_ms: u64) -> Option<Event> {
-    let (entry, event) = (&change.after, |status, text: Phrase| Event::new(time_ms, status, text));
+    let entry = &change.after;
+    let event = |status, text: Phrase| Event::new(time_ms, status, text);
     let reply = || {
         let last = recipient.last.clone()?;
         Some(Reply { host: last.server, code: last.code, status: last.status, text: last.text })
@@ -85,7 +86,8 @@ fn event_of(change: &Change, index: u32, recipient: &Recipient, time_ms: u64) ->
                 State::Failed => (Status::Bounced, phrase!("bounced")),
                 State::Expired => (Status::Bounced, phrase!("expired")),
             };
-            let (retry, earlier) = (entry.retry(index), change.before.as_ref()?.retry(index));
+            let retry = entry.retry(index);
+            let earlier = change.before.as_ref()?.retry(index);
             let attempt =
                 if recipient.is_pending() { retry.attempts } else { earlier.attempts.saturating_add(1) };
             let next_ms = (status == Status::Deferred).then_some(retry.next_ms.max(time_ms));

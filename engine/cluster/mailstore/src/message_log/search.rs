@@ -91,7 +91,8 @@ impl MailStore {
     /// Sums daily counters.
     #[crate::boxed]
     pub async fn log_counters(&self, query: CountersQuery) -> Gathered<BTreeMap<Total, Counters>> {
-        let (mut value, mut unreachable) = (BTreeMap::<Total, Counters>::new(), BTreeSet::new());
+        let mut value = BTreeMap::<Total, Counters>::new();
+        let mut unreachable = BTreeSet::new();
         for answer in self.ask_all(Query::Counters(query), &mut unreachable).await {
             if let Answer::Counters(sums) = answer {
                 sums.into_iter().for_each(|(total, counters)| value.entry(total).or_default().add(&counters));

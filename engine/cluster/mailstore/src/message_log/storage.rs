@@ -18,7 +18,8 @@ pub(super) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
 }
 
 async fn sample(mail: Arc<MailStore>, shard: ShardId) -> JobResult {
-    let (directory, view) = (mail.directory().clone(), mail.store.view());
+    let directory = mail.directory().clone();
+    let view = mail.store.view();
     let work = move || -> Result<Vec<Command>, Error> {
         let accounts = directory
             .scan_accounts(|account| (account.shard == Some(shard)).then_some((account.domain, account.id)));
@@ -39,7 +40,8 @@ impl MailStore {
     /// Sums the daily storage figures, in bytes.
     #[crate::boxed]
     pub async fn log_storage(&self, query: CountersQuery) -> Gathered<BTreeMap<Total, u64>> {
-        let (mut value, mut unreachable) = (BTreeMap::<Total, u64>::new(), BTreeSet::new());
+        let mut value = BTreeMap::<Total, u64>::new();
+        let mut unreachable = BTreeSet::new();
         for answer in self.ask_all(Query::Storage(query), &mut unreachable).await {
             if let Answer::Storage(sums) = answer {
                 sums.into_iter().for_each(|(total, bytes)| *value.entry(total).or_default() += bytes);

@@ -166,7 +166,8 @@ impl Reader {
     fn message(&self, view: &View, left: u32) -> Result<Option<(QuarantinePosition, MessageRow)>, Error> {
         let sequence = if self.oldest_first && left > 0 { self.uids.len() - left + 1 } else { left };
         let Some(uid) = self.uids.uid_at(sequence) else { return Ok(None) };
-        let (account, row) = (self.mailbox.account, read::message(view, self.mailbox, uid)?);
+        let account = self.mailbox.account;
+        let row = read::message(view, self.mailbox, uid)?;
         Ok(row.map(|row| (QuarantinePosition { time_ms: row.save_date_ms, account, uid: uid.value() }, row)))
     }
 }
@@ -183,7 +184,8 @@ fn merge(
         ((if order.oldest_first { u64::MAX } else { newest_ms }, u64::MAX, u32::MAX), account)
     };
     let mut heads: BinaryHeap<_> = accounts.into_iter().map(bound).collect();
-    let (mut readers, mut entries) = (HashMap::<AccountId, Reader>::new(), Vec::new());
+    let mut readers = HashMap::<AccountId, Reader>::new();
+    let mut entries = Vec::new();
     while let Some((_, account)) = heads.pop().filter(|_| entries.len() < limit) {
         let reader = match readers.remove(&account) {
             Some(reader) => {
@@ -258,7 +260,8 @@ impl MailStore {
     #[crate::boxed]
     pub async fn shard_quarantine_counts(&self, shard: ShardId) -> Result<Vec<QuarantineCount>, Error> {
         self.shards.read_barrier(shard).await?;
-        let (store, index) = (self.store.clone(), std::sync::Arc::clone(&self.quarantines));
+        let store = self.store.clone();
+        let index = std::sync::Arc::clone(&self.quarantines);
         crate::session::blocking(move || index.counts(&store, shard)).await
     }
 
@@ -296,7 +299,8 @@ impl MailStore {
     async fn ask_quarantines(&self, queries: Vec<(ShardId, Query)>) -> Gathered<Vec<Answer>> {
         let shards: Vec<ShardId> = queries.iter().map(|(shard, _)| *shard).collect();
         let asked = queries.into_iter().map(|(shard, query)| self.query_quarantine(shard, query));
-        let (mut value, mut unreachable) = (Vec::new(), BTreeSet::new());
+        let mut value = Vec::new();
+        let mut unreachable = BTreeSet::new();
         for (shard, response) in shards.into_iter().zip(join_all(asked).await) {
             match response {
                 Ok(answer) => value.push(answer),

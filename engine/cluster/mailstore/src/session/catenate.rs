@@ -50,7 +50,8 @@ impl Composition {
         self.held_bytes += pieces.iter().map(|piece| piece.len() as u64).sum::<u64>();
         self.pieces.extend(pieces);
         if self.held_bytes >= STEP_BYTES {
-            let (spool, pieces) = (self.spool.take(), std::mem::take(&mut self.pieces));
+            let spool = self.spool.take();
+            let pieces = std::mem::take(&mut self.pieces);
             self.spool = Some(session.spool(spool, self.total_bytes, pieces, self.line_endings).await?);
             self.held_bytes = 0;
         }
@@ -87,7 +88,8 @@ impl AccountSession {
         uid_validity: Option<UidValidity>,
         uid: Uid,
     ) -> Result<Option<(BlobHash, Arc<Structure>)>, Error> {
-        let (account, mail) = (self.at, Arc::clone(&self.mail));
+        let account = self.at;
+        let mail = Arc::clone(&self.mail);
         self.read(true, move |snapshot| {
             let at = match snapshot.named(account, &name) {
                 Ok((at, row)) if uid_validity.is_none_or(|wanted| wanted == row.uid_validity) => at,

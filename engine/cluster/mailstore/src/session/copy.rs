@@ -70,7 +70,9 @@ impl AccountSession {
             self.plan_copy(source, uids, name, options)?;
         while !rest.is_empty() {
             super::progress::report(rest.len());
-            let (from, to, uids) = (mailbox, target.mailbox, rest.split_off_first(BATCH_MESSAGES));
+            let from = mailbox;
+            let to = target.mailbox;
+            let uids = rest.split_off_first(BATCH_MESSAGES);
             let has_moved = options.remove && !copied.source.is_empty();
             // A move cannot be undone, so once it has begun it skips messages that vanish.
             let require_all = options.require_all && !has_moved;

@@ -124,8 +124,9 @@ impl AccountSession {
     pub async fn read_ranges(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
         match self.read_present(ranges.clone()).await {
             Err(error) if error.unreadable_blob().is_some() => {
-                let (mail, at, blobs) =
-                    (Arc::clone(&self.mail), self.at, ranges.iter().map(|one| one.0).collect());
+                let mail = Arc::clone(&self.mail);
+                let at = self.at;
+                let blobs = ranges.iter().map(|one| one.0).collect();
                 let (_, cold) = blocking(move || mail.lacking(at, blobs)).await?;
                 self.mail.fetch_for_client(at, cold).await?;
                 self.read_present(ranges).await

@@ -113,7 +113,8 @@ impl AccountSession {
         query: Q,
         with_modseqs: bool,
     ) -> Result<Matches, Error> {
-        let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
+        let mail = Arc::clone(&self.mail);
+        let at = self.mailbox(mailbox);
         let is_light = among.len() <= INLINE_MESSAGES_MAX
             && matches!(query.depth(), Depth::Nothing | Depth::Row | Depth::Header(..=INLINE_LOOKUPS_MAX));
         let begin = move || Search::begin(mail, at, &among, query);
@@ -176,14 +177,18 @@ impl<Q: Query> Search<Q> {
         let is_decided = query.depth() == Depth::Nothing;
         let (decided, rest) =
             if is_decided { (candidates, UidSet::new()) } else { (UidSet::new(), candidates) };
-        let (view, found, mailbox_modseq) = (snapshot.view, UidSet::new(), row.highest_modseq);
-        let (proven, damaged) = (None, UidSet::new());
+        let view = snapshot.view;
+        let found = UidSet::new();
+        let mailbox_modseq = row.highest_modseq;
+        let proven = None;
+        let damaged = UidSet::new();
         Ok(Search { mail, view, at, keywords, query, rest, proven, decided, found, damaged, mailbox_modseq })
     }
 
     /// Removes the candidates that the search index rules out, and notes those that it proves.
     fn consult_index(mut self) -> Result<Search<Q>, Error> {
-        let ((filter, on_rows), owner) = (self.query.split(), self.at.owner());
+        let (filter, on_rows) = self.query.split();
+        let owner = self.at.owner();
         let account = if filter.is_selective() { AccountView::new(self.view.clone(), owner)? } else { None };
         let has_cold = account.is_some() && cold::last_email(&self.view, owner)?.is_some();
         let messages_max = if has_cold { u64::MAX } else { u64::from(self.rest.len()) * INDEX_WASTE };
@@ -199,7 +204,8 @@ impl<Q: Query> Search<Q> {
             }
             self.rest = self.rest.intersection(&uids.into_iter().collect());
         }
-        let (mut possible, mut proven) = (UidSet::new(), UidSet::new());
+        let mut possible = UidSet::new();
+        let mut proven = UidSet::new();
         visit_flags(&self.view, self.at, &self.rest, |message| match proposed.verdict(message.email) {
             Verdict::Excluded => {}
             Verdict::Possible => possible.insert(message.uid),
@@ -226,7 +232,8 @@ impl<Q: Query> Search<Q> {
         let snapshot = Snapshot { view: self.view.clone(), mail: &mail };
         let bytes_max = if thread == Thread::Calling { INLINE_BYTES_MAX } else { SLICE_BYTES };
         let needs_cache = thread == Thread::Calling && matches!(self.query.depth(), Depth::Header(_));
-        let (mut bytes, mut read) = (0, 0);
+        let mut bytes = 0;
+        let mut read = 0;
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
             yield_turn();
@@ -269,13 +276,16 @@ impl<Q: Query> Search<Q> {
     }
 
     fn finish(self, with_modseqs: bool) -> Result<Matches, Error> {
-        let (uids, mailbox_modseq) = (self.decided.union(&self.found), self.mailbox_modseq);
-        let (mut first_modseq, mut last_modseq, mut highest_modseq) = (None, None, None);
+        let uids = self.decided.union(&self.found);
+        let mailbox_modseq = self.mailbox_modseq;
+        let mut first_modseq = None;
+        let mut last_modseq = None;
+        let mut highest_modseq = None;
         if with_modseqs {
             visit_flags(&self.view, self.at, &uids, |message| {
                 last_modseq = Some(message.modseq);
-                (first_modseq, highest_modseq) =
-                    (first_modseq.or(last_modseq), highest_modseq.max(last_modseq));
+                first_modseq = first_modseq.or(last_modseq);
+                highest_modseq = highest_modseq.max(last_modseq);
             })?;
         }
         Ok(Matches { uids, damaged: self.damaged, first_modseq, last_modseq, highest_modseq, mailbox_modseq })

@@ -53,7 +53,8 @@ pub struct Changes {
 
 impl Changes {
     fn none(through: ModSeq) -> Changes {
-        let (vanished, arrived) = (UidSet::new(), UidSet::new());
+        let vanished = UidSet::new();
+        let arrived = UidSet::new();
         Changes {
             changed: Vec::new(),
             keywords: KeywordTable::default(),

@@ -78,7 +78,8 @@ impl<'a> Snapshot<'a> {
 
     /// The total size of messages in bytes. Counting stops once it exceeds `enough`.
     pub(super) fn size_of(&self, at: MailboxRef, uids: &UidSet, enough: u64) -> Result<u64, Error> {
-        let (mut rest, mut sum) = (uids.clone(), 0_u64);
+        let mut rest = uids.clone();
+        let mut sum = 0_u64;
         while !rest.is_empty() && sum <= enough {
             let batch: Vec<Uid> = rest.split_off_first(BATCH_MESSAGES).iter().collect();
             let messages = read::messages_of(&self.view, at, &batch)?;

@@ -106,7 +106,8 @@ impl AccountSession {
         mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
         arrange: impl FnOnce(Vec<T>) -> R + Send + 'static,
     ) -> Result<R, Error> {
-        let (mail, at) = (Arc::clone(&self.mail), self.mailbox(mailbox));
+        let mail = Arc::clone(&self.mail);
+        let at = self.mailbox(mailbox);
         let read = move || {
             let snapshot = &Snapshot::now(&mail);
             let row = snapshot.mailbox(at)?;

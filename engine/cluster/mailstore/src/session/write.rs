@@ -40,7 +40,9 @@ impl AccountSession {
         flags: &Flags,
         unchanged_since: Option<ModSeq>,
     ) -> Result<Stored, Error> {
-        let (mut modified, mut own_modseq, mut rest) = (UidSet::new(), None, uids.clone());
+        let mut modified = UidSet::new();
+        let mut own_modseq = None;
+        let mut rest = uids.clone();
         while !rest.is_empty() {
             let batch = rest.split_off_first(BATCH_MESSAGES);
             let action =
@@ -72,7 +74,8 @@ impl AccountSession {
     #[crate::boxed]
     pub async fn expunge(&mut self, mailbox: MailboxId, uids: &UidSet) -> Result<Expunged, Error> {
         let (deleted, before) = {
-            let (snapshot, at) = (Snapshot::now(&self.mail), self.mailbox(mailbox));
+            let snapshot = Snapshot::now(&self.mail);
+            let at = self.mailbox(mailbox);
             let row = snapshot.mailbox(at)?;
             let deleted = if row.deleted > 0 { snapshot.deleted(at)? } else { UidSet::new() };
             (deleted.intersection(uids), row.highest_modseq)

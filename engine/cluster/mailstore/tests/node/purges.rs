@@ -6,10 +6,12 @@ use estafette_types::ShardId;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delayed_deletion_spares_a_restored_account() {
-    let (node, shard) = (TestNode::start(Options::default()).await, ShardId(1));
+    let node = TestNode::start(Options::default()).await;
+    let shard = ShardId(1);
     node.open_shard(shard).await;
     let (_, account) = node.create_example_domain(&[shard]).await;
-    let (at, locator) = (AccountRef { shard, account }, node.mail.locator());
+    let at = AccountRef { shard, account };
+    let locator = node.mail.locator();
     let state = || read::state(locator.store(), at).unwrap().unwrap();
     locator.mailbox(at, Action::Ensure, Vec::new()).await.unwrap();
     for has_arrived_before in [false, true] {

@@ -29,7 +29,8 @@ async fn author(node: &TestNode, domain: DomainId, name: &str) -> AccountId {
             transition: None,
             text: "Help".to_owned(),
         };
-        let (subject, category) = (String::new(), String::new());
+        let subject = String::new();
+        let category = String::new();
         let open = Command::Open { account: id, domain, subject, category, comment };
         node.mail.change_ticket(&open).await.unwrap();
     }

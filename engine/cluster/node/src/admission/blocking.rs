@@ -67,7 +67,8 @@ mod tests {
     #[test]
     fn a_shutdown_ends_a_wait_and_refuses_later_ones() {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_time().build().unwrap();
-        let (handle, (begin, has_begun)) = (runtime.handle().clone(), mpsc::channel());
+        let handle = runtime.handle().clone();
+        let (begin, has_begun) = mpsc::channel();
         let waiter = std::thread::spawn(move || {
             let wait = |duration| {
                 block_on(&handle, async {

@@ -24,7 +24,8 @@ impl RateLimit {
     /// Counts an action and returns true, unless the account has reached the limit.
     #[must_use]
     pub fn admit(&self, account: AccountId) -> bool {
-        let (mut buckets, now) = (self.full_at.lock(), Instant::now());
+        let mut buckets = self.full_at.lock();
+        let now = Instant::now();
         let full_at = buckets.get(&account).map_or(now, |time| now.max(*time)) + self.interval;
         if full_at > now + self.interval * self.burst {
             metrics::counter!("estafette_admission_refused_total", "pool" => self.name).increment(1);

@@ -13,7 +13,8 @@ fn account(number: u64) -> Claimant {
 
 #[tokio::test]
 async fn work_keeps_its_permit_when_its_caller_is_dropped() {
-    let (pool, (finish, finished)) = (Pool::new("test", Shares::new(1, 1)), std::sync::mpsc::channel());
+    let pool = Pool::new("test", Shares::new(1, 1));
+    let (finish, finished) = std::sync::mpsc::channel();
     assert!(pool.run(account(10), move || finished.recv()).now_or_never().is_none());
     assert_eq!(pool.held(), 1);
     finish.send(()).unwrap();
@@ -64,7 +65,8 @@ fn customers_and_their_accounts_take_turns() {
 fn a_large_claim_is_not_overtaken_and_a_cancelled_one_keeps_nothing() {
     let pool = Pool::new("test", Shares::new(2, 2));
     let first = pool.try_acquire(account(10), 1);
-    let (large, small) = (pool.claim(account(20), 2), pool.claim(account(30), 1));
+    let large = pool.claim(account(20), 2);
+    let small = pool.claim(account(30), 1);
     assert_eq!(pool.held(), 1);
     drop(large);
     assert_eq!(pool.held(), 2);

@@ -141,7 +141,8 @@ impl Wake for Unpark {
 fn resume(turns: &Pool, claimant: Claimant) -> Permit {
     let (permit, granted) = turns.claim(claimant, 1);
     let Some(mut granted) = granted else { return permit };
-    let (waker, began) = (Waker::from(Arc::new(Unpark(thread::current()))), Instant::now());
+    let waker = Waker::from(Arc::new(Unpark(thread::current())));
+    let began = Instant::now();
     while Pin::new(&mut granted).poll(&mut Context::from_waker(&waker)).is_pending() {
         match RESUME_TIMEOUT.checked_sub(began.elapsed()) {
             Some(rest) => thread::park_timeout(rest),
@@ -178,7 +179,8 @@ mod tests {
 
     #[tokio::test]
     async fn waiting_yielding_and_panicking_free_the_only_turn() {
-        let (places, turns) = (Pool::new("test", Shares::new(4, 4)), Pool::new("test", Shares::new(4, 1)));
+        let places = Pool::new("test", Shares::new(4, 4));
+        let turns = Pool::new("test", Shares::new(4, 1));
         let workers = Workers { places, turns };
         assert!(workers.run(Claimant::SERVER, || "no number".parse::<u8>().unwrap()).await.is_err());
         for is_computing in [true, false] {

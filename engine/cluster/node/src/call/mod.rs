@@ -126,7 +126,8 @@ impl Peers {
         R: Record + 'static,
         F: Future<Output = R> + Send + 'static,
     {
-        let (name, owner) = (call.route.name, Arc::downgrade(owner));
+        let name = call.route.name;
+        let owner = Arc::downgrade(owner);
         let handler: Handler<Bytes> = Arc::new(move |from, request| {
             let response = handler(owner.upgrade()?, from, name.decode(request)?);
             Some(Box::pin(response.map(|response| estafette_record::encode(&response).into())))
@@ -141,9 +142,11 @@ impl Peers {
         Q: Record + Send + 'static,
         R: Record + 'static,
     {
-        let (name, owner) = (call.route.name, Arc::downgrade(owner));
+        let name = call.route.name;
+        let owner = Arc::downgrade(owner);
         let handler: Handler<Bytes> = Arc::new(move |_, request| {
-            let (owner, request) = (owner.upgrade()?, name.decode(request)?);
+            let owner = owner.upgrade()?;
+            let request = name.decode(request)?;
             Some(run_blocking(Box::new(move || estafette_record::encode(&handler(&owner, request)))))
         });
         self.register(call.route, handler);
@@ -167,7 +170,8 @@ impl Peers {
         R: Record + 'static,
         F: Future<Output = Result<(R, StreamTask), String>> + Send + 'static,
     {
-        let (name, owner) = (stream.name, Arc::downgrade(owner));
+        let name = stream.name;
+        let owner = Arc::downgrade(owner);
         let encode = |(reply, hold): (R, _)| AcceptedStream {
             response: estafette_record::encode(&reply).into(),
             hold,
@@ -205,7 +209,8 @@ impl Peers {
     ) -> (Vec<R>, Vec<NodeId>) {
         let name = call.route.name;
         let results = self.send_all(call.route, &nodes, name.message(request)).await;
-        let (mut responses, mut silent) = (Vec::new(), Vec::new());
+        let mut responses = Vec::new();
+        let mut silent = Vec::new();
         for (node, result) in nodes.into_iter().zip(results) {
             match result.ok().and_then(|response| name.decode(&response)) {
                 Some(response) => responses.push(response),
@@ -223,7 +228,8 @@ impl Peers {
         nodes: Vec<NodeId>,
         request: &Q,
     ) -> Option<R> {
-        let (name, request) = (call.route.name, call.route.name.message(request));
+        let name = call.route.name;
+        let request = call.route.name.message(request);
         for node in nodes {
             if let Ok(response) = self.send(call.route, node, request.clone()).await
                 && let Some(Some(value)) = name.decode(&response)

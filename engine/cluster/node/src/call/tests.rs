@@ -47,7 +47,8 @@ async fn nodes() -> ([Arc<Peers>; 3], TempDir) {
     let store = Store::open(&folder.path().join("store"), Default::default()).unwrap();
     let settings = estafette_raft::Settings::new(folder.path().join("snapshots"));
     let raft = Arc::new(Node::start(store, NodeId(1), settings).unwrap());
-    let (machine, handlers) = (DirectoryMachine::default(), Arc::default());
+    let machine = DirectoryMachine::default();
+    let handlers = Arc::default();
     let directory = machine.view();
     let control = raft.open(GroupId::CONTROL, Box::new(machine)).await.unwrap();
     let nodes = std::array::from_fn(|id| {
@@ -65,7 +66,8 @@ async fn nodes() -> ([Arc<Peers>; 3], TempDir) {
 #[tokio::test]
 async fn a_request_reaches_only_the_live_handler_of_its_call() {
     const ECHO: PeerCall<AsJson<Vec<u8>>, (NodeId, Vec<u8>)> = PeerCall::new("sub", Channel::Bulk, TIMEOUT);
-    let (([_, one, two], _folder), owner) = (nodes().await, Arc::new(()));
+    let ([_, one, two], _folder) = nodes().await;
+    let owner = Arc::new(());
     let echo = async || one.call(ECHO, two.id(), &AsJson(vec![0, 7])).await;
     assert_eq!(echo().await, Err(CallError::Unsupported));
     two.serve(ECHO, &owner, |_, from, request| async move { (from, request.0) });

@@ -134,7 +134,8 @@ impl Jobs {
     }
 
     fn spawn(&mut self, job: Job, is_per_shard: bool, new_worker: NewWorker) {
-        let (reporter, leadership) = (self.registry.register(&job), Arc::clone(&self.leadership));
+        let reporter = self.registry.register(&job);
+        let leadership = Arc::clone(&self.leadership);
         self.tasks.spawn(Runner { job, is_per_shard, new_worker, leadership, reporter }.run());
     }
 

@@ -57,7 +57,8 @@ pub(super) struct Runner {
 impl Runner {
     pub(super) async fn run(mut self) {
         let mut instances = BTreeMap::<ShardId, Instance>::new();
-        let (mut pause, mut hour) = (self.job.first_pause, now_ms() / HOUR_MS);
+        let mut pause = self.job.first_pause;
+        let mut hour = now_ms() / HOUR_MS;
         loop {
             let is_retry = instances.values().any(|instance| instance.needs_retry);
             wait(&self.job, pause, is_retry, &mut hour).await;
@@ -124,7 +125,8 @@ impl Runner {
     }
 
     async fn call(&mut self, key: ShardId, instance: &mut Instance) -> Result<Outcome, Failure> {
-        let (job, worker) = (&self.job, instance.worker.get_or_insert_with(|| (self.new_worker)(key)));
+        let job = &self.job;
+        let worker = instance.worker.get_or_insert_with(|| (self.new_worker)(key));
         let run = async {
             fail::fail_point!(&format!("job::{}", job.name), |_| Err("failpoint".into()));
             worker.run().await

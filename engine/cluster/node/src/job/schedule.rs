@@ -42,7 +42,8 @@ pub struct Job {
 impl Job {
     /// A job that pauses for `interval` before each run, also after an error.
     pub fn every(name: &'static str, interval: Duration) -> Job {
-        let (schedule, scope) = (JobSchedule::Interval, JobScope::Node);
+        let schedule = JobSchedule::Interval;
+        let scope = JobScope::Node;
         let backoff = Backoff { first: interval, max: interval };
         Job { name, schedule, scope, first_pause: interval, interval, wakeup: None, backoff }
     }

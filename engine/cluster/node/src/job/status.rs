@@ -34,7 +34,9 @@ impl Registry {
 
     /// Adds a job. A name that is taken gets a number, as with a listener on several addresses.
     pub(super) fn register(&self, job: &Job) -> Reporter {
-        let (mut all, mut name, mut number) = (self.0.lock(), job.name.to_owned(), 1);
+        let mut all = self.0.lock();
+        let mut name = job.name.to_owned();
+        let mut number = 1;
         while all.contains_key(&name) {
             number += 1;
             name = format!("{}-{number}", job.name);
@@ -70,14 +72,16 @@ pub(super) struct Reporter {
 impl Reporter {
     pub(super) fn enter(&self, state: JobState, consecutive_failures: u32) {
         self.status.send_modify(|status| {
-            (status.state, status.consecutive_failures) = (state, consecutive_failures);
+            status.state = state;
+            status.consecutive_failures = consecutive_failures;
             status.running_since_ms = status.running_since_ms.filter(|_| state == JobState::Running);
         });
     }
 
     pub(super) fn begin(&self) {
         self.status.send_modify(|status| {
-            (status.state, status.running_since_ms) = (JobState::Running, Some(now_ms()));
+            status.state = JobState::Running;
+            status.running_since_ms = Some(now_ms());
         });
     }
 
@@ -92,7 +96,8 @@ impl Reporter {
         }
         self.status.send_modify(|status| {
             status.runs += 1;
-            (status.last_run_ms, status.last_duration_ms) = (Some(now_ms()), Some(millis(began.elapsed())));
+            status.last_run_ms = Some(now_ms());
+            status.last_duration_ms = Some(millis(began.elapsed()));
             if let Some(Failure { text, is_panic }) = failure {
                 status.failures += 1;
                 status.panics += u64::from(is_panic);

@@ -53,7 +53,8 @@ async fn count_and_panic_at_three(node: Arc<Node>, count: &mut u64) -> JobResult
 
 #[tokio::test(start_paused = true)]
 async fn errors_back_off_until_a_run_succeeds() {
-    let ((node, mut jobs), began) = (Node::start(), Instant::now());
+    let (node, mut jobs) = Node::start();
+    let began = Instant::now();
     jobs.add(Job::every("a", SECOND).backoff(SECOND * 2, SECOND * 5), &node, move |node| async move {
         match node.note(began.elapsed().as_secs()) {
             1..=3 => Err("no quorum".into()),
@@ -101,7 +102,8 @@ async fn a_failing_shard_is_neither_hidden_by_the_others_nor_in_their_way() {
 
 #[tokio::test(start_paused = true)]
 async fn a_backlog_outlives_a_panic_on_a_blocking_thread() {
-    let ((node, mut jobs), backlog) = (Node::start(), Arc::new(Backlog::new(3)));
+    let (node, mut jobs) = Node::start();
+    let backlog = Arc::new(Backlog::new(3));
     assert_eq!([1, 2, 3, 4].map(|item| backlog.push(item)), [true, true, true, false]);
     jobs.add(backlog.job("a"), &(Arc::clone(&node), backlog), |(node, backlog)| async move {
         let Some(item) = backlog.pop() else { return Ok(Done) };
@@ -115,7 +117,8 @@ async fn a_backlog_outlives_a_panic_on_a_blocking_thread() {
 
 #[tokio::test(start_paused = true)]
 async fn a_continuous_job_is_restarted_recovers_and_can_be_awaited() {
-    let ((node, mut jobs), began) = (Node::start(), Instant::now());
+    let (node, mut jobs) = Node::start();
+    let began = Instant::now();
     jobs.add(Job::continuous("a"), &node, move |node| async move {
         assert!(node.note(began.elapsed().as_secs()) > 2);
         tokio::time::sleep(SECOND * 100).await;
@@ -132,7 +135,8 @@ async fn a_continuous_job_is_restarted_recovers_and_can_be_awaited() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failure_stands_while_the_job_waits_for_its_next_wakeup() {
-    let ((node, mut jobs), wakeup) = (Node::start(), Arc::new(tokio::sync::Notify::new()));
+    let (node, mut jobs) = Node::start();
+    let wakeup = Arc::new(tokio::sync::Notify::new());
     jobs.add(Job::on_wakeup("a", &wakeup), &node, |node| async move {
         match node.note(0) {
             1 => Err("full".into()),

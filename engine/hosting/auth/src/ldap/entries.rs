@@ -47,8 +47,10 @@ pub(super) fn text(value: &[u8], max: usize) -> String {
 /// Returns a form of a DN in which two spellings of one name are equal (RFC 4514 §2.4): in lower case,
 /// without escapes, and without the spaces around separators.
 pub fn normalize_dn(mut dn: &[u8]) -> String {
-    let (mut plain, mut spaces, mut is_in_value, mut is_at_start) =
-        (Vec::with_capacity(dn.len()), 0, false, true);
+    let mut plain = Vec::with_capacity(dn.len());
+    let mut spaces = 0;
+    let mut is_in_value = false;
+    let mut is_at_start = true;
     while let [first, rest @ ..] = dn {
         dn = rest;
         let literal = match *first {
@@ -58,7 +60,9 @@ pub fn normalize_dn(mut dn: &[u8]) -> String {
             }
             separator @ (b',' | b'+' | b'=') if separator != b'=' || !is_in_value => {
                 plain.extend([0, separator]);
-                (spaces, is_in_value, is_at_start) = (0, separator == b'=', true);
+                spaces = 0;
+                is_in_value = separator == b'=';
+                is_at_start = true;
                 continue;
             }
             b'\\' => {
@@ -69,7 +73,8 @@ pub fn normalize_dn(mut dn: &[u8]) -> String {
             other => other,
         };
         plain.extend(std::iter::repeat_n(b' ', spaces).chain([literal]));
-        (spaces, is_at_start) = (0, false);
+        spaces = 0;
+        is_at_start = false;
     }
     String::from_utf8_lossy(&plain).to_lowercase()
 }
@@ -119,7 +124,8 @@ pub(super) fn id_of(preset: LdapPreset, entry: &Entry<'_>) -> Option<LdapId> {
 /// Fails for an entry without its identifier, because the owner of an account would seem to have left.
 pub(super) fn need_id(preset: LdapPreset, entry: &Entry<'_>) -> Result<LdapId, LdapFailure> {
     id_of(preset, entry).ok_or_else(|| {
-        let (attribute, dn) = (id_attribute(preset), text(entry.dn, DN_MAX_BYTES));
+        let attribute = id_attribute(preset);
+        let dn = text(entry.dn, DN_MAX_BYTES);
         let cause = format!("no {attribute} is shown; check the preset, and the bind DN's rights on {dn}");
         failure(LdapProblem::Incomplete, cause)
     })
@@ -192,7 +198,8 @@ impl Listing {
         connection: &mut Connection,
         settings: &LdapSettings,
     ) -> Result<Listing, LdapFailure> {
-        let (mut listing, is_ad) = (Listing::default(), settings.preset == LdapPreset::ActiveDirectory);
+        let mut listing = Listing::default();
+        let is_ad = settings.preset == LdapPreset::ActiveDirectory;
         let common = [
             id_attribute(settings.preset),
             settings.mail_attribute.as_str(),
@@ -216,7 +223,8 @@ impl Listing {
         if !settings.groups {
             return Ok(listing);
         }
-        let (first_range, mut groups) = (range_from(0), Vec::new());
+        let first_range = range_from(0);
+        let mut groups = Vec::new();
         let mut attributes = common.to_vec();
         attributes.extend(if is_ad {
             [first_range.as_str(), "objectSid"]
@@ -256,7 +264,8 @@ impl Listing {
         entry: &Entry<'_>,
         name: String,
     ) -> Result<LdapEntry, LdapFailure> {
-        let (id, dn) = (need_id(settings.preset, entry)?, text(entry.dn, DN_MAX_BYTES));
+        let id = need_id(settings.preset, entry)?;
+        let dn = text(entry.dn, DN_MAX_BYTES);
         self.charge(ENTRY_BYTES + dn.len() + name.len())?;
         let mut found = LdapEntry { id, dn, name, ..LdapEntry::default() };
         for attribute in [&settings.mail_attribute, &settings.alias_attribute] {
@@ -292,7 +301,8 @@ impl Listing {
         group: &mut Group,
     ) -> Result<(), LdapFailure> {
         while let Some(first) = group.rest {
-            let (base, range) = (group.entry.dn.clone(), range_from(first));
+            let base = group.entry.dn.clone();
+            let range = range_from(first);
             let filter = message::filter("(objectClass=*)").unwrap_or_default();
             let attributes = [range.as_str()];
             let search = Search {
@@ -350,7 +360,8 @@ async fn search_all(
     attributes: &[&str],
     visit: super::connection::Visit<'_>,
 ) -> Result<(), LdapFailure> {
-    let (filter, mut cookie) = (encoded_filter(filter)?, Vec::new());
+    let filter = encoded_filter(filter)?;
+    let mut cookie = Vec::new();
     loop {
         let page = Some((PAGE_ENTRIES, cookie.as_slice()));
         let search =

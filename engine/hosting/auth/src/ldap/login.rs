@@ -78,7 +78,8 @@ impl Target {
     /// `None` for a local account.
     pub(crate) fn of(directory: &Directory, account: &Account) -> Option<Box<Target>> {
         let link = directory.ldap_link(account)?;
-        let (customer, source) = (link.customer, directory.ldap_source(link.customer)?.clone());
+        let customer = link.customer;
+        let source = directory.ldap_source(link.customer)?.clone();
         Some(Box::new(Target {
             account: account.id,
             password_ms: account.password_ms,
@@ -112,7 +113,8 @@ fn count(result: &'static str) {
 
 /// Finds the entry of an account; `None` if the user filter excludes it, or it is disabled or expired.
 async fn find(connection: &mut Connection, target: &Target) -> Result<Option<Found>, LdapFailure> {
-    let (settings, preset) = (&target.source.settings, target.source.settings.preset);
+    let settings = &target.source.settings;
+    let preset = target.source.settings.preset;
     let id = entries::id_value(preset, target.id);
     let filter = message::and_equal(&encoded_filter(&settings.user_filter)?, id_attribute(preset), &id);
     let mut attributes = vec![id_attribute(preset)];
@@ -215,7 +217,8 @@ impl Authenticator {
     }
 
     async fn ask_ldap(&self, target: &Target, password: &str) -> Option<bool> {
-        let (binds, revision) = (&self.binds, target.source.revision);
+        let binds = &self.binds;
+        let revision = target.source.revision;
         if password.is_empty() || password.len() > PASSWORD_MAX_BYTES {
             return Some(false);
         }
@@ -241,7 +244,9 @@ impl Authenticator {
     }
 
     async fn bind_as_user(&self, target: &Target, password: &str) -> Result<bool, LdapFailure> {
-        let (binds, source, tag) = (&self.binds, &target.source, self.password_tag(target, password));
+        let binds = &self.binds;
+        let source = &target.source;
+        let tag = self.password_tag(target, password);
         let mut connection =
             self.connect_ldap(&source.settings, source.password.as_ref(), Limits::SMALL, &mut None).await?;
         let Some(found) = find(&mut connection, target).await? else {
@@ -307,17 +312,20 @@ impl Authenticator {
         password: Option<&Sealed>,
     ) -> Result<LdapTest, Busy> {
         let _permit = self.binds.checks.try_acquire(self.claimant_of(customer), 1)?;
-        let (mut certificate, mut users) = (None, Vec::new());
+        let mut certificate = None;
+        let mut users = Vec::new();
         let exchange = async {
             let mut connection =
                 self.connect_ldap(settings, password, Limits::SMALL, &mut certificate).await?;
-            let (filter, mail) = (encoded_filter(&settings.user_filter)?, settings.mail_attribute.as_str());
+            let filter = encoded_filter(&settings.user_filter)?;
+            let mail = settings.mail_attribute.as_str();
             let mut visit = |entry: &Entry<'_>| {
                 entries::need_id(settings.preset, entry)?;
                 users.push(entries::text(entry.first(mail).unwrap_or(entry.dn), super::DETAIL_MAX_BYTES));
                 Ok(())
             };
-            let (base, attributes) = (settings.base_dn.as_bytes(), [mail, id_attribute(settings.preset)]);
+            let base = settings.base_dn.as_bytes();
+            let attributes = [mail, id_attribute(settings.preset)];
             let page = Some((SAMPLE_ENTRIES, b"".as_slice()));
             let search = Search { base, is_subtree: true, filter: &filter, attributes: &attributes, page };
             connection.search(search, &mut visit).await?;

@@ -64,7 +64,8 @@ struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
     fn any(&mut self) -> Option<(u8, &'a [u8])> {
-        let (tag, (header, length)) = (*self.0.first()?, sizes(self.0).ok()??);
+        let tag = *self.0.first()?;
+        let (header, length) = sizes(self.0).ok()??;
         let (content, rest) = self.0.get(header..)?.split_at_checked(length)?;
         self.0 = rest;
         Some((tag, content))
@@ -130,7 +131,8 @@ pub enum Response<'a> {
 /// Parses one complete message into its ID and its content; `None` if it is malformed.
 pub fn parse(input: &[u8]) -> Option<(u32, Response<'_>)> {
     let mut message = Reader(Reader(input).take(SEQUENCE)?);
-    let (id, (tag, content)) = (message.number(INTEGER)?, message.any()?);
+    let id = message.number(INTEGER)?;
+    let (tag, content) = message.any()?;
     let mut content = Reader(content);
     let response = match tag {
         SEARCH_ENTRY => Response::Entry(parse_entry(content)?),
@@ -147,11 +149,13 @@ pub fn parse(input: &[u8]) -> Option<(u32, Response<'_>)> {
 }
 
 fn parse_entry(mut content: Reader<'_>) -> Option<Entry<'_>> {
-    let (dn, mut list) = (content.take(OCTETS)?, Reader(content.take(SEQUENCE)?));
+    let dn = content.take(OCTETS)?;
+    let mut list = Reader(content.take(SEQUENCE)?);
     let mut attributes = Vec::with_capacity(8);
     while !list.0.is_empty() {
         let mut attribute = Reader(list.take(SEQUENCE).filter(|_| attributes.len() < ATTRIBUTES_MAX)?);
-        let (name, values) = (attribute.take(OCTETS)?, Reader(attribute.take(SET)?));
+        let name = attribute.take(OCTETS)?;
+        let values = Reader(attribute.take(SET)?);
         let mut rest = values;
         while !rest.0.is_empty() {
             rest.take(OCTETS)?;
@@ -248,7 +252,8 @@ impl Search<'_> {
             self.attributes.iter().flat_map(|name| element(OCTETS, &[name.as_bytes()]).to_vec()).collect();
         let scope = if self.is_subtree { 2 } else { 0 };
         let fixed = [ENUMERATED, 1, scope, ENUMERATED, 1, 0, INTEGER, 1, 0, INTEGER, 1, 0, BOOLEAN, 1, 0];
-        let (base, names) = (element(OCTETS, &[self.base]), element(SEQUENCE, &[&names]));
+        let base = element(OCTETS, &[self.base]);
+        let names = element(SEQUENCE, &[&names]);
         let mut encoded = element(SEARCH_REQUEST, &[&base, &fixed, self.filter, &names]).to_vec();
         if let Some((size, cookie)) = self.page {
             let value = element(SEQUENCE, &[&integer(size), &element(OCTETS, &[cookie])]);

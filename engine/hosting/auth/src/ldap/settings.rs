@@ -116,7 +116,8 @@ fn check(settings: &LdapSettings) -> Result<(), InvalidSetting> {
     };
     let url = ("invalid-ldap-url", "enter ldaps://HOST or ldap://HOST, with an optional port and no DN");
     require(Endpoint::parse(&settings.url).is_some(), "url", url)?;
-    let (pin, authorities) = (&settings.pinned_certificate, &settings.ca_certificate);
+    let pin = &settings.pinned_certificate;
+    let authorities = &settings.ca_certificate;
     let is_pin =
         pin.len() == 64 && pin.bytes().all(|byte| byte.is_ascii_hexdigit()) && authorities.is_empty();
     let advice = ("invalid-ldap-pin", "enter a SHA-256 fingerprint of 64 hexadecimal digits, and no CA");
@@ -139,8 +140,8 @@ fn check(settings: &LdapSettings) -> Result<(), InvalidSetting> {
     require(is_name(&settings.mail_attribute), "mail_attribute", advice)?;
     require(is_name(&settings.alias_attribute), "alias_attribute", advice)?;
     require(is_name(&settings.name_attribute), "name_attribute", advice)?;
-    let (minutes, advice) =
-        (settings.interval_minutes, ("invalid-ldap-interval", "enter 5 to 1440 minutes, or 0"));
+    let minutes = settings.interval_minutes;
+    let advice = ("invalid-ldap-interval", "enter 5 to 1440 minutes, or 0");
     require(minutes == 0 || INTERVALS.contains(&minutes), "interval_minutes", advice)
 }
 

@@ -103,7 +103,8 @@ pub(crate) struct Syncs {
 
 impl Default for Syncs {
     fn default() -> Syncs {
-        let (running, memory) = (Pool::new("ldap-syncs", SYNCS), Pool::new("ldap-reports", REPORTS));
+        let running = Pool::new("ldap-syncs", SYNCS);
+        let memory = Pool::new("ldap-reports", REPORTS);
         Syncs { running, memory, slots: Mutex::default(), tasks: Mutex::default() }
     }
 }
@@ -233,11 +234,13 @@ impl Authenticator {
 
     async fn begin_due_syncs(self: Arc<Self>) -> JobResult {
         let due: Vec<CustomerId> = {
-            let (directory, slots) = (self.peers.directory().read(), self.syncs.slots.lock());
+            let directory = self.peers.directory().read();
+            let slots = self.syncs.slots.lock();
             let is_due = |(customer, source): &(CustomerId, &LdapSource)| {
                 let is_served = directory.customer(*customer).is_some_and(|one| !one.suspended);
                 let has_waited = slots.get(&(*customer, false)).is_none_or(|slot| {
-                    let (report, minutes) = (slot.report(), source.settings.interval_minutes);
+                    let report = slot.report();
+                    let minutes = source.settings.interval_minutes;
                     let minutes = if report.run.failure.is_some() { RETRY_MINUTES } else { minutes };
                     let is_over = |ended_ms| now_ms().saturating_sub(ended_ms) >= u64::from(minutes) * 60_000;
                     report
@@ -284,7 +287,8 @@ impl Authenticator {
         let (sender, report) = watch::channel(Arc::new(Report { run: run.clone(), ..Report::default() }));
         slots.insert((customer, request.dry_run), Slot { revision: source.revision, report: report.clone() });
         drop(slots);
-        let (auth, mut tasks) = (Arc::clone(self), self.syncs.tasks.lock());
+        let auth = Arc::clone(self);
+        let mut tasks = self.syncs.tasks.lock();
         while tasks.try_join_next().is_some() {}
         tasks.spawn(async move {
             let mut report = Report { run, ..Report::default() };
@@ -306,7 +310,8 @@ impl Authenticator {
     ) -> Result<(), LdapFailure> {
         let permit = self.syncs.running.acquire(self.claimant_of(customer)).await;
         let exchange = async {
-            let (settings, password) = (&source.settings, source.password.as_ref());
+            let settings = &source.settings;
+            let password = source.password.as_ref();
             // A server that hangs must not keep the permit from the syncs of other customers.
             let mut certificate = None;
             let connected = self.connect_ldap(settings, password, LISTING_LIMITS, &mut certificate);
@@ -325,7 +330,8 @@ impl Authenticator {
             if self.peers.directory().read().ldap_source(customer).is_none_or(|now| now.revision != of.1) {
                 return Err(not_stored("the settings have changed during the sync; run it again"));
             }
-            let (view, listing) = (self.peers.directory().clone(), Arc::clone(&listing));
+            let view = self.peers.directory().clone();
+            let listing = Arc::clone(&listing);
             let planned = permit.run(move || plan_ldap_sync(&view, of, &listing, request.confirm)).await;
             let LdapPlan { changes, mut skipped, unconfirmed } = planned.map_err(not_stored)?;
             if !(request.dry_run || changes.is_empty() || round == PLANS_MAX) {
@@ -337,8 +343,9 @@ impl Authenticator {
                 report.items.extend(rest);
                 report.run.changes = size(report.items.len());
             } else {
-                let (action, reason, detail) =
-                    (LdapAction::Skip, Some(LdapSkip::Refused), "left for the next sync");
+                let action = LdapAction::Skip;
+                let reason = Some(LdapSkip::Refused);
+                let detail = "left for the next sync";
                 skipped.extend(rest.map(|item| LdapItem {
                     action,
                     reason,
@@ -346,7 +353,8 @@ impl Authenticator {
                     ..item
                 }));
             }
-            (report.run.skipped, report.run.unconfirmed) = (size(skipped.len()), unconfirmed);
+            report.run.skipped = size(skipped.len());
+            report.run.unconfirmed = unconfirmed;
             // The skipped entries need attention, so they come first.
             skipped.append(&mut report.items);
             report.items = skipped;
@@ -367,7 +375,9 @@ impl Authenticator {
     ) -> Result<(), LdapFailure> {
         let mut changes = changes.into_iter();
         while changes.len() > 0 {
-            let (mut items, mut steps, mut weight) = (Vec::new(), Vec::new(), 0);
+            let mut items = Vec::new();
+            let mut steps = Vec::new();
+            let mut weight = 0;
             while weight < BATCH_WEIGHT {
                 let Some((item, step)) = changes.next() else { break };
                 let Some(step) = step else { continue };
@@ -395,7 +405,8 @@ impl Authenticator {
     /// Logs and counts a run that has ended, and cuts its items to the memory that is left.
     fn conclude_run(&self, customer: CustomerId, source: &LdapSource, report: Report) -> Report {
         let (Report { mut run, mut items, .. }, url) = (report, &source.settings.url);
-        let (all, mut bytes) = (items.len(), 0);
+        let all = items.len();
+        let mut bytes = 0;
         items.retain(|item| {
             bytes += size_of::<LdapItem>() + item.name.len() + item.detail.len();
             bytes <= REPORT_MAX_BYTES
@@ -406,7 +417,8 @@ impl Authenticator {
             items.truncate(ITEMS_MIN);
         }
         items.shrink_to_fit();
-        (run.unlisted, run.finished_ms) = (size(all - items.len()), Some(now_ms().max(run.started_ms)));
+        run.unlisted = size(all - items.len());
+        run.finished_ms = Some(now_ms().max(run.started_ms));
         if !run.dry_run {
             let result = match (&run.failure, run.unconfirmed) {
                 (Some(error), _) => {

@@ -88,7 +88,8 @@ impl Dialer {
         mut dialogue: Dialogue<'_>,
     ) -> io::Result<Option<OldSession>> {
         let mut stream = BufReader::with_capacity(BUFFER_BYTES, stream);
-        let (mut step, mut bytes_left) = (Step::Read, RESPONSES_MAX_BYTES);
+        let mut step = Step::Read;
+        let mut bytes_left = RESPONSES_MAX_BYTES;
         loop {
             step = match step {
                 Step::Read => {

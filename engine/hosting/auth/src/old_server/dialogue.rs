@@ -126,7 +126,8 @@ impl<'a> Dialogue<'a> {
             Service::Submission => self.smtp_status(&upper),
         };
         let Some(status) = status else { return Step::Read };
-        let (is_sent, is_imap) = (self.unsent.is_empty(), self.service == Service::Imap);
+        let is_sent = self.unsent.is_empty();
+        let is_imap = self.service == Service::Imap;
         match (self.state, status) {
             (State::Greeting, Status::Ok) => self.ask_capabilities(),
             (State::Capabilities, Status::Ok) => self.proceed(),
@@ -250,7 +251,8 @@ impl<'a> Dialogue<'a> {
     }
 
     fn address_command(&self, client: SocketAddr) -> Option<String> {
-        let (address, port) = (client.ip().to_canonical(), client.port());
+        let address = client.ip().to_canonical();
+        let port = client.port();
         match self.service {
             Service::Imap if self.offers("ID") => {
                 Some(format!(r#"a ID ("x-originating-ip" "{address}" "x-originating-port" "{port}")"#))
@@ -266,7 +268,8 @@ impl<'a> Dialogue<'a> {
     }
 
     fn login_lines(&self) -> Vec<String> {
-        let (name, password) = (self.login.name.as_str(), self.login.password.as_str());
+        let name = self.login.name.as_str();
+        let password = self.login.password.as_str();
         let encode = |text: &str| encode_response(text).0;
         let plain = Zeroizing::new(match &self.login.master {
             Some(master) => format!("{name}\0{master}\0{password}"),

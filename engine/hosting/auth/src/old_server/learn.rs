@@ -23,7 +23,8 @@ impl Authenticator {
             if !(takes_password && directory.learns_password(&account)) {
                 return None;
             }
-            let (server, name) = (directory.old_server(account.domain?)?, directory.old_login(&account));
+            let server = directory.old_server(account.domain?)?;
+            let name = directory.old_login(&account);
             (account, Arc::clone(server), name)
         };
         let login = OldLogin { name, master: None, password: password.to_owned().into() };
@@ -63,7 +64,8 @@ impl Authenticator {
     /// The change that keeps the password for a move without a master user, or else confirms the login
     /// name. `None` if that is known.
     fn password_for_copy(&self, account: &Account, server: &OldServer, login: &OldLogin) -> Option<Change> {
-        let (key, directory) = (self.peers.directory().data_key(), self.peers.directory().read());
+        let key = self.peers.directory().data_key();
+        let directory = self.peers.directory().read();
         if directory.account_home(account) == AccountHome::Here {
             return None;
         }
@@ -109,7 +111,8 @@ impl Authenticator {
         }
         let mut hash = None;
         if known.is_none() {
-            let (hasher, password) = (self.hasher(), password.clone());
+            let hasher = self.hasher();
+            let password = password.clone();
             hash =
                 Some(self.hashes.run(self.peers.claimant(before.id), move || hasher.hash(&password)).await??);
         }

@@ -144,7 +144,8 @@ impl Authenticator {
             Some(AppProtocol::Pop3) => Service::Pop3,
             _ => Service::Submission,
         };
-        let (directory, name) = (self.peers.directory().read(), credentials.authcid.trim());
+        let directory = self.peers.directory().read();
+        let name = credentials.authcid.trim();
         let account = directory.login(name).map(|login| login.account);
         let domain = match &account {
             Some(account) if directory.account_home(account) == AccountHome::Here => None,
@@ -170,8 +171,8 @@ impl Authenticator {
     /// Applies the rules for an account to a login that would go to the old server.
     fn route_account(&self, mut target: Box<Target>) -> Route {
         let Some(account) = target.account.clone() else { return Route::Old(target) };
-        let (directory, is_submission) =
-            (self.peers.directory().read(), target.service == Service::Submission);
+        let directory = self.peers.directory().read();
+        let is_submission = target.service == Service::Submission;
         if target.proof != Proof::Password {
             // The old server does not know the app password, so it gets the credentials of the move.
             let is_confirmed = directory.is_old_login_confirmed(&account, &target.server);
@@ -334,7 +335,8 @@ impl Attempt {
 impl Target {
     /// Ends the session once it no longer belongs on the old server, and closes the connection after it.
     fn supervise(self, peers: Arc<Peers>, old: OldSession, signal: Arc<RevocationSignal>) -> OldSession {
-        let (lease, unknown) = (self.lease, self.account.is_none().then_some(self.login.name));
+        let lease = self.lease;
+        let unknown = self.account.is_none().then_some(self.login.name);
         let (stream, mut returned) = Lent::new(old.stream);
         tokio::spawn(async move {
             let stream = tokio::select! {

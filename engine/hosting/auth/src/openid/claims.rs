@@ -94,7 +94,8 @@ impl Claims {
 
     /// Checks the times and the subject.
     fn identity(&self, settings: &OpenIdSettings, now_ms: u64) -> Result<Identity, OpenIdError> {
-        let (subject, expires_ms) = (self.text("sub"), self.time_ms("exp"));
+        let subject = self.text("sub");
+        let expires_ms = self.time_ms("exp");
         let is_subject =
             (1..=SUBJECT_MAX_BYTES).contains(&subject.len()) && !subject.contains(char::is_control);
         require(is_subject, Problem::Malformed, || "the token has no valid claim 'sub'".to_owned())?;
@@ -180,7 +181,8 @@ impl Claims {
     }
 
     fn check_scope(&self, settings: &OpenIdSettings) -> Result<(), OpenIdError> {
-        let (wanted, lists) = (&settings.token_scope, [self.texts("scope"), self.texts("scp")].concat());
+        let wanted = &settings.token_scope;
+        let lists = [self.texts("scope"), self.texts("scp")].concat();
         let has_it = wanted.is_empty() || lists.iter().any(|list| list.split(' ').any(|one| one == wanted));
         require(has_it, Problem::Scope, || format!("the token lacks the scope {wanted}"))
     }

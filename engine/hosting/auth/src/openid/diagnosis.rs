@@ -47,7 +47,8 @@ impl Authenticator {
         token: &'a str,
     ) -> BoxFuture<'a, Diagnosis> {
         Box::pin(async move {
-            let (remote, mut found) = (Remote { auth: Arc::clone(self), provider }, Diagnosis::default());
+            let remote = Remote { auth: Arc::clone(self), provider };
+            let mut found = Diagnosis::default();
             let error = remote.diagnose(origin, token, &mut found).await.err();
             Diagnosis { error, ..found }
         })

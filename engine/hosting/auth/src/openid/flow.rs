@@ -66,7 +66,9 @@ impl Flow {
     pub const LIFETIME_SECONDS: u64 = 15 * 60;
 
     pub(super) fn new(provider: &OpenIdProvider, request: FlowRequest) -> Result<Flow, OpenIdError> {
-        let (state, nonce, verifier) = (random_text()?, random_text()?, random_text()?);
+        let state = random_text()?;
+        let nonce = random_text()?;
+        let verifier = random_text()?;
         Ok(Flow {
             request,
             customer: provider.customer,
@@ -107,7 +109,8 @@ impl Flow {
 impl Remote {
     /// Exchanges a code, and returns the ID token and the access token.
     pub(super) async fn redeem(&self, flow: &Flow, code: &str) -> Result<[String; 2], OpenIdError> {
-        let (documents, redirect_uri) = (self.documents().await?, flow.redirect_uri());
+        let documents = self.documents().await?;
+        let redirect_uri = flow.redirect_uri();
         let fields = [
             ("grant_type", "authorization_code"),
             ("code", code),
@@ -120,7 +123,8 @@ impl Remote {
     }
 
     async fn finish(&self, flow: &Flow, code: &str, issuer: Option<&str>, client: IpAddr) -> Vouched {
-        let (documents, settings) = (self.documents().await?, &self.provider.settings);
+        let documents = self.documents().await?;
+        let settings = &self.provider.settings;
         if issuer.map_or(documents.names_issuer, |issuer| issuer != settings.issuer) {
             return Err(Problem::Code.because("the authorization response is not of this issuer"));
         }
@@ -164,7 +168,8 @@ impl Authenticator {
     ) -> BoxFuture<'a, Result<(String, String), OpenIdError>> {
         Box::pin(async move {
             let remote = Remote { auth: Arc::clone(self), provider };
-            let (documents, flow) = (remote.documents().await?, Flow::new(&remote.provider, request)?);
+            let documents = remote.documents().await?;
+            let flow = Flow::new(&remote.provider, request)?;
             let url = flow.url(&remote.provider, &documents.authorization, hint)?;
             let sealed = self.flow_key().seal(&estafette_record::encode(&flow));
             Ok((url, BASE64_URL_SAFE_NO_PAD.encode(sealed.into_bytes())))
@@ -194,7 +199,8 @@ impl Authenticator {
         issuer: Option<String>,
         client: IpAddr,
     ) -> BoxFuture<'_, Result<Outcome, OpenIdError>> {
-        let (auth, bytes) = (Arc::clone(self), code.len());
+        let auth = Arc::clone(self);
+        let bytes = code.len();
         let check = Box::pin(async move {
             let provider = auth.peers.directory().read().openid_provider(flow.customer).cloned();
             let provider = provider.filter(|one| one.epoch == flow.epoch);

@@ -141,7 +141,8 @@ impl Key {
         let bytes = |name: &str| {
             BASE64_URL_SAFE_NO_PAD.decode(text(name).trim_end_matches('=')).ok().filter(|all| !all.is_empty())
         };
-        let (algorithm, curve) = (algorithm_name(text("alg")), text("crv"));
+        let algorithm = algorithm_name(text("alg"));
+        let curve = text("crv");
         let is_usable = matches!(text("use"), "" | "sig")
             && (algorithm.is_empty() || verifier(&algorithm).is_some())
             && ["kid", "n", "e", "x", "y"].into_iter().all(|name| text(name).len() <= MEMBER_MAX_BYTES);
@@ -160,7 +161,8 @@ impl Key {
 
     /// Whether this key has signed a token; `None` if the token's header rules the key out.
     fn verifies(&self, token: &Jwt<'_>) -> Option<bool> {
-        let (message, given) = (token.signed.as_bytes(), token.signature.as_slice());
+        let message = token.signed.as_bytes();
+        let given = token.signature.as_slice();
         let fits = (token.key_id.is_empty() || token.key_id == self.id)
             && (self.algorithm.is_empty() || self.algorithm == token.algorithm);
         let result = match (token.verifier, &self.public) {

@@ -108,7 +108,8 @@ impl Remote {
             return Err(no_account(identity));
         }
         if self.bound_account(&identity.subject).is_none() {
-            let (epoch, subject) = (self.provider.epoch, identity.subject.clone());
+            let epoch = self.provider.epoch;
+            let subject = identity.subject.clone();
             let change = OpenIdChange::Bind { account: account.id, epoch, subject, by_address: true };
             match peers.change(Actor::System, Origin::Client(client.to_canonical()), change.into()).await {
                 // Another login has been faster, and the look-up below decides.
@@ -173,7 +174,9 @@ impl Authenticator {
         peer: &Peer,
         given: Bearer,
     ) -> SaslOutcome {
-        let (name, host, token) = (given.name.trim(), given.host.as_str(), given.token.0.as_str());
+        let name = given.name.trim();
+        let host = given.host.as_str();
+        let token = given.token.0.as_str();
         let Some(refusal) = self.refusal_of(listener, &given) else {
             return SaslOutcome::Password(given.name, given.token);
         };
@@ -194,7 +197,8 @@ impl Authenticator {
     /// Returns `None` if the client has sent a password: some pick XOAUTH2 whenever it is offered. For a
     /// token, returns the challenge of a refusal, unless an unknown name would get none.
     fn refusal_of(&self, listener: &str, given: &Bearer) -> Option<Option<bearer::Challenge>> {
-        let (name, token) = (given.name.trim(), given.token.0.as_str());
+        let name = given.name.trim();
+        let token = given.token.0.as_str();
         let may_be_token = is_opaque(token) && self.app_login(listener, name, token).is_none();
         let directory = self.peers.directory().read();
         let accepts = |one: &&Arc<OpenIdProvider>| one.settings.accepts_tokens();
@@ -233,8 +237,8 @@ impl Authenticator {
         client: IpAddr,
         admit: impl FnOnce(&Directory, &Arc<Account>, Proof) -> Result<(), Revocation>,
     ) -> (Outcome, Proof) {
-        let (auth, owned) =
-            (Arc::clone(self), [name, host, token].map(|text| Zeroizing::new(text.to_owned())));
+        let auth = Arc::clone(self);
+        let owned = [name, host, token].map(|text| Zeroizing::new(text.to_owned()));
         let check = Box::pin(async move {
             let [name, host, token] = &owned;
             auth.check_token(name, host, token, client).await
@@ -273,7 +277,8 @@ impl Authenticator {
     ) -> (Outcome, Proof, Option<OpenIdError>) {
         let subject = if name.is_empty() { self.nameless(client) } else { self.subject(name) };
         let attempt = self.begin(listener, name, subject, client, secret_bytes);
-        let (own, reason) = (Arc::clone(&attempt), Arc::new(OnceLock::<OpenIdError>::new()));
+        let own = Arc::clone(&attempt);
+        let reason = Arc::new(OnceLock::<OpenIdError>::new());
         let noted = Arc::clone(&reason);
         let check = move || -> Check {
             Box::pin(async move {

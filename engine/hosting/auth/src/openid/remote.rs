@@ -183,8 +183,8 @@ impl Remote {
         let secret = secret.map_err(|error| Problem::Client.because(error))?;
         let secret = secret.as_ref().map(|bytes| String::from_utf8_lossy(bytes));
         let mut head = Request::post(url).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let (mut form, id) =
-            (form_urlencoded::Serializer::new(String::new()), &self.provider.settings.client_id);
+        let mut form = form_urlencoded::Serializer::new(String::new());
+        let id = &self.provider.settings.client_id;
         form.extend_pairs(fields);
         if let Some(secret) = secret.as_deref().filter(|_| documents.needs_basic) {
             let pair = BASE64_STANDARD.encode(format!("{}:{}", form_encoded(id), form_encoded(secret)));
@@ -206,7 +206,8 @@ impl Remote {
     ) -> Result<Claims, OpenIdError> {
         let (head, body) = self.authenticated(documents, url, fields)?;
         let response = self.send(kind, head, body).await?;
-        let (status, members) = (response.status(), Claims::parse(response.body()));
+        let status = response.status();
+        let members = Claims::parse(response.body());
         if status == StatusCode::OK {
             return members
                 .ok_or_else(|| Problem::Unreachable.because(format!("{url} answers without JSON")));
@@ -227,7 +228,8 @@ impl Remote {
     }
 
     async fn download(&self) -> Result<Documents, OpenIdError> {
-        let (settings, wrong) = (&self.provider.settings, Problem::Configuration);
+        let settings = &self.provider.settings;
+        let wrong = Problem::Configuration;
         let url = settings.discovery_url();
         https_url(&url).ok_or_else(|| wrong.because("the issuer is no valid URL, or has a reserved port"))?;
         let configuration = Claims::parse(&self.get("discovery", &url, wrong).await?);
@@ -265,7 +267,8 @@ impl Remote {
         let result = Box::pin(self.download()).await.map(Arc::new);
         let slot = self.slot();
         let mut state = slot.state.lock();
-        (state.tried, state.error) = (Some(Instant::now()), result.as_ref().err().cloned());
+        state.tried = Some(Instant::now());
+        state.error = result.as_ref().err().cloned();
         match &result {
             Ok(documents) => state.documents = Some(Arc::clone(documents)),
             Err(error) => {

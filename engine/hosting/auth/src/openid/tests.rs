@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 const NOW_MS: u64 = 1_000_000_000;
 
 fn settings() -> OpenIdSettings {
-    let (issuer, client_id, audience) = ("https://id.test".into(), "web".into(), "mail".into());
+    let issuer = "https://id.test".into();
+    let client_id = "web".into();
+    let audience = "mail".into();
     OpenIdSettings { issuer, client_id, audience, ..OpenIdSettings::default() }
 }
 

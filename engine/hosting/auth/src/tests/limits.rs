@@ -77,7 +77,8 @@ async fn one_ipv6_site_blocks_an_account_only_for_itself() {
         assert_eq!(fixture.login_from(client, NAME, RIGHT).await, "success", "{client}");
     }
     fixture.auth.flush().await.unwrap();
-    let (site, subject) = ("2001:db8:1::".parse().ok(), Some(Subject::Account(fixture.account)));
+    let site = "2001:db8:1::".parse().ok();
+    let subject = Some(Subject::Account(fixture.account));
     assert_eq!(fixture.auth.blocks(), [Block { address: None, site, subject, failures: 3 }]);
     fixture.end().await;
 }

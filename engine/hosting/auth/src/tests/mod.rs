@@ -47,7 +47,8 @@ impl Fixture {
         let control_faults = Some(Arc::clone(faults));
         let node = TestNode::start(Options { directory, control_faults, ..Options::default() }).await;
         let machine = FailureMachine::default();
-        let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
+        let failures = machine.view();
+        let group = node.open(GroupId::SHARED_STATE, machine).await;
         let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
         let auth = Authenticator::new(
             &login,
@@ -268,7 +269,8 @@ async fn a_failed_login_is_rechecked_after_a_read_barrier() {
     let faults = Arc::new(Faults::default());
     let fixture = Fixture::with_faults(quick(), &faults).await;
     let auth = Arc::clone(&fixture.auth);
-    let (account, hash) = (fixture.account, auth.hasher().hash("lima8 oscar").unwrap());
+    let account = fixture.account;
+    let hash = auth.hasher().hash("lima8 oscar").unwrap();
     let elsewhere = async move {
         let change = Change::SetPassword { account, password_hash: Some(hash) };
         auth.peers.system_change(change).await.unwrap();

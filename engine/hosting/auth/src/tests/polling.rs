@@ -27,7 +27,8 @@ impl Fixture {
 async fn a_returning_client_skips_the_stored_hash_and_renews_its_entry() {
     let fixture = Fixture::new(quick()).await;
     // The stored hash would reject this password.
-    let (cache, earlier) = (&fixture.auth.verified, Instant::now());
+    let cache = &fixture.auth.verified;
+    let earlier = Instant::now();
     cache.insert(fixture.reduced("planted"), earlier);
     let expiry = earlier + quick().cache_ttl.get() + quick().cache_retention.get();
     assert!(!cache.retains(&fixture.reduced("planted"), expiry));
@@ -58,8 +59,10 @@ async fn a_retained_password_delays_no_revocation() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_retained_of_a_deleted_account() {
     let fixture = Fixture::new(quick()).await;
-    let (cache, empty) = (&*fixture.auth.verified, estafette_directory::Directory::default());
-    let (account, domain) = (fixture.account, fixture.domain);
+    let cache = &*fixture.auth.verified;
+    let empty = estafette_directory::Directory::default();
+    let account = fixture.account;
+    let domain = fixture.domain;
     for change in [Change::DeleteAccount { account }, Change::DeleteDomain { domain }] {
         cache.insert(fixture.reduced(RIGHT), Instant::now());
         cache.applied(&empty, &change);

@@ -27,8 +27,8 @@ impl Fixture {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_changes_that_invalidate_a_login_revoke_it() {
     let fixture = Fixture::new(quick()).await;
-    let (reading, sending) =
-        (fixture.session(1, Purpose::Mailbox).await, fixture.session(2, Purpose::Other).await);
+    let reading = fixture.session(1, Purpose::Mailbox).await;
+    let sending = fixture.session(2, Purpose::Other).await;
     drop(fixture.session(3, Purpose::Mailbox).await);
     fixture.set_disabled(false).await;
     assert_eq!(fixture.registered(), 2);
@@ -60,7 +60,8 @@ async fn a_snapshot_revokes_the_logins_that_it_invalidates() {
 async fn a_login_fails_if_the_password_changes_while_it_is_hashed() {
     // The hash must outlast the first poll.
     let fixture = Fixture::new(Settings { argon2_memory: estafette_types::Size::mib(32), ..quick() }).await;
-    let (auth, peer) = (Arc::clone(&fixture.auth), peer(1));
+    let auth = Arc::clone(&fixture.auth);
+    let peer = peer(1);
     let mut session = auth.new_session(Purpose::Mailbox);
     let mut login = pin!(auth.login_session(&mut session, "imap", &peer, CREDENTIALS));
     assert!(login.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());

@@ -54,7 +54,9 @@ fn commands() -> Vec<Command> {
 fn commands_and_rows_keep_their_format() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-    let (mut tables, mut tx, mut made) = (Tables::default(), store.transaction(), Vec::new());
+    let mut tables = Tables::default();
+    let mut tx = store.transaction();
+    let mut made = Vec::new();
     for command in commands() {
         assert_eq!(command.encode(), estafette_record::encode_after(b"w", &command));
         made.push(fixture::record(&command, &command));
@@ -80,7 +82,8 @@ fn no_command_fails_at_the_boundaries() {
     let settings = Settings { min_free_bytes: 0, ..Default::default() };
     let store = Store::open(folder.path(), settings).unwrap();
     for mut case in estafette_fixture::boundaries::cases(100) {
-        let (mut tables, mut tx) = (Tables::default(), store.transaction());
+        let mut tables = Tables::default();
+        let mut tx = store.transaction();
         for sample in commands().into_iter().chain(commands()) {
             tables.apply(case.time_ms(), case.vary(&sample), &mut tx);
         }

@@ -333,7 +333,8 @@ mod tests {
     fn with_tables(test: impl FnOnce(&mut Tables, &mut Transaction)) {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
-        let (mut tables, mut tx) = (Tables::default(), store.transaction());
+        let mut tables = Tables::default();
+        let mut tx = store.transaction();
         test(&mut tables, &mut tx);
         let mut loaded = WebSessionMachine::default();
         loaded.load(&tx).unwrap();

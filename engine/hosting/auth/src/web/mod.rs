@@ -191,13 +191,15 @@ impl SignIns {
         mut session: WebSession,
         replaces: Option<TokenHash>,
     ) -> Result<Option<WebSession>, estafette_raft::Error> {
-        let (settings, is_complete) = (self.auth.settings(), session.stage == Stage::SignedIn);
+        let settings = self.auth.settings();
+        let is_complete = session.stage == Stage::SignedIn;
         let (idle_ms, lifetime_ms) = match (is_complete, session.remember) {
             (false, _) => (STEP_TIMEOUT_MS, STEP_TIMEOUT_MS),
             (true, false) => (settings.session_idle_timeout.millis(), settings.session_lifetime.millis()),
             (true, true) => (u64::MAX, settings.remembered_session_lifetime.millis()),
         };
-        (session.used_ms, session.idle_ms) = (now_ms(), idle_ms);
+        session.used_ms = now_ms();
+        session.idle_ms = idle_ms;
         session.expires_ms = session.created_ms.saturating_add(lifetime_ms);
         let is_single =
             self.mail.directory().read().sign_in(session.account).is_some_and(|r| r.single_session);

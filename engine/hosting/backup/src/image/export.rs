@@ -103,7 +103,9 @@ fn save_account(saver: &mut Saver<'_>, live: &Live, id: AccountId) -> Result<Opt
     };
     for _ in 0..ATTEMPTS_MAX {
         let (Some(shard), name, created_ms) = locate()? else { return Ok(None) };
-        let (at, from, mut head) = (AccountRef { shard, account: id }, live.snapshot(shard)?, None);
+        let at = AccountRef { shard, account: id };
+        let from = live.snapshot(shard)?;
+        let mut head = None;
         from.scan(Family::Row, backup::head_range(at), &mut |key, value| {
             head = Some(backup::complete_account(key, value));
             Ok(())

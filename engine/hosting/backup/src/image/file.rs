@@ -30,7 +30,8 @@ pub(crate) enum ImageFile {
 
 /// Reads the headers of an archive of `len` bytes; `None` unless it has only whole, regular files.
 pub(crate) fn contents(archive: impl Read + Seek, len: u64) -> Option<Contents> {
-    let (mut archive, mut contents) = (tar::Archive::new(archive), Contents::new());
+    let mut archive = tar::Archive::new(archive);
+    let mut contents = Contents::new();
     for entry in archive.entries_with_seek().ok()?.raw(true) {
         let entry = entry.ok().filter(|entry| entry.header().entry_type().is_file())?;
         let name = String::from_utf8(entry.path_bytes().into_owned()).ok()?;

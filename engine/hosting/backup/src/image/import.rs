@@ -51,8 +51,9 @@ pub(crate) fn import(
 
 /// Reads all items, and checks the rows of the accounts in a made-up shard of the scratch space.
 fn check(run: &Run, parts: &[Part], allow_missing: bool) -> Result<(), Error> {
-    let (shard, mut rows, mut walk) =
-        (ShardId(run.next_number()), Buffer::new(&run.cache.store), Walk::new(run));
+    let shard = ShardId(run.next_number());
+    let mut rows = Buffer::new(&run.cache.store);
+    let mut walk = Walk::new(run);
     if parts.first().is_none_or(|directory| directory.account.is_some()) {
         return Err(Error::Problems(DAMAGED.to_owned()));
     }

@@ -61,7 +61,8 @@ impl Restorer<'_> {
     }
 
     pub(super) fn change(&self, change: HostingChange) -> Result<(), Error> {
-        let (peers, change) = (self.live.mail.peers(), Change::Hosting(change));
+        let peers = self.live.mail.peers();
+        let change = Change::Hosting(change);
         self.live.wait(peers.change(self.by.actor, self.by.origin, change))??;
         Ok(())
     }

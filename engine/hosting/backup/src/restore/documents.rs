@@ -63,7 +63,8 @@ impl Restorer<'_> {
     ) -> Result<(), Error> {
         let all = now.collections()?;
         for (from, row) in old.collections()?.into_iter().filter(|(name, _)| !is_transient(name)) {
-            let (home, suffix) = (split(&from).0, format!("-{}", split(&from).1));
+            let home = split(&from).0;
+            let suffix = format!("-{}", split(&from).1);
             let to = beside.map(|parent| format!("{home}/{}{suffix}", parent.as_str().replace('/', "-")));
             let to = to.unwrap_or_else(|| from.clone());
             let names = all.iter().map(|(name, _)| name.as_str());
@@ -88,7 +89,8 @@ impl Restorer<'_> {
                     ),
                     (_, None) => {
                         create.take().map(|create| self.edit_documents(at, create)).transpose()?;
-                        let ((name, document), collection) = (earlier, to.clone());
+                        let (name, document) = earlier;
+                        let collection = to.clone();
                         let content = old.document_content(&from, &document)?;
                         let put = DocumentEdit::Put { collection, name, expected: None, document, content };
                         let is_added = self.edit_documents(at, put)?;

@@ -32,7 +32,8 @@ impl Restorer<'_> {
         }
         let shard = self.live.mail.directory().read().kept_account(account).and_then(|account| account.shard);
         let at = AccountRef { shard: shard.ok_or(MailError::Refused(Refusal::NoAccount))?, account };
-        let (left, mut walk) = (self.account_row(at)?, Walk::new(self.run));
+        let left = self.account_row(at)?;
+        let mut walk = Walk::new(self.run);
         let row = self.reopen(&old, left)?;
         self.check(&old, &mut walk)?;
         let begun = self.live.mail.begin_installation(at, left.map(|row| row.last_shard_move));
@@ -65,7 +66,8 @@ impl Restorer<'_> {
 
     /// Gives staged rows their epoch and margins. `left` is the tombstone of the account in its shard.
     pub(super) fn reopen(&self, old: &Staged, left: Option<AccountRow>) -> Result<AccountRow, Error> {
-        let (store, backup_ms) = (&self.run.cache.store, self.manifest.time_ms);
+        let store = &self.run.cache.store;
+        let backup_ms = self.manifest.time_ms;
         let mut how = Reopening::new(backup_ms, now_ms(), false);
         if let Some(left) = left {
             how = how.beyond(read::account(store, old.at)?.as_ref(), &left);
@@ -99,7 +101,8 @@ impl Restorer<'_> {
         };
         loop {
             let batch = transfer.next(&self.run.cache.store, COMMAND_MESSAGES, BATCH_BYTES)?;
-            let (mut next, mut bytes) = ((Vec::new(), BTreeMap::new()), 0_u64);
+            let mut next = (Vec::new(), BTreeMap::new());
+            let mut bytes = 0_u64;
             for row in batch.rows {
                 if bytes >= COMMAND_BYTES {
                     bytes = 0;

@@ -113,9 +113,11 @@ impl Restorer<'_> {
     }
 
     pub(super) fn merge(&self, part: &Part, at: AccountRef, selection: &Selection) -> Result<(), Error> {
-        let (store, old) = (&self.run.cache.store, self.stage_part(part)?);
+        let store = &self.run.cache.store;
+        let old = self.stage_part(part)?;
         self.execute(at, Action::Ensure, Vec::new())?;
-        let (now, mut walk) = (self.stage_live(at)?, Walk::new(self.run));
+        let now = self.stage_live(at)?;
+        let mut walk = Walk::new(self.run);
         let view = |staged: &Staged| AccountView::new(store.view(), staged.at);
         let Some((saved, live)) = view(&old)?.zip(view(&now)?) else { return Ok(()) };
         // An imported account has another ID.
@@ -182,8 +184,11 @@ impl Restorer<'_> {
         uids: &UidSet,
         walk: &mut Walk<'_>,
     ) -> Result<Plan, Error> {
-        let (store, number) = (&self.run.cache.store, folder.from.mailbox.0);
-        let (mut buffer, mut unknown, mut plan) = (Buffer::new(store), uids.clone(), Plan::default());
+        let store = &self.run.cache.store;
+        let number = folder.from.mailbox.0;
+        let mut buffer = Buffer::new(store);
+        let mut unknown = uids.clone();
+        let mut plan = Plan::default();
         for message in read::messages(store, folder.from, Uid::MIN..=Uid::MAX)? {
             let message = message?;
             if !uids.is_empty() && !unknown.remove(message.uid) {
@@ -254,7 +259,8 @@ impl Restorer<'_> {
         folder: &Folder,
         to: MailboxRef,
     ) -> Result<(), Error> {
-        let (store, mut next) = (&self.run.cache.store, Additions::default());
+        let store = &self.run.cache.store;
+        let mut next = Additions::default();
         let keywords = read::keywords(store, folder.from)?;
         let limits = self.by.only.and_then(|account| self.live.mail.entry_limits(account));
         let (messages_max, bytes_max) = limits.unwrap_or((COMMAND_MESSAGES, COMMAND_BYTES));
@@ -288,7 +294,8 @@ impl Restorer<'_> {
 
     fn add(&self, folder: &Folder, to: MailboxRef, additions: Additions) -> Result<(), Error> {
         let Additions { new, deleted, mut blobs, .. } = additions;
-        let (count, quota) = (blobs.len() as u64, self.quota(to.owner()));
+        let count = blobs.len() as u64;
+        let quota = self.quota(to.owner());
         blobs.sort_by_key(NewBlob::hash);
         blobs.dedup_by_key(|blob| blob.hash());
         let action = if !deleted.is_empty() {

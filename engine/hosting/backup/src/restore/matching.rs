@@ -51,11 +51,13 @@ pub(super) struct Matching<'a> {
 
 impl<'a> Matching<'a> {
     pub(super) fn new(store: &'a Store, now: &'a Staged, is_in_place: bool) -> Result<Matching<'a>, Error> {
-        let (mut buffer, mut live) = (Buffer::new(store), BTreeMap::new());
+        let mut buffer = Buffer::new(store);
+        let mut live = BTreeMap::new();
         for listed in read::mailboxes(store, now.at)? {
             let Some((at, _)) = listed.mailbox else { continue };
             for message in read::messages(store, at, Uid::MIN..=Uid::MAX)? {
-                let (Message { uid, row }, batch) = (message?, buffer.batch()?);
+                let Message { uid, row } = message?;
+                let batch = buffer.batch()?;
                 batch.merge_add(SCRATCH, now.key(PRESENT).bytes(&row.blob.0).u32(at.mailbox.0).build(), 1);
                 if listed.special_use == Some(SpecialUse::Trash) {
                     batch.put(SCRATCH, now.key(TRASHED).bytes(&row.blob.0).u32(uid.value()), []);
@@ -74,7 +76,8 @@ impl<'a> Matching<'a> {
 
     /// Finds the destinations of the selected folders, parents first, and pairs the messages that are there.
     pub(super) fn folders(&self, old: &Staged, selection: &Selection) -> Result<Vec<Folder>, Error> {
-        let (mut folders, mut names) = (Vec::new(), BTreeMap::new());
+        let mut folders = Vec::new();
+        let mut names = BTreeMap::new();
         for listed in read::mailboxes(self.store, old.at)? {
             let is_selected = selection.includes(&listed.name);
             let Some((from, _)) = listed.mailbox.filter(|_| is_selected || self.is_in_place) else {
@@ -143,7 +146,8 @@ impl<'a> Matching<'a> {
         if !self.is_in_place || folder.name.is_hidden() {
             return Ok(Found::Absent);
         }
-        let (blob, mut trash) = (&message.row.blob.0, None);
+        let blob = &message.row.blob.0;
+        let mut trash = None;
         for row in self.store.scan(SCRATCH, self.now.key(PRESENT).bytes(blob).range(), Direction::Forward)? {
             let id = row?.key.last_chunk().map(|id| MailboxId(u32::from_be_bytes(*id)));
             let Some((&id, listed)) = id.and_then(|id| self.live.get_key_value(&id)) else { continue };

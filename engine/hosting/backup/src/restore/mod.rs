@@ -134,7 +134,8 @@ pub(crate) fn import(
         let found = live.mail.directory().read().customer_named(name).map(|one| one.id);
         found.ok_or_else(|| Error::Invalid(format!("there is no customer '{name}' to import into")))
     };
-    let (source, customer) = (restorer.manifest.source, request.customer.as_deref().map(find).transpose()?);
+    let source = restorer.manifest.source;
+    let customer = request.customer.as_deref().map(find).transpose()?;
     let request = RestoreRequest { owner, with_purged: false, is_import: true, source, customer };
     restorer.owner(&restorer.stage_directory()?, request, &EVERYTHING)?;
     restorer.run.conclude("the import is incomplete")
@@ -283,7 +284,8 @@ pub(crate) fn browse(
     let subject = request.account.as_deref().map(Subject::Account);
     let restorer = Restorer::choose(run, live, by, request.backup.as_deref(), subject)?;
     let Some(part) = restorer.part(restorer.account(request.account.as_deref())?.0) else { return Ok(()) };
-    let (run, staged) = (restorer.run, restorer.stage_part(part)?);
+    let run = restorer.run;
+    let staged = restorer.stage_part(part)?;
     let visible =
         read::mailboxes(&run.cache.store, staged.at)?.into_iter().filter(|listed| !listed.name.is_hidden());
     let folders: Vec<_> = visible.filter_map(|listed| Some((listed.name, listed.mailbox?))).collect();
@@ -303,13 +305,15 @@ pub(crate) fn browse(
     let Some(last) = request.before.map_or(Some(Uid::MAX), |uid| Uid::new(uid.saturating_sub(1))) else {
         return Ok(());
     };
-    let (mut page, mut has_more) = (VecDeque::new(), false);
+    let mut page = VecDeque::new();
+    let mut has_more = false;
     for message in read::messages(&run.cache.store, *mailbox, Uid::MIN..=last)? {
         page.push_front(message?);
         has_more |= page.len() > PAGE_MESSAGES;
         page.truncate(PAGE_MESSAGES);
     }
-    let (mut walk, mut headers) = (crate::walk::Walk::new(run), BTreeMap::new());
+    let mut walk = crate::walk::Walk::new(run);
+    let mut headers = BTreeMap::new();
     page.iter().try_for_each(|message| walk.want_blob(0, &message.row.blob.0))?;
     walk.blobs(|id, item| {
         let start = item.map_or(&[][..], |item| item.get(..HEADER_BYTES).unwrap_or(item));

@@ -40,7 +40,8 @@ impl Staged {
     /// Removes the first key that has a prefix, and returns its end.
     pub(super) fn take<const N: usize>(&self, prefix: Key) -> Result<Option<[u8; N]>, Error> {
         let Some(key) = self.first(prefix)? else { return Ok(None) };
-        let (end, mut batch) = (key.last_chunk().copied(), Batch::new());
+        let end = key.last_chunk().copied();
+        let mut batch = Batch::new();
         batch.delete(SCRATCH, key);
         self.store.apply_batch(batch)?;
         Ok(end)
@@ -86,7 +87,8 @@ impl Restorer<'_> {
     }
 
     fn stage_rows(&self, part: &Part, family: Family, prefix: &[u8]) -> Result<(), Error> {
-        let (mut walk, mut buffer) = (Walk::new(self.run), Buffer::new(&self.run.cache.store));
+        let mut walk = Walk::new(self.run);
+        let mut buffer = Buffer::new(&self.run.cache.store);
         walk.want_tree(0, &part.root)?;
         walk.nodes(|_, _, _, node| {
             if let Node::Rows(rows) = node {
@@ -131,8 +133,10 @@ impl Restorer<'_> {
 
     /// Copies the current rows of an account, whose shard may be on other nodes.
     pub(super) fn stage_live(&self, at: AccountRef) -> Result<Staged, Error> {
-        let (staged, range) = (self.staged(), backup::account_range(at));
-        let (prefix, skipped) = (backup::account_range(staged.at).start, range.start.len());
+        let staged = self.staged();
+        let range = backup::account_range(at);
+        let prefix = backup::account_range(staged.at).start;
+        let skipped = range.start.len();
         let mut buffer = Buffer::new(&staged.store);
         self.live.snapshot(at.shard)?.scan(Family::Row, range, &mut |key, value| {
             buffer.batch()?.put(
@@ -154,7 +158,8 @@ impl Restorer<'_> {
     /// Reads the blobs that a walk wants into a file.
     pub(super) fn spool<'s>(&self, of: &'s Staged, walk: &mut Walk<'_>) -> Result<Spool<'s>, Error> {
         let folder = of.store.dir();
-        let (file, mut offset) = (tempfile::tempfile_in(folder).map_err(Error::file(folder))?, 0_u64);
+        let file = tempfile::tempfile_in(folder).map_err(Error::file(folder))?;
+        let mut offset = 0_u64;
         let mut places = Buffer::new(&of.store);
         walk.blobs(|id, item| {
             let Some(item) = item else { return Ok(()) };

@@ -84,9 +84,11 @@ struct Pass<'a> {
 
 impl Pass<'_> {
     async fn run(&mut self) -> Result<(), Error> {
-        let (tier, shard) = (self.tier, self.shard);
+        let tier = self.tier;
+        let shard = self.shard;
         let moves = || tier.mail.directory().read().last_shard_move();
-        let (moves_before, mut after) = (moves(), None);
+        let moves_before = moves();
+        let mut after = None;
         tier.mail.shards().read_barrier(shard).await.map_err(|_| Error::Interrupted)?;
         let mut ready = tier.require_owner(self.record).await;
         self.may_delete = ready.is_ok();
@@ -193,7 +195,8 @@ impl Pass<'_> {
         listed: &mut BTreeMap<PackId, u64>,
     ) -> Result<(), Error> {
         self.require_ready(at)?;
-        let (tier, cluster) = (self.tier, self.record.id);
+        let tier = self.tier;
+        let cluster = self.record.id;
         *listed = tier.objects()?.packs_of(cluster, at.account).await?;
         let mut writer = PackWriter::new(tier, at, survey.epoch_ms);
         let changed = async {
@@ -224,10 +227,12 @@ impl Pass<'_> {
         listed: &BTreeMap<PackId, u64>,
         writer: &mut PackWriter<'_>,
     ) -> Result<bool, Error> {
-        let (tier, now_ms) = (self.tier, now_ms());
-        let (scrubs, wasteful) =
-            (survey.state.as_ref().is_some_and(|state| self.is_scrub_due(state)), survey.wasteful(now_ms));
-        let (mut has_read, mut unreadable) = (false, 0);
+        let tier = self.tier;
+        let now_ms = now_ms();
+        let scrubs = survey.state.as_ref().is_some_and(|state| self.is_scrub_due(state));
+        let wasteful = survey.wasteful(now_ms);
+        let mut has_read = false;
+        let mut unreadable = 0;
         for (pack, used) in &survey.packs {
             let rewrites = self.may_write && wasteful.contains(pack);
             let is_short = listed.get(pack).is_none_or(|bytes| *bytes < used.end);
@@ -236,10 +241,12 @@ impl Pass<'_> {
             }
             self.require_ready(at)?;
             let found = tier.download(at, *pack, used.emails.clone()).await?;
-            (has_read, unreadable) = (true, unreadable + found.unreadable);
+            has_read = true;
+            unreadable += found.unreadable;
             if found.unreadable > 0 {
                 self.report.unreadable_messages += found.unreadable;
-                let (account, name) = (self.account_name(at), tier.name(at.account, *pack)?);
+                let account = self.account_name(at);
+                let name = tier.name(at.account, *pack)?;
                 self.note(format!(
                     "{account}: {} messages are unreadable, because the pack {name} is damaged or missing \
                      and no backup has them; put the object back",
@@ -278,7 +285,8 @@ impl Pass<'_> {
         survey: &Survey,
         listed: &mut BTreeMap<PackId, u64>,
     ) -> Result<(), Error> {
-        let (tier, grace) = (self.tier, self.tier.mail.store().settings().gc_grace);
+        let tier = self.tier;
+        let grace = self.tier.mail.store().settings().gc_grace;
         // After a recovery from a stale node, an unknown pack may have the mail of a missing one.
         if !self.may_delete || survey.packs.keys().any(|pack| !listed.contains_key(pack)) {
             return Ok(());

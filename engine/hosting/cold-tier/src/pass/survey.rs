@@ -63,16 +63,19 @@ impl Survey {
     }
 
     fn of(view: &AccountView, before_ms: Option<i64>) -> Result<Survey, Error> {
-        let (rows, at) = (view.rows(), view.at());
+        let rows = view.rows();
+        let at = view.at();
         let mut survey =
             Survey { epoch_ms: view.row().epoch_ms, state: cold::state(rows, at)?, ..Survey::default() };
-        let (mut due, mut cut_off) = (Vec::new(), None);
+        let mut due = Vec::new();
+        let mut cut_off = None;
         for row in cold::contents(rows, at)? {
             let (id, content) = row?;
             if let Some(location) = content.cold {
                 let used = survey.packs.entry(location.pack).or_default();
                 used.emails.push(id);
-                (used.written_bytes, used.end) = (location.pack_bytes, used.end.max(location.frame_end));
+                used.written_bytes = location.pack_bytes;
+                used.end = used.end.max(location.frame_end);
                 used.used_bytes += content.size;
             } else if before_ms.is_some_and(|before_ms| content.received_ms <= before_ms) {
                 // Deleted mail soon expires, and deliveries read the hidden mailboxes.

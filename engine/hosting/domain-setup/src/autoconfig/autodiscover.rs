@@ -37,7 +37,9 @@ impl Request {
     pub fn parse(body: &[u8]) -> Option<Request> {
         let text = str::from_utf8(body).ok().filter(|text| text.len() <= REQUEST_MAX_BYTES)?;
         let mut reader = Reader::from_str(text.trim_start_matches('\u{feff}'));
-        let (mut address, mut schema, mut content) = (None, None, String::new());
+        let mut address = None;
+        let mut schema = None;
+        let mut content = String::new();
         // Every event but the last consumes input.
         for _ in 0..=text.len() {
             match reader.read_event().ok()? {
@@ -49,7 +51,8 @@ impl Request {
                     None => content.push_str(resolve_xml_entity(&reference)?),
                 },
                 Event::End(end) => {
-                    let (name, value) = (end.local_name(), std::mem::take(&mut content));
+                    let name = end.local_name();
+                    let value = std::mem::take(&mut content);
                     let name: &str = name.as_ref();
                     if name.eq_ignore_ascii_case("EMailAddress") {
                         address = Some(parse_address(value.trim())?);
@@ -95,7 +98,9 @@ pub(crate) async fn settings(State(public): State<Arc<Public>>, body: Bytes) -> 
     let Some(hosts) = public.hosts_for(&address.domain) else {
         return failure(500, "This server does not host the domain.");
     };
-    let (imap, pop, smtp) = (hosts.imap.as_str(), hosts.pop.as_str(), hosts.smtp.as_str());
+    let imap = hosts.imap.as_str();
+    let pop = hosts.pop.as_str();
+    let smtp = hosts.smtp.as_str();
     let Ports { imaps, pop3s, submissions, submission, .. } = public.ports();
     // For Outlook, "SSL" means implicit TLS and "TLS" means STARTTLS.
     let protocols = [

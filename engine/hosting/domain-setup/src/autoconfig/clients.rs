@@ -79,7 +79,8 @@ pub(crate) async fn apple_profile(
         return (StatusCode::BAD_REQUEST, hint).into_response();
     };
     let Some(hosts) = public.hosts_for(&address.domain) else { return not_hosted() };
-    let (ports, address) = (public.ports(), address.to_string());
+    let ports = public.ports();
+    let address = address.to_string();
     let imap = ports.imaps.map(|port| ("EmailTypeIMAP", port));
     let incoming = imap.or(ports.pop3s.map(|port| ("EmailTypePOP", port)));
     let Some(((incoming_type, incoming_port), outgoing_port)) =
@@ -108,7 +109,8 @@ pub(crate) async fn apple_profile(
 fn uuid(purpose: &str, address: &str) -> String {
     let hash = blake3::hash(format!("{purpose} {}", address.to_lowercase()).as_bytes());
     let [a, b, c, d, e, f, version, h, variant, j, k, l, m, n, o, p, ..] = *hash.as_bytes();
-    let (version, variant) = ((version & 0x0f) | 0x80, (variant & 0x3f) | 0x80);
+    let version = (version & 0x0f) | 0x80;
+    let variant = (variant & 0x3f) | 0x80;
     let groups: [&[u8]; 5] = [&[a, b, c, d], &[e, f], &[version, h], &[variant, j], &[k, l, m, n, o, p]];
     groups.map(hex::encode_upper).join("-")
 }

@@ -25,7 +25,8 @@ impl MtaStsPolicy {
         hosts.sort();
         hosts.dedup();
         let mx: String = hosts.iter().flat_map(|host| ["mx: ", host.as_str(), "\r\n"]).collect();
-        let (mode, max_age) = (settings.mode.as_str(), settings.max_age_seconds);
+        let mode = settings.mode.as_str();
+        let max_age = settings.max_age_seconds;
         let text = format!("version: STSv1\r\nmode: {mode}\r\n{mx}max_age: {max_age}\r\n");
         let id = blake3::hash(text.as_bytes()).to_hex().chars().take(ID_DIGITS).collect();
         MtaStsPolicy { id, text }

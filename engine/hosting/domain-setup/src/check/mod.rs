@@ -62,7 +62,9 @@ fn describe(error: &DnsError) -> Phrase {
 
 impl Report {
     fn add(&mut self, status: DnsStatus, kind: Kind, message: impl Into<String>, fix: impl Into<String>) {
-        let (code, values, detail) = (kind.0.to_owned(), kind.1, kind.2);
+        let code = kind.0.to_owned();
+        let values = kind.1;
+        let detail = kind.2;
         self.0.status = self.0.status.max(status);
         self.0.problems.push(DnsProblem {
             status,
@@ -191,7 +193,8 @@ impl Checker<'_> {
         report.0.found.clone_from(&own);
         let resembles = |text: &String| text.to_ascii_lowercase().contains(&version.to_ascii_lowercase());
         if own.len() > 1 {
-            let (count, title) = (own.len(), record.purpose.title());
+            let count = own.len();
+            let title = record.purpose.title();
             let message = format!("There are {count} {title} records, so that none of them is valid.");
             report.wrong(kind("several").with("title", title), message, "Merge them into one record.");
         } else if let Some(text) = own.into_iter().next() {

@@ -151,7 +151,8 @@ impl Expansion<'_> {
 impl Checker<'_> {
     pub(super) async fn spf(&self, record: &DnsRecord, report: &mut Report) -> Result<(), DnsError> {
         let Some(text) = self.single(record, "v=spf1", is_spf, report).await? else { return Ok(()) };
-        let (resolver, included) = (self.net.resolver(), BTreeSet::new());
+        let resolver = self.net.resolver();
+        let included = BTreeSet::new();
         let mut expansion =
             Expansion { resolver, lookups: 0, void: Vec::new(), dynamic: Vec::new(), included };
         let rules = match expansion.record(&record.name, &text).await {

@@ -114,7 +114,8 @@ impl Archive<'_> {
             Ok(())
         })?;
         self.begin(path, tar::EntryType::Regular, time_ms, size)?;
-        let (sink, mut written) = (self.0.get_mut(), 0);
+        let sink = self.0.get_mut();
+        let mut written = 0;
         produce(&mut |bytes| {
             written += bytes.len() as u64;
             sink.write_all(bytes).map_err(Error::Archive)

@@ -24,7 +24,9 @@ impl Source<'_> {
     }
 
     pub(super) fn folders(&self, archive: &mut Archive<'_>) -> Result<(), Error> {
-        let (rows, mut folders, mut places) = (self.view.rows(), Vec::new(), Vec::new());
+        let rows = self.view.rows();
+        let mut folders = Vec::new();
+        let mut places = Vec::new();
         for folder in read::mailboxes(rows, self.view.at())? {
             let Some((at, row)) = folder.mailbox else { continue };
             let metadata = self.annotations(Some(at.mailbox))?;
@@ -34,7 +36,8 @@ impl Source<'_> {
                 "special_use": folder.special_use.map(SpecialUse::attribute), "metadata": metadata,
             }));
         }
-        let (subscribed, metadata) = (read::subscriptions(rows, self.view.at())?, self.annotations(None)?);
+        let subscribed = read::subscriptions(rows, self.view.at())?;
+        let metadata = self.annotations(None)?;
         let subscribed: Value = subscribed.iter().map(|name| name.as_str()).collect();
         self.json(
             archive,

@@ -48,7 +48,8 @@ pub struct ExportOptions {
 
 /// Starts an export, and returns the pieces of the archive.
 pub fn export(mail: Arc<MailStore>, view: AccountView, options: ExportOptions, worker: Worker) -> Pieces {
-    let (runtime, now_ms) = (Handle::current(), i64::try_from(estafette_storage::now_ms()).unwrap_or(0));
+    let runtime = Handle::current();
+    let now_ms = i64::try_from(estafette_storage::now_ms()).unwrap_or(0);
     stream(view.at().account, worker, move |sink| {
         let source = Source { mail: &mail, view: &view, runtime, now_ms, damaged: RefCell::default() };
         Archive::write(sink, |archive| source.write_all(archive, options))
@@ -143,7 +144,8 @@ impl Source<'_> {
     }
 
     fn all_mail(&self, archive: &mut Archive<'_>, format: ExportFormat) -> Result<(), Error> {
-        let (now_ms, folders) = (self.now_ms, read::mailboxes(self.view.rows(), self.view.at())?);
+        let now_ms = self.now_ms;
+        let folders = read::mailboxes(self.view.rows(), self.view.at())?;
         let mut paths = BTreeSet::new();
         for folder in &folders {
             let Some((at, row)) = folder.mailbox else { continue };
@@ -281,7 +283,8 @@ impl Source<'_> {
             out(format!("3 V{} N{} G{}\n", row.uid_validity, row.uid_next, guid(at, row)).as_bytes())?;
             let mut imported = unique_ids(self.view.rows(), at, Uid::MIN)?.peekable();
             for message in self.messages(at)? {
-                let (message, mut field) = (message?, String::new());
+                let message = message?;
+                let mut field = String::new();
                 let is_reached =
                     |found: &Result<(Uid, Box<str>), _>| !matches!(found, Ok((uid, _)) if *uid > message.uid);
                 if folder.name.is_inbox() {

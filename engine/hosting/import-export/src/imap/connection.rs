@@ -154,8 +154,9 @@ impl Client {
     }
 
     async fn read(&mut self) -> Result<Response, Error> {
-        let (mut bytes, mut lines_left, mut literals_left) =
-            (Vec::new(), LINES_MAX_BYTES, self.literals_max_bytes);
+        let mut bytes = Vec::new();
+        let mut lines_left = LINES_MAX_BYTES;
+        let mut literals_left = self.literals_max_bytes;
         loop {
             let start = bytes.len();
             lines_left -= (&mut self.stream.0).take(lines_left).read_until(b'\n', &mut bytes).await? as u64;

@@ -155,8 +155,10 @@ impl Listing {
 
     /// Returns the path of a folder here, and whether it is copied. Adds the rules that match to `used`.
     fn place<'r>(&self, name: &Name, rules: &'r FolderRules, used: &mut BTreeSet<&'r str>) -> (String, bool) {
-        let (text, separator) = (decode(&name.raw), name.separator.map(String::from).unwrap_or_default());
-        let (path, whole) = (path_of(&text, name.separator, &self.personal), format!("{text}{separator}"));
+        let text = decode(&name.raw);
+        let separator = name.separator.map(String::from).unwrap_or_default();
+        let path = path_of(&text, name.separator, &self.personal);
+        let whole = format!("{text}{separator}");
         let containing = self.prefixes.iter().filter(|prefix| whole.starts_with(prefix.as_str()));
         let prefix = containing.max_by_key(|prefix| prefix.len()).unwrap_or(&self.personal);
         let bare = prefix.strip_suffix(separator.as_str()).unwrap_or(prefix);
@@ -182,7 +184,8 @@ impl Listing {
     }
 
     fn survey(&self, rules: &FolderRules) -> Survey {
-        let (mut survey, mut used) = (Survey::default(), BTreeSet::new());
+        let mut survey = Survey::default();
+        let mut used = BTreeSet::new();
         let needs_select = COURIER_PREFIXES.iter().all(|one| self.prefixes.iter().any(|has| has == one));
         for name in self.names.values().filter(|name| name.is_selectable) {
             let (path, is_copied) = self.place(name, rules, &mut used);
@@ -232,7 +235,8 @@ impl Client {
             commands.push([b"LIST \"\" ", &quote(format!("{prefix}*").as_bytes())[..]].concat());
         }
         self.send(&commands).await?;
-        let (mut listing, mut subscribed) = (Listing::default(), BTreeSet::new());
+        let mut listing = Listing::default();
+        let mut subscribed = BTreeSet::new();
         let mut receive = |response| {
             let name = |values: &[Value]| Name::of(values).ok_or(Error::Protocol("a malformed folder name"));
             if let Some(values) = data(&response, "LIST") {
@@ -308,7 +312,8 @@ impl Client {
     async fn count_group(&mut self, group: &mut [&mut Folder]) -> Result<Vec<usize>, Error> {
         let mut commands = Vec::new();
         commands.extend(group.iter().filter(|folder| folder.needs_select).map(|one| one.open_command()));
-        let (opened, is_alone) = (commands.len(), group.len() == 1);
+        let opened = commands.len();
+        let is_alone = group.len() == 1;
         commands.extend(group.iter().map(|folder| status_command(&folder.raw)));
         self.send(&commands).await?;
         let mut receive = |response| {

@@ -87,7 +87,9 @@ pub(crate) fn message_key(uid: u32, digest: u128) -> MirrorKey {
 
 /// Splits messages into the batches that are fetched at once.
 pub(crate) fn batches(messages: Vec<&Listed>) -> Vec<Vec<&Listed>> {
-    let (mut all, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
+    let mut all = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0_u64;
     for message in messages {
         batch.push(message);
         bytes = bytes.saturating_add(message.size);
@@ -120,14 +122,17 @@ fn status_command(raw: &[u8]) -> Vec<u8> {
 /// The name and the counters of a `STATUS` response.
 fn status_of(response: &Response) -> Option<(&Bytes, Status)> {
     let [name, items] = data(response, "STATUS")? else { return None };
-    let (uid_validity, uid_next) = (UidValidity(items.number("UIDVALIDITY")?), Uid(items.number("UIDNEXT")?));
+    let uid_validity = UidValidity(items.number("UIDVALIDITY")?);
+    let uid_next = Uid(items.number("UIDNEXT")?);
     Some((name.bytes()?, Status { messages: items.number("MESSAGES")?, uid_validity, uid_next }))
 }
 
 /// The flags of a message, and the first keyword that it cannot keep. `\Recent` and unknown system
 /// flags are left out.
 fn flags_of(names: &[Value]) -> (Flags, Option<String>) {
-    let (mut flags, mut bytes, mut lost) = (Flags::default(), 0, None);
+    let mut flags = Flags::default();
+    let mut bytes = 0;
+    let mut lost = None;
     for name in names.iter().filter_map(Value::bytes).map(|name| String::from_utf8_lossy(name)) {
         if name.starts_with('\\') {
             flags.add(&name).unwrap_or_default();
@@ -195,7 +200,10 @@ impl<'a> Cursor<'a> {
     }
 
     pub(crate) fn rewind(&mut self) {
-        (self.from, self.width, self.listed, self.ready) = (1, WINDOW_MAX, 0, None);
+        self.from = 1;
+        self.width = WINDOW_MAX;
+        self.listed = 0;
+        self.ready = None;
     }
 
     /// The [`Listed::key`] of a message of this folder.
@@ -227,7 +235,8 @@ impl<'a> Cursor<'a> {
         let Some(size) = items.number::<u64>("RFC822.SIZE") else {
             // Another session has changed the flags.
             let known = found.get_mut(&uid)?;
-            (known.flags, known.lost_keyword) = (flags, lost_keyword);
+            known.flags = flags;
+            known.lost_keyword = lost_keyword;
             return None;
         };
         let date = items.get("INTERNALDATE").and_then(Value::text).and_then(DateTime::parse);

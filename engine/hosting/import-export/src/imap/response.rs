@@ -77,7 +77,8 @@ impl Value {
 /// Splits a line into its tag, its status and its text, if it is a status response.
 fn status_of(line: &[u8]) -> Option<(&[u8], &'static str, &[u8])> {
     let mut words = line.trim_ascii_end().splitn(3, |byte| *byte == b' ');
-    let (tag, word) = (words.next()?, words.next()?);
+    let tag = words.next()?;
+    let word = words.next()?;
     let mut known = ["OK", "NO", "BAD", "BYE", "PREAUTH"].into_iter();
     Some((
         tag,
@@ -142,7 +143,8 @@ fn values(rest: &mut Bytes, depth: usize) -> Option<Vec<Value>> {
 }
 
 fn quoted(rest: &mut Bytes) -> Option<Bytes> {
-    let (mut text, mut bytes) = (Vec::new(), rest.iter().copied().enumerate().skip(1));
+    let mut text = Vec::new();
+    let mut bytes = rest.iter().copied().enumerate().skip(1);
     let end = loop {
         match bytes.next()? {
             (end, b'"') => break end,

@@ -54,7 +54,8 @@ impl<'a> Session<'a> {
     }
 
     pub(crate) fn disconnect(&mut self) {
-        (self.client, self.position) = (None, Position::Nowhere);
+        self.client = None;
+        self.position = Position::Nowhere;
     }
 
     pub(crate) async fn log_out(self) {
@@ -181,7 +182,8 @@ impl<'a> Session<'a> {
             return Ok(None);
         }
         let is_listed = cursor.ready.is_some() || cursor.status.messages == 0;
-        let (mut found, mut unreadable) = (cursor.ready.take().unwrap_or_default(), Vec::new());
+        let mut found = cursor.ready.take().unwrap_or_default();
+        let mut unreadable = Vec::new();
         let mut uids = BTreeSet::new();
         if !is_listed && !self.list(cursor, &mut found).await? {
             uids = self.list_uids(cursor).await?;
@@ -228,8 +230,8 @@ impl<'a> Session<'a> {
     /// Fetches the contents of a batch.
     #[crate::boxed]
     pub(crate) async fn bodies(&mut self, cursor: &Cursor<'_>, batch: &[&Listed]) -> Result<Bodies, Error> {
-        let (uids, mut found): (BTreeSet<Uid>, _) =
-            (batch.iter().map(|one| one.uid).collect(), BTreeMap::new());
+        let uids: BTreeSet<Uid> = batch.iter().map(|one| one.uid).collect();
+        let mut found = BTreeMap::new();
         let mut room = self.transfer.importer.message_max_bytes.saturating_add(BATCH_MORE_BYTES);
         let mut take = |response: &Response| {
             if let Some((uid, items)) = fetched(response).filter(|(uid, _)| uids.contains(uid))
@@ -257,7 +259,9 @@ impl<'a> Session<'a> {
         items: &str,
         take: Taker<'_>,
     ) -> Result<Vec<String>, Error> {
-        let (mut unreadable, mut is_alone, mut disconnects) = (Vec::new(), false, 0);
+        let mut unreadable = Vec::new();
+        let mut is_alone = false;
+        let mut disconnects = 0;
         while let Some(&first) = rest.first() {
             let set: UidSet = if is_alone { UidSet::one(first) } else { rest.iter().copied().collect() };
             let run =

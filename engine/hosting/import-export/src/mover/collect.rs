@@ -64,7 +64,9 @@ fn urgency(row: &AccountMigration, latest: Option<Latest>, now_ms: u64) -> u128 
 
 /// The accounts of a domain whose collection is due, the most urgent first.
 fn due(importer: &Importer, domain: DomainId, latest: &BTreeMap<AccountId, Latest>) -> Vec<AccountId> {
-    let (directory, now_ms, mut due) = (importer.mail.directory().read(), now_ms(), Vec::new());
+    let directory = importer.mail.directory().read();
+    let now_ms = now_ms();
+    let mut due = Vec::new();
     let finishing_ms = directory.old_server(domain).and_then(|server| server.finishing_ms);
     for (account, row) in directory.migrations_of(domain).filter(|(_, row)| row.copied) {
         let latest = latest.get(&account).copied();
@@ -81,7 +83,8 @@ fn due(importer: &Importer, domain: DomainId, latest: &BTreeMap<AccountId, Lates
 
 /// Collects for the moved accounts of a domain whose shards this node leads, until the task is aborted.
 pub(crate) async fn collect_domain(importer: Arc<Importer>, domain: DomainId) {
-    let (mut tasks, mut latest) = (JoinSet::new(), BTreeMap::new());
+    let mut tasks = JoinSet::new();
+    let mut latest = BTreeMap::new();
     loop {
         for account in due(&importer, domain, &latest) {
             if tasks.len() >= ROUND_MAX {
@@ -110,7 +113,8 @@ pub(crate) async fn collect_domain(importer: Arc<Importer>, domain: DomainId) {
 async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) -> (AccountId, Latest) {
     let record = || importer.mail.directory().read().account_migration(account).cloned().unwrap_or_default();
     let finishing_ms = importer.mail.directory().read().awaits_last_collection(account);
-    let (progress, mut attempts) = (Mutex::default(), finishing_ms.map_or(1, |_| LAST_ATTEMPTS));
+    let progress = Mutex::default();
+    let mut attempts = finishing_ms.map_or(1, |_| LAST_ATTEMPTS);
     let (error, is_rejected) = loop {
         attempts -= 1;
         match add_new_mail(&importer, account, &progress).await {
@@ -123,7 +127,8 @@ async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) ->
         }
         sleep(INTERVAL_MIN).await;
     };
-    let (added, row) = (progress.into_inner().added, record());
+    let added = progress.into_inner().added;
+    let row = record();
     // The text of a lasting error can differ each time, so only its beginning and its end are recorded.
     let has_changed = is_rejected || error.is_some() != row.progress.error.is_some();
     if added > 0 || finishing_ms.is_some() || has_changed {
@@ -132,7 +137,8 @@ async fn collect(importer: Arc<Importer>, account: AccountId, _place: Permit) ->
             tracing::debug!(account = account.0, %error, "cannot record a collection");
         }
     }
-    let (at, updated_ms) = (Instant::now(), record().updated_ms);
+    let at = Instant::now();
+    let updated_ms = record().updated_ms;
     (account, if is_rejected { Latest::Rejected { at, updated_ms } } else { Latest::Ended(at) })
 }
 

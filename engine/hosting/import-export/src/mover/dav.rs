@@ -87,7 +87,8 @@ impl Importer {
         account: AccountId,
         keeps_deleted: bool,
     ) -> Result<Option<CollectionCopy>, Error> {
-        let (view, directory) = (self.mail.directory(), self.mail.directory().read());
+        let view = self.mail.directory();
+        let directory = self.mail.directory().read();
         let server = directory.account(account).and_then(|account| directory.old_server(account.domain?));
         let Some(url) = server.and_then(|server| server.dav_url.clone()) else { return Ok(None) };
         let (source, sealed) = directory.old_account(account).ok_or(Error::NoPassword)?;

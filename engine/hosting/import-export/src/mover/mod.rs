@@ -82,7 +82,8 @@ fn is_temporary(error: &Error) -> bool {
 
 /// The moves and collections that belong on this node. Earlier batches come first.
 pub(crate) fn due(importer: &Importer) -> Vec<Work> {
-    let (view, mut due) = (importer.mail.directory(), Vec::new());
+    let view = importer.mail.directory();
+    let mut due = Vec::new();
     let domains: Vec<_> = view.read().migrating_domains().collect();
     for domain in domains {
         let mut active = Vec::new();
@@ -154,7 +155,8 @@ impl Importer {
 
     /// An account on the old server, and the password that opens it.
     fn old_account(&self, account: AccountId) -> Result<(ImapSource, Zeroizing<String>), Error> {
-        let (view, directory) = (self.mail.directory(), self.mail.directory().read());
+        let view = self.mail.directory();
+        let directory = self.mail.directory().read();
         let (source, sealed) = directory.old_account(account).ok_or(Error::NoPassword)?;
         let password = view.data_key().open(sealed).map_err(|_| Error::NoPassword)?;
         Ok((source, Zeroizing::new(String::from_utf8_lossy(&password).into_owned())))
@@ -212,7 +214,8 @@ impl<'a> Move<'a> {
 
     /// Makes attempts until the account has moved or failed.
     async fn complete(&self) -> Result<(), StepError> {
-        let (mut failures, mut switches) = (0, 0);
+        let mut failures = 0;
+        let mut switches = 0;
         let (error, differences) = loop {
             let added = self.added();
             let error = match Box::pin(self.attempt(&mut switches)).await {
@@ -275,7 +278,8 @@ impl<'a> Move<'a> {
     async fn catch_up(&self, transfer: Transfer<'_>) -> Result<Duration, Setback> {
         let mut whole = None;
         for _ in 0..PASSES_MAX {
-            let (began, added) = (Instant::now(), self.added());
+            let began = Instant::now();
+            let added = self.added();
             if self.pass(transfer).await? {
                 whole = Some(began.elapsed());
                 if began.elapsed() <= CAUGHT_UP || self.added() == added {

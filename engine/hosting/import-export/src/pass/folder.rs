@@ -47,8 +47,10 @@ impl Pass<'_> {
     ) -> Result<(), Error> {
         let Some(folder) = folders.get(index) else { return Ok(()) };
         let Ok((name, status)) = folder.state() else { return Ok(()) };
-        let (adds_only, surveyed) = (self.mode == Mode::AddOnly, self.transfer.folder_key(folder, status));
-        let (mut from, mut former) = (1, None);
+        let adds_only = self.mode == Mode::AddOnly;
+        let surveyed = self.transfer.folder_key(folder, status);
+        let mut from = 1;
+        let mut former = None;
         if adds_only {
             let copy = self.transfer.copies(surveyed, 0..=0).await?;
             if copy.is_none() && status.messages > 0 {
@@ -127,7 +129,9 @@ impl Pass<'_> {
         current: &mut Current<'_>,
         open: MirrorFolder,
     ) -> Result<(), Error> {
-        let (key, status, name) = (current.key, current.cursor.status, open.name.clone());
+        let key = current.key;
+        let status = current.cursor.status;
+        let name = open.name.clone();
         let opened = self.step(key, 0, MirrorStep::Open(open)).await?;
         self.begin(current, &opened);
         let has_diverged =
@@ -144,7 +148,9 @@ impl Pass<'_> {
         let is_complete = current.cursor.listed >= u64::from(status.messages);
         self.step(key, current.pass, MirrorStep::Close(status.uid_next)).await?;
         if current.has_deferred {
-            (current.with_uids, current.is_new, current.may_restart) = (false, false, false);
+            current.with_uids = false;
+            current.is_new = false;
+            current.may_restart = false;
             current.cursor.rewind();
             self.copy_windows(session, current).await?;
         }
@@ -158,8 +164,13 @@ impl Pass<'_> {
     }
 
     fn begin(&self, current: &mut Current<'_>, opened: &Mirrored) {
-        (current.pass, current.is_new, current.has_deferred) = (opened.pass, opened.is_new, false);
-        self.update(current.index, |folder| (folder.keeps_uids, folder.error) = (opened.keeps_uids, None));
+        current.pass = opened.pass;
+        current.is_new = opened.is_new;
+        current.has_deferred = false;
+        self.update(current.index, |folder| {
+            folder.keeps_uids = opened.keeps_uids;
+            folder.error = None;
+        });
     }
 
     /// Whether a change that was made here starts the copy anew.
@@ -197,7 +208,10 @@ impl Pass<'_> {
         current: &mut Current<'_>,
     ) -> Result<bool, Error> {
         let total = current.cursor.status.messages.into();
-        self.update(current.index, |folder| (folder.total, folder.done) = (total, 0));
+        self.update(current.index, |folder| {
+            folder.total = total;
+            folder.done = 0;
+        });
         while let Some(window) = self.window(session, current).await? {
             let mut pending: Vec<&Listed> = window.messages.iter().collect();
             if !current.is_new && !pending.is_empty() {
@@ -251,7 +265,8 @@ impl Pass<'_> {
             let limit = Size::from_bytes(limit);
             self.problem(current.index, &format!("the message with UID {uid} is larger than {limit}"));
         }
-        let (mut previous, mut bodies) = (Vec::new(), Bodies::default());
+        let mut previous = Vec::new();
+        let mut bodies = Bodies::default();
         for batch in batches(messages) {
             let (fetched, stored) =
                 tokio::join!(session.bodies(&current.cursor, &batch), self.store(current, &previous, bodies));
@@ -274,16 +289,19 @@ impl Pass<'_> {
         mut bodies: Bodies,
     ) -> Result<bool, Error> {
         bodies.unreadable.iter().for_each(|problem| self.problem(current.index, problem));
-        let (validity, mut messages) = (current.cursor.status.uid_validity.0, Vec::new());
+        let validity = current.cursor.status.uid_validity.0;
+        let mut messages = Vec::new();
         // Until POP3 has shown other IDs, they have Dovecot's default format.
         let has_ids = current.cursor.folder.is_inbox() && self.mode != Mode::AddOnly;
         for one in batch {
             let Some(body) = bodies.found.remove(&one.uid) else { continue };
             let unique_id = has_ids.then(|| format!("{:08x}{validity:08x}", one.uid.0));
-            let (uid, flags) = (current.with_uids.then_some(one.uid), one.flags.clone());
+            let uid = current.with_uids.then_some(one.uid);
+            let flags = one.flags.clone();
             messages.push(SourceMessage { key: one.key, uid, unique_id, flags, date_ms: one.date_ms, body });
         }
-        let (count, pass) = (messages.len(), (current.key, current.pass));
+        let count = messages.len();
+        let pass = (current.key, current.pass);
         if count == 0 {
             return Ok(false);
         }

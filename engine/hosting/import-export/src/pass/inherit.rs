@@ -39,7 +39,9 @@ impl Pass<'_> {
     ) -> Result<bool, Error> {
         let Some(inbox) = survey.folders.iter().find(|folder| folder.is_inbox()) else { return Ok(false) };
         let is_inbox = |one: &SourceFolder| one.name.as_ref() == inbox.name.as_ref().ok();
-        let (mut sources, is_moving, mut is_found) = (BTreeMap::new(), self.is_moving(), false);
+        let mut sources = BTreeMap::new();
+        let is_moving = self.is_moving();
+        let mut is_found = false;
         for one in all.iter().filter(|one| !self.is_own(one) && is_inbox(one)) {
             if has_uids_of(one, inbox) || (is_moving && one.uid_validity.is_none()) {
                 sources.insert(one.source, one.uid_validity.is_some());
@@ -103,11 +105,13 @@ impl Pass<'_> {
         earlier: &[&SourceFolder],
         folders: &[Folder],
     ) -> Result<Ordering, Error> {
-        let (mut equal, mut different) = (0_usize, 0_usize);
+        let mut equal = 0_usize;
+        let mut different = 0_usize;
         for earlier in earlier.iter().rev() {
             let readable = namesake(earlier, folders).filter(|folder| folder.status.is_ok());
             let Some(folder) = readable.filter(|_| equal + different < COPIES_MAX) else { continue };
-            let (mut sizes, mut dated) = (BTreeMap::new(), BTreeSet::new());
+            let mut sizes = BTreeMap::new();
+            let mut dated = BTreeSet::new();
             for copy in self.some_copies(earlier).await?.into_iter().filter_map(|one| one.copy) {
                 sizes.extend(has_uids_of(earlier, folder).then_some((copy.uid, copy.row.size)));
                 dated.insert((copy.row.size, Some(whole_seconds(copy.row.internal_date_ms))));

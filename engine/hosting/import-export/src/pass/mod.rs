@@ -209,7 +209,8 @@ impl Transfer<'_> {
 
 impl Pass<'_> {
     async fn run(mut self) -> Result<(), Error> {
-        let (mut session, mut attempts) = (Session::new(self.transfer), Attempts::default());
+        let mut session = Session::new(self.transfer);
+        let mut attempts = Attempts::default();
         let folders = loop {
             match self.survey(&mut session).await {
                 Ok(folders) => break folders,
@@ -340,7 +341,8 @@ impl Pass<'_> {
     /// Gives the account the old server's separator and prefix, or returns a note that it has others.
     /// An import of files, which this pass `has_inherited`, has only guessed them.
     async fn adopt(&self, naming: FolderNaming, has_inherited: bool) -> Result<Option<String>, Error> {
-        let (mail, account) = (&self.transfer.importer.mail, self.transfer.account);
+        let mail = &self.transfer.importer.mail;
+        let account = self.transfer.account;
         let present = mail.directory().read().folder_naming(account).clone();
         let naming = naming.with_spellings_of(&present);
         if present == naming {
@@ -350,7 +352,8 @@ impl Pass<'_> {
             self.transfer.read(|view| read::last_sign_in(view.rows(), view.at())).await?.is_some();
         let replaces = self.is_moving() || (has_inherited && !is_in_use);
         if !replaces && !mail.directory().read().adopts_folder_naming(account, is_in_use) {
-            let (separator, prefix) = (naming.separator(), naming.prefix());
+            let separator = naming.separator();
+            let prefix = naming.prefix();
             return Ok(Some(format!(
                 "the old server has the folder separator \"{separator}\" and the prefix \"{prefix}\"; \
                  `estafette account folder-naming` gives them to the account"

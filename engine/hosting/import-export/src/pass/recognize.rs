@@ -86,7 +86,8 @@ impl Pass<'_> {
         present: &Present<'_>,
     ) -> Result<bool, Error> {
         let known: BTreeSet<MirrorKey> = earlier.iter().map(|one| one.key).collect();
-        let (mut equal, mut different) = (0_usize, 0_usize);
+        let mut equal = 0_usize;
+        let mut different = 0_usize;
         for one in earlier {
             if let Some(folder) = present.get(&one.key) {
                 let found = self.evidence(session, one, folder, false).await?;
@@ -94,7 +95,8 @@ impl Pass<'_> {
                 if folder.is_inbox() && found.different > 0 {
                     return Ok(false);
                 }
-                (equal, different) = (equal + found.equal, different + found.different);
+                equal += found.equal;
+                different += found.different;
                 continue;
             }
             let renamed =

@@ -42,8 +42,8 @@ impl Resolver {
     /// holds the result and the retry interval of the previous call.
     pub async fn check_dnssec(&self, last: &mut Option<(Dnssec, Duration)>) -> Duration {
         let all_answered = !self.servers.are_trusted || self.probe().await;
-        let (state, retry) =
-            (self.dnssec(), last.map_or(RETRY_INTERVAL, |(_, retry)| Self::PROBE_INTERVAL.min(retry * 2)));
+        let state = self.dnssec();
+        let retry = last.map_or(RETRY_INTERVAL, |(_, retry)| Self::PROBE_INTERVAL.min(retry * 2));
         metrics::gauge!("estafette_dnssec_available").set(u8::from(state == Dnssec::Available));
         if last.replace((state, retry)).is_none_or(|(logged, _)| logged != state) {
             self.log(state);
@@ -53,7 +53,8 @@ impl Resolver {
 
     /// Returns whether every resolver has answered.
     pub(super) async fn probe(&self) -> bool {
-        let (query, mut all_answered) = (Query::query(Name::root(), RecordType::NS), true);
+        let query = Query::query(Name::root(), RecordType::NS);
+        let mut all_answered = true;
         let mut results = Vec::new();
         for server in &self.servers.list {
             match self.servers.ask_one(server, &query, self.servers.timeout).await {

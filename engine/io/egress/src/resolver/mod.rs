@@ -188,7 +188,8 @@ impl Resolver {
         match tokio::join!(lookup(RecordType::A), lookup(RecordType::AAAA)) {
             (Ok(mut both), Ok(six)) => {
                 both.records.extend(six.records);
-                let (secure, exists) = (both.secure || six.secure, both.exists || six.exists);
+                let secure = both.secure || six.secure;
+                let exists = both.exists || six.exists;
                 Ok(Answer { secure, exists, ttl: both.ttl.min(six.ttl), ..both })
             }
             (Ok(found), Err(_)) | (Err(_), Ok(found)) if !found.records.is_empty() => Ok(found),
@@ -311,7 +312,8 @@ impl Resolver {
             }
             Err(reason) => {
                 metrics::counter!("estafette_dns_lookups_total", "result" => "failed").increment(1);
-                let (name, kind) = (text(&query.name), query.query_type.into());
+                let name = text(&query.name);
+                let kind = query.query_type.into();
                 (Err(DnsError::Failed { name, kind, reason }), Instant::now())
             }
         }

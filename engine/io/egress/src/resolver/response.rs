@@ -50,14 +50,18 @@ pub(super) fn interpret(
 
 /// Returns the end of the CNAME chain, and the lowest TTL on the way.
 fn follow_aliases<'a>(query: &'a Query, answers: &'a [Record]) -> Result<(&'a Name, u32), String> {
-    let (mut name, mut ttl) = (&query.name, TTL_MAX);
+    let mut name = &query.name;
+    let mut ttl = TTL_MAX;
     for _ in 0..=ALIASES_MAX {
         let alias = answers.iter().find_map(|record| match &record.data {
             RData::CNAME(target) if record.name == *name => Some((&target.0, record.ttl)),
             _ => None,
         });
         match alias.filter(|_| query.query_type != RecordType::CNAME) {
-            Some((target, alias_ttl)) => (name, ttl) = (target, ttl.min(alias_ttl)),
+            Some((target, alias_ttl)) => {
+                name = target;
+                ttl = ttl.min(alias_ttl);
+            }
             None => return Ok((name, ttl)),
         }
     }

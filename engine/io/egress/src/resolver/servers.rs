@@ -105,7 +105,8 @@ impl Servers {
 /// Returns the name servers of a `resolv.conf`, and whether it has `options trust-ad`. Without a
 /// name server, the local host is used, as in the C library.
 fn resolv_conf(text: &str) -> (Vec<SocketAddr>, bool) {
-    let (mut addresses, mut trust_ad) = (Vec::new(), false);
+    let mut addresses = Vec::new();
+    let mut trust_ad = false;
     for line in text.lines() {
         let mut words = line.split(['#', ';']).next().unwrap_or_default().split_whitespace();
         match words.next() {

@@ -42,8 +42,8 @@ async fn records_absence_and_failure_are_told_apart() {
     assert_eq!(tlsa, [Tlsa { usage: 3, selector: 1, matching: 1, data: vec![0xab, 0xcd] }]);
     assert_eq!(resolver.ptr(ips.records[0]).await.unwrap().records, ["mx.example.net"]);
 
-    let (no_data, no_name) =
-        (resolver.txt("example.org").await.unwrap(), resolver.txt("no.example.org").await.unwrap());
+    let no_data = resolver.txt("example.org").await.unwrap();
+    let no_name = resolver.txt("no.example.org").await.unwrap();
     assert!(no_data.records.is_empty() && no_data.exists && no_data.secure);
     assert!(no_name.records.is_empty() && !no_name.exists && no_name.secure);
     let failed = resolver.mx("broken.example.org").await.unwrap_err();
@@ -86,7 +86,8 @@ async fn stray_datagrams_are_ignored_and_the_ttl_ends_caching() {
         for round in 1..100 {
             let (length, client) = socket.recv_from(&mut buffer).await.unwrap();
             let request = Message::from_vec(&buffer[..length]).unwrap();
-            let (id, query) = (request.metadata.id, &request.queries[0]);
+            let id = request.metadata.id;
+            let query = &request.queries[0];
             let other = Query::query(Name::root(), RecordType::A);
             for (id, question, last) in [(id ^ 1, query, 200), (id, &other, 201), (id, query, round)] {
                 let mut response = Message::response(id, OpCode::Query);
@@ -107,7 +108,8 @@ async fn stray_datagrams_are_ignored_and_the_ttl_ends_caching() {
 
 #[tokio::test]
 async fn a_silent_resolver_times_out_and_the_next_one_is_asked() {
-    let (dns, silent) = (FakeDns::start().await.unwrap(), UdpSocket::bind("127.0.0.1:0").await.unwrap());
+    let dns = FakeDns::start().await.unwrap();
+    let silent = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let silent = silent.local_addr().unwrap();
     let error = resolver(&[silent], 100).mx("example.org").await.unwrap_err();
     assert!(error.to_string().ends_with("timed out"), "{error}");
@@ -119,7 +121,8 @@ fn a_referral_is_no_absence_and_an_untrusted_ad_bit_does_not_count() {
     let query = Query::query(parse("example.org.").unwrap(), RecordType::MX);
     let mut message = Message::response(1, OpCode::Query);
     assert!(response::interpret(&query, &message, true).is_err());
-    (message.metadata.recursion_available, message.metadata.authentic_data) = (true, true);
+    message.metadata.recursion_available = true;
+    message.metadata.authentic_data = true;
     assert!(response::interpret(&query, &message, true).unwrap().secure);
     assert!(!response::interpret(&query, &message, false).unwrap().secure);
 }
@@ -131,7 +134,8 @@ fn trust_comes_from_loopback_resolv_conf_or_the_setting() {
         let addresses: Vec<String> = servers.list.iter().map(|server| server.address.to_string()).collect();
         format!("{} {}", addresses.join(" "), servers.are_trusted)
     };
-    let (default, remote) = (DnsSettings::default(), "nameserver 192.0.2.1 # office\n# options trust-ad\n");
+    let default = DnsSettings::default();
+    let remote = "nameserver 192.0.2.1 # office\n# options trust-ad\n";
     assert_eq!(chosen(&default, ""), "127.0.0.1:53 true");
     assert_eq!(chosen(&default, remote), "192.0.2.1:53 false");
     assert_eq!(chosen(&default, &format!("{remote}nameserver ::1")), "[::1]:53 true");
@@ -144,8 +148,10 @@ fn trust_comes_from_loopback_resolv_conf_or_the_setting() {
 
 #[tokio::test]
 async fn neither_a_failed_probe_nor_failover_weakens_dnssec() {
-    let (validating, plain) = (FakeDns::start().await.unwrap(), FakeDns::start().await.unwrap());
-    let (first, second) = (validating.settings().resolvers[0], plain.settings().resolvers[0]);
+    let validating = FakeDns::start().await.unwrap();
+    let plain = FakeDns::start().await.unwrap();
+    let first = validating.settings().resolvers[0];
+    let second = plain.settings().resolvers[0];
     validating.sign(".");
     validating.fail(".");
     let alone = resolver(&[first], 20_000);

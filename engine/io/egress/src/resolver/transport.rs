@@ -45,8 +45,8 @@ async fn over_udp(
         if server.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = UdpSocket::bind((any, 0)).await?;
     socket.connect(server).await?;
-    let (mut buffer, mut retransmit) =
-        (vec![0; DATAGRAM_MAX_BYTES], tokio::time::interval(RETRANSMIT_INTERVAL));
+    let mut buffer = vec![0; DATAGRAM_MAX_BYTES];
+    let mut retransmit = tokio::time::interval(RETRANSMIT_INTERVAL);
     socket.send(encoded).await?;
     retransmit.reset();
     loop {

@@ -83,7 +83,8 @@ async fn calls_beyond_the_in_flight_limit_wait_and_time_out() {
     for _ in 0..10 {
         calls.spawn(one.mesh.call(two.name, Channel::Entries, vec!["never".into()]));
     }
-    let (mut unsent, mut unanswered) = (0, 0);
+    let mut unsent = 0;
+    let mut unanswered = 0;
     while let Some(done) = calls.join_next().await {
         match done.unwrap().unwrap_err() {
             Error::NotSent { reason, .. } if &*reason == "too many requests in flight" => unsent += 1,

@@ -116,7 +116,8 @@ async fn stream_data_may_arrive_with_the_opening_message() {
 #[tokio::test]
 async fn an_invalid_hello_is_refused_with_a_reason() {
     let (authority, nodes) = cluster(3, patient()).await;
-    let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
+    let c1 = "c1".repeat(16);
+    let d2 = "d2".repeat(16);
     let later = Versions { lowest: 5, highest: 6 };
     let joining = Purpose::Requests(Channel::Bulk);
     let cases = [

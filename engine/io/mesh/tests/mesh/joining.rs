@@ -52,7 +52,8 @@ async fn join_requests_are_limited_and_time_out() {
     let (authority, nodes) = cluster(1, settings).await;
     let mut asked = tokio::task::JoinSet::new();
     for _ in 0..5 {
-        let (address, fingerprint) = (nodes[0].address(), authority.fingerprint());
+        let address = nodes[0].address();
+        let fingerprint = authority.fingerprint();
         asked.spawn(async move { request_join(&address, CLUSTER, fingerprint, "slow".into(), SOON).await });
     }
     let mut said = Vec::new();
@@ -60,7 +61,8 @@ async fn join_requests_are_limited_and_time_out() {
         let Err(Error::Refused { reason, .. }) = done.unwrap() else { panic!() };
         said.push(reason.trim_start_matches("peer reported: ").to_owned());
     }
-    let (many, slow) = ("too many concurrent join requests; try again later", "join request timed out");
+    let many = "too many concurrent join requests; try again later";
+    let slow = "join request timed out";
     assert_eq!(said, [many, many, many, slow, slow]);
     let address = nodes[0].address();
     let asked = request_join(&address, CLUSTER, authority.fingerprint(), "secret".into(), SOON).await;

@@ -20,14 +20,16 @@ async fn a_node_of_another_cluster_is_rejected() {
     let two = Node::start(&there, 2, patient()).await;
     one.knows(&[(&two, &two.address())]);
     two.knows(&[(&one, &one.address())]);
-    let (c1, d2) = ("c1".repeat(16), "d2".repeat(16));
+    let c1 = "c1".repeat(16);
+    let d2 = "d2".repeat(16);
     not_sent(&one, &two, &format!("the certificate belongs to cluster {d2}, not to cluster {c1}")).await;
     not_sent(&two, &one, &format!("the certificate belongs to cluster {c1}, not to cluster {d2}")).await;
 }
 
 #[tokio::test]
 async fn a_certificate_from_another_ca_is_rejected() {
-    let (here, there) = (Authority::create(CLUSTER).unwrap(), Authority::create(CLUSTER).unwrap());
+    let here = Authority::create(CLUSTER).unwrap();
+    let there = Authority::create(CLUSTER).unwrap();
     let one = Node::start(&here, 1, patient()).await;
     let two = Node::start(&there, 2, patient()).await;
     one.knows(&[(&two, &two.address())]);

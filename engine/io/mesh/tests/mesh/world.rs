@@ -245,7 +245,8 @@ impl Wire {
                     continue;
                 }
                 let Ok(there) = TcpStream::connect(&to).await else { continue };
-                let ((a, b), (c, d)) = (here.into_split(), there.into_split());
+                let (a, b) = here.into_split();
+                let (c, d) = there.into_split();
                 tokio::spawn(carry(a, d, flows.clone()));
                 tokio::spawn(carry(c, b, flows.clone()));
             }

@@ -113,7 +113,8 @@ impl Threads {
         let mut threads = Threads { remotes: Vec::new(), handles: Mutex::default() };
         for number in 0..count.max(1) {
             let remote = Arc::new(Remote::new().map_err(Error::Thread)?);
-            let (runtime, own) = (runtime.clone(), Arc::clone(&remote));
+            let runtime = runtime.clone();
+            let own = Arc::clone(&remote);
             let (opened, outcome) = std::sync::mpsc::sync_channel(1);
             let run = move || {
                 let _context = runtime.enter();

@@ -31,7 +31,8 @@ impl Acceptor {
         let (again, new) = queued.into_iter().partition(|(recipient, _)| job.is_redelivery(recipient));
         let groups: Vec<_> =
             [again, new].into_iter().flat_map(|some| edits::by_version(some, version)).collect();
-        let (mut groups, mut is_queued) = (groups.into_iter(), false);
+        let mut groups = groups.into_iter();
+        let mut is_queued = false;
         while let Some(group) = groups.next() {
             is_queued = self.enqueue(job, group, groups.len() == 0, failing, plan).await;
         }
@@ -60,7 +61,8 @@ impl Acceptor {
         let mut entry = job.entry(version, recipients);
         if entry.recipients.iter().all(|recipient| job.is_redelivery(recipient)) {
             // The queue ignores an entry whose ID it knows, and another attempt may have other recipients.
-            (entry.message, entry.part) = (job.options.first.0, job.options.message.spread(entry.part));
+            entry.message = job.options.first.0;
+            entry.part = job.options.message.spread(entry.part);
         }
         let bodies = vec![job.body(version).clone()];
         let result = self.queue.enqueue_avoiding(entry, record, bodies, failing, job.options.wait).await;
@@ -107,7 +109,8 @@ impl Job<'_> {
 
     /// Builds the queue entry for a version of the message.
     pub(super) fn entry(&self, version: Version, recipients: Vec<NewRecipient>) -> NewQueueEntry {
-        let (job, envelope) = (self, self.envelope);
+        let job = self;
+        let envelope = self.envelope;
         let is_remote = recipients.iter().any(|recipient| recipient.local.is_none());
         let clearance = if is_remote { job.clearance.clone() } else { Clearance::default() };
         NewQueueEntry {

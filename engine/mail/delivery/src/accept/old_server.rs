@@ -136,7 +136,8 @@ impl Acceptor {
 
     /// Counts the copies for old servers. At a limit, their recipients are deferred.
     fn charge_relaying(&self, plan: &mut Plan) {
-        let (directory, mut copies) = (self.directory().read(), BTreeMap::<_, (u32, Owners)>::new());
+        let directory = self.directory().read();
+        let mut copies = BTreeMap::<_, (u32, Owners)>::new();
         let unmoved =
             plan.mailboxes.values().flatten().filter_map(|to| Some((to.relayed.as_deref()?, &to.owners)));
         for (new, owners) in plan.outside.iter().map(|(new, owners)| (new, owners)).chain(unmoved) {
@@ -202,7 +203,8 @@ impl Acceptor {
         let Some(to) = usize::try_from(index).ok().and_then(|index| entry.recipients.get(index)) else {
             return Some(Problem::Unknown);
         };
-        let (copy, path) = (entry.relayed(index), ForwardPath::Address(to.address.clone()));
+        let copy = entry.relayed(index);
+        let path = ForwardPath::Address(to.address.clone());
         let route = self.resolve_from(to.local.map_or(Start::Address, Start::Account), &path, true);
         // The queue entry reports the success.
         let notify = to.notify.filter(|notify| *notify == DsnNotify::Never);

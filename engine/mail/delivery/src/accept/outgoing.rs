@@ -177,7 +177,8 @@ impl Acceptor {
     ) -> Option<Waiting> {
         let directory = self.directory().read();
         directory.sending_hold(author)?;
-        let (own, mut held) = (directory.customer_of_account(author), Vec::new());
+        let own = directory.customer_of_account(author);
+        let mut held = Vec::new();
         for (shard, of_shard) in mailboxes.iter_mut() {
             let foreign = of_shard.extract_if(.., |to| directory.customer_of_account(to.account) != own);
             held.extend(foreign.map(|to| (*shard, to)));
@@ -240,7 +241,8 @@ mod tests {
 
     #[test]
     fn hops_end_at_a_loop_or_at_an_addressed_account() {
-        let ([ann, bob, carl], to) = ([1, 2, 3].map(AccountId), Address::parse("a@x.example").unwrap());
+        let [ann, bob, carl] = [1, 2, 3].map(AccountId);
+        let to = Address::parse("a@x.example").unwrap();
         let mut hops = Hops { passed_by: [(carl, bob), (bob, ann), (ann, carl)].into(), ..Hops::default() };
         hops.add_remote(&to, Some(carl), Forwarder::default());
         assert_eq!(hops.forwarders(&to, &BTreeSet::new()).unwrap().accounts, [carl, bob, ann]);

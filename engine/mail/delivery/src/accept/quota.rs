@@ -139,7 +139,8 @@ impl Acceptor {
     /// counts as having room.
     #[crate::boxed]
     pub async fn full_mailboxes(&self, accounts: &[AccountId], size: u64) -> Vec<AccountId> {
-        let (mut full, mut elsewhere) = (Vec::new(), Vec::new());
+        let mut full = Vec::new();
+        let mut elsewhere = Vec::new();
         for account in accounts {
             match self.is_full_here(*account, size) {
                 Some(is_full) => full.extend(is_full.then_some(*account)),
@@ -213,14 +214,17 @@ impl Acceptor {
                 mailboxes.iter().filter_map(|to| self.waiting(job, to, may_notify)).collect();
             let record = job.receipt(version, job.log.of_rest(&queued, false, plan));
             let (recipients, owners): (Vec<_>, Vec<_>) = queued.into_iter().unzip();
-            let (mut entry, first) = (job.entry(version, recipients), job.options.first);
+            let mut entry = job.entry(version, recipients);
+            let first = job.options.first;
             // The ID follows from the copies, so that a retry or another variant does not add them again.
             let id = match mailboxes.iter().any(|to| to.relayed.is_some()) {
                 true => job.options.relayed_as.derived("relayed", &copies),
                 false => first.derived("waiting", &copies),
             };
-            (entry.message, entry.part) = (first.0, id.spread(0));
-            (entry.shard, entry.clearance) = (Some(shard), clearance.clone());
+            entry.message = first.0;
+            entry.part = id.spread(0);
+            entry.shard = Some(shard);
+            entry.clearance = clearance.clone();
             let bodies = vec![job.body(version).clone()];
             if let Err(error) =
                 self.queue.enqueue_avoiding(entry, record, bodies, &[], job.options.wait).await
@@ -240,7 +244,8 @@ impl Acceptor {
         if let Some(new) = &to.relayed {
             return Some((NewRecipient::clone(new), to.owners.clone()));
         }
-        let (place, is_first) = (&job.options.place, to.filing.copy == 0);
+        let place = &job.options.place;
+        let is_first = to.filing.copy == 0;
         let mut new = plan::queued(to, *to.owners.first()?, job.envelope, place, &self.directory().read())?;
         let tells_owner = is_first && *to.place(place) == Place::Inbox;
         if !(tells_owner && may_notify) || to.is_bcc {

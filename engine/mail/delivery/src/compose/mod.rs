@@ -96,13 +96,15 @@ pub fn received(trace: &Trace<'_>) -> Bytes {
 pub fn add_field(fields: &mut Vec<u8>, name: &str, text: &str) {
     fields.extend_from_slice(name.as_bytes());
     fields.extend_from_slice(b": ");
-    let (mut rest, mut room) = (text.chars(), FIELD_LINE_MAX);
+    let mut rest = text.chars();
+    let mut room = FIELD_LINE_MAX;
     while let Some(next) = rest.next() {
         if next == '\r'
             && let Some(line) = rest.as_str().strip_prefix("\n\t")
         {
             fields.extend_from_slice(b"\r\n\t");
-            (rest, room) = (line.chars(), FIELD_LINE_MAX);
+            rest = line.chars();
+            room = FIELD_LINE_MAX;
         } else if room > 0 {
             fields.push(u8::try_from(next).ok().filter(|byte| matches!(byte, b' '..=b'~')).unwrap_or(b'_'));
             room -= 1;
@@ -155,7 +157,9 @@ mod tests {
 
     fn trace<'a>(hello: &'a str, envelope: &'a Envelope, tls: Option<&'a Tls>) -> String {
         let remote = "2001:db8::1".parse().ok();
-        let (hostname, protocol, id) = ("mx.example.net", "ESMTPS", "12.3");
+        let hostname = "mx.example.net";
+        let protocol = "ESMTPS";
+        let id = "12.3";
         let trace =
             Trace { hello, remote, hostname, protocol, tls, id, envelope, time_ms: 1_800_000_000_123 };
         String::from_utf8(received(&trace).to_vec()).unwrap()

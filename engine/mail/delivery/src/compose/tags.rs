@@ -79,7 +79,8 @@ impl Text {
         if !self.whole {
             return None;
         }
-        let (mut header, mut content) = (BytesMut::with_capacity(self.header.len() + 160), BytesMut::new());
+        let mut header = BytesMut::with_capacity(self.header.len() + 160);
+        let mut content = BytesMut::new();
         for field in fields(&self.header).filter(|field| !field.is("MIME-Version")) {
             let to = if is_of_content(&field) { &mut content } else { &mut header };
             to.extend_from_slice(field.raw());
@@ -166,7 +167,8 @@ mod tests {
 
     #[test]
     fn a_tag_outside_ascii_is_encoded_and_can_be_removed() {
-        let (given, tag) = ("Subject: =?utf-8?q?a?=\r\n\r\nbody", subject_tag("[é x]"));
+        let given = "Subject: =?utf-8?q?a?=\r\n\r\nbody";
+        let tag = subject_tag("[é x]");
         let mut split = Text::split(pieces(given, 5));
         split.tag_subject(&tag);
         let expected = "=?utf-8?b?W8OpIHhd?= =?utf-8?q?_?= =?utf-8?q?a?=";

@@ -159,7 +159,8 @@ impl Text {
         if meant.peek().is_none() {
             return;
         }
-        let (mut header, mut from) = (BytesMut::with_capacity(self.header.len()), 0);
+        let mut header = BytesMut::with_capacity(self.header.len());
+        let mut from = 0;
         for field in meant {
             header.extend_from_slice(self.header.get(from..field.raw.start).unwrap_or_default());
             from = field.raw.end;

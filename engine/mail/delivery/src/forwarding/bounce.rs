@@ -85,7 +85,8 @@ impl Bounce {
 
 /// Joins the texts of all parts, because a transfer encoding breaks or hides the line of a token.
 fn decoded_parts(message: &[u8]) -> String {
-    let (structure, mut text) = (Structure::without_envelopes([message]), String::new());
+    let structure = Structure::without_envelopes([message]);
+    let mut text = String::new();
     let at = |offset| usize::try_from(offset).unwrap_or(usize::MAX);
     for part in
         structure.parts().iter().filter(|part| part.kind != Kind::Multipart && part.kind != Kind::Message)
@@ -144,8 +145,8 @@ impl Acceptor {
             if fallback == Fallback::Keep {
                 let mailbox =
                     MailboxTarget { account: at.account, shard: at.shard, detail: None, is_bcc: false };
-                let (targets, scripts) =
-                    (Targets { mailboxes: vec![mailbox], ..Targets::default() }, plan.sieve_pending.len());
+                let targets = Targets { mailboxes: vec![mailbox], ..Targets::default() };
+                let scripts = plan.sieve_pending.len();
                 plan.place(index, recipient, &targets, &self.directory().read(), false);
                 // The owner's script would redirect the bounce to the address that has failed.
                 plan.sieve_pending.truncate(scripts);

@@ -54,7 +54,8 @@ pub fn signed_names(signature: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// Returns whether all signatures of the header `before` select the same fields in `after`. Instances
 /// count from the bottom, and an absent one must stay absent (RFC 6376 §5.4.2).
 fn keeps_signatures(before: &[u8], after: &[u8]) -> bool {
-    let (old, new) = (by_name(before), by_name(after));
+    let old = by_name(before);
+    let new = by_name(after);
     let is_intact = |signature: &[u8]| {
         let mut counts: HashMap<Vec<u8>, usize> = HashMap::new();
         signed_names(signature).for_each(|name| *counts.entry(name.to_ascii_lowercase()).or_default() += 1);

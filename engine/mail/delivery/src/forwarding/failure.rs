@@ -144,7 +144,8 @@ impl Acceptor {
         failure: Failure,
     ) -> Result<(), Error> {
         let Some(at) = self.locator().of(account) else { return Ok(()) };
-        let (mut topic, mut replies) = (EntryId([0; 16]), String::new());
+        let mut topic = EntryId([0; 16]);
+        let mut replies = String::new();
         for (address, reply) in &failure.replies {
             topic = topic.derived(address, &[]);
             replies += &format!("<{address}>: {reply}\n");

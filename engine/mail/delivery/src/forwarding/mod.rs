@@ -140,7 +140,8 @@ fn assign_failures(
         let (Some(Some(hops)), Some(owner)) = (recipients.get_mut(&new.address), owners.first()) else {
             continue;
         };
-        let (last, named_by) = (hops.last, plan.named_by.get(&new.address));
+        let last = hops.last;
+        let named_by = plan.named_by.get(&new.address);
         hops.fallback = Some(fallback(last, named_by.and_then(|all| all.get(&last)).unwrap_or(owners)));
         for (other, reached_from) in named_by.into_iter().flatten().filter(|(other, _)| **other != last) {
             hops.others.get_or_insert_default().push((*other, fallback(*other, reached_from)));

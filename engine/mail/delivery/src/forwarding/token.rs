@@ -106,7 +106,8 @@ fn decode(text: &str) -> Vec<(Forwarder, Fallback)> {
     let owners = text.split_inclusive(|c: char| !c.is_ascii_hexdigit()).filter_map(|word| {
         let (letter, is_account, fallback) = KINDS.into_iter().find(|kind| word.ends_with(kind.0))?;
         let id = u64::from_str_radix(word.strip_suffix(letter)?, 16).ok()?;
-        let (account, domain) = (is_account.then_some(AccountId(id)), (!is_account).then_some(DomainId(id)));
+        let account = is_account.then_some(AccountId(id));
+        let domain = (!is_account).then_some(DomainId(id));
         Some((Forwarder { account, domain }, fallback))
     });
     owners.collect()

@@ -60,7 +60,8 @@ impl Notifier {
 
 fn describe(entries: &[DigestEntry], language: Language) -> String {
     let one = |entry: &DigestEntry| {
-        let (sender, subject) = (inert(&entry.sender), inert(&entry.subject));
+        let sender = inert(&entry.sender);
+        let subject = inert(&entry.subject);
         let values =
             [("sender", sender.as_str()), ("subject", subject.as_str()), ("reason", entry.reason.as_str())];
         translate(language, "digest-entry", &values)
@@ -78,7 +79,8 @@ fn inert(text: &str) -> String {
     };
     let visible: String = text.chars().filter(|c| c.is_whitespace() || !is_hidden(*c)).collect();
     let words = visible.split_whitespace().collect::<Vec<_>>().join(" ");
-    let (mut shown, mut rest) = (String::new(), words.chars().take(TEXT_MAX_CHARS).peekable());
+    let mut shown = String::new();
+    let mut rest = words.chars().take(TEXT_MAX_CHARS).peekable();
     while let Some(c) = rest.next() {
         // IDNA maps the other full stops to the first (RFC 3490 §3.1).
         let joins = matches!(c, '.' | '\u{3002}' | '\u{ff0e}' | '\u{ff61}' | ':' | '@' | '\\');

@@ -48,7 +48,8 @@ impl Notifier {
             ("url", self.url(None, &format!("/accounts/{}/log?status=held", account.username))),
         ];
         let notice = Notice { to: own, about: Some(id), domain: account.domain, template: "held", values };
-        let (seed, mut result) = (format!("hold notice {id} {}", hold.since_ms), Ok(()));
+        let seed = format!("hold notice {id} {}", hold.since_ms);
+        let mut result = Ok(());
         if account.services.mailbox {
             result = self.store_in_inbox(id, &notice, language, &seed).await.map_err(|_| Error::Deferred);
         }

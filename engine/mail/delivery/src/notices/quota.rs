@@ -62,7 +62,8 @@ impl Notifier {
         asked.retain(|_, when| when.elapsed() < ASK_INTERVAL);
         let received = std::mem::take(&mut *self.quota_checks.received.lock());
         let waiting = std::mem::take(&mut *self.quota_checks.waiting.lock());
-        let (mut accounts, mut purposes) = (Vec::new(), Vec::new());
+        let mut accounts = Vec::new();
+        let mut purposes = Vec::new();
         for account in &received | &waiting {
             let may_warn = received.contains(&account) && !asked.contains_key(&account);
             let limits = if may_warn { self.limits(account) } else { None };
@@ -74,7 +75,8 @@ impl Notifier {
         }
         let usage = self.mail.usage(&accounts).await;
         let pause = Pause(self.mail.peers().paced(CHECK_INTERVAL));
-        let (mut result, mut reported): (JobResult, _) = (Ok(pause), Vec::new());
+        let mut result: JobResult = Ok(pause);
+        let mut reported = Vec::new();
         for ((at, (limits, is_reported)), usage) in accounts.into_iter().zip(purposes).zip(usage) {
             let Some((used, _)) = usage else { continue };
             reported.extend(is_reported.then_some((at.account, used)));

@@ -28,7 +28,8 @@ impl Notifier {
         &self,
         usage: Vec<(AccountId, u64)>,
     ) -> Result<(), estafette_node::Error> {
-        let (mut usage, mut result) = (usage.into_iter(), Ok(()));
+        let mut usage = usage.into_iter();
+        let mut result = Ok(());
         for _ in 0..REPORTS_MAX {
             let Some((account, change)) = usage.find_map(|(id, used)| Some((id, self.due_report(id, used)?)))
             else {

@@ -60,7 +60,8 @@ impl Notifier {
             sending.push(self.announce(*id, waiting, is_enabled));
         }
         let outcomes = join_all(sending).await;
-        let (mut attempts, mut failure) = (Vec::new(), None);
+        let mut attempts = Vec::new();
+        let mut failure = None;
         for ((id, waiting), outcome) in due.iter().zip(outcomes) {
             let through = waiting.events.last().map_or(0, |event| event.sequence);
             attempts.push((*id, outcome.is_ok().then_some(through)));

@@ -48,7 +48,8 @@ impl Acceptor {
 
     /// Stores a notice in the inbox, past forwards and rules.
     pub(crate) async fn store_daily(&self, at: AccountRef, daily: Daily) -> Result<(), Error> {
-        let (id, quota) = (daily.id, daily.quota);
+        let id = daily.id;
+        let quota = daily.quota;
         let name = AutoReplyKey { by: daily.kind, to: daily.topic, reply_id: id.0 };
         let (at, response) =
             self.locator().mailbox(at, Action::AutoReply { name, limits: LIMITS }, Vec::new()).await?;

@@ -207,7 +207,8 @@ impl Evaluation<'_> {
         if !self.incoming.may_auto_reply || !self.is_clean() {
             return false;
         }
-        let (acceptor, message) = (self.acceptor, self.message);
+        let acceptor = self.acceptor;
+        let message = self.message;
         let sender = &self.incoming.envelope.reverse_path;
         let addressed =
             self.addressed.get_or_insert_with(|| Addressed::of(acceptor.directory(), sender, message));
@@ -348,7 +349,8 @@ impl Evaluation<'_> {
         if is_unfiltered || mailbox.place(&self.incoming.place).target() != Target::Inbox {
             return;
         }
-        let (owners, copy) = (mailbox.owners.clone(), mailbox.filtered.as_deref());
+        let owners = mailbox.owners.clone();
+        let copy = mailbox.filtered.as_deref();
         self.is_copy_clean = copy.map(|copy| copy.place == Place::Inbox && copy.may_forward);
         self.runner.facts.spam_percent =
             copy.map_or(self.incoming.sieve.spam_percent, |copy| copy.spam_percent);
@@ -379,7 +381,8 @@ impl Evaluation<'_> {
 
     /// Returns the version that an account makes by giving the message this header.
     fn version(&self, by: AccountId, header: Option<&Arc<[u8]>>, plan: &mut Plan) -> Version {
-        let (received, size) = (plan.edits.received_by(by), self.incoming.body.len());
+        let received = plan.edits.received_by(by);
+        let size = self.incoming.body.len();
         // A header that extends beyond the part of the message that was read cannot be replaced.
         let is_whole = !self.message.body().is_empty() || self.message.bytes().len() as u64 == size;
         let Some(header) = header.filter(|_| is_whole) else { return received };
@@ -396,7 +399,8 @@ impl Evaluation<'_> {
         header: Option<&Arc<[u8]>>,
         plan: &mut Plan,
     ) -> bool {
-        let (known_accounts, known_addresses) = (plan.sieve_pending.len(), plan.outside.len());
+        let known_accounts = plan.sieve_pending.len();
+        let known_addresses = plan.outside.len();
         let bound = self.acceptor.directory().read().redirect_destination(by, to.clone());
         let Some((bound, owner)) = bound.zip(owners.first()) else { return false };
         let targets = self.redirect_targets(*owner, by, &bound).await;

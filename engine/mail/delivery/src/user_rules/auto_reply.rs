@@ -142,7 +142,8 @@ mod tests {
 
     fn auto_reply(kind: TextKind, text: &str) -> AutoReply {
         let limits = AutoReplyLimits { per_day: 1, interval_ms: 0, remembered: 1 };
-        let (by, text) = (name_of(&["a"]), text.to_owned());
+        let by = name_of(&["a"]);
+        let text = text.to_owned();
         AutoReply { by, limits, from: None, reply_to: None, subject: None, text, kind, files: Vec::new() }
     }
 

@@ -83,7 +83,9 @@ impl Runner<'_> {
         let mut allowance = estafette_sieve::WORK_MAX.min(*work);
         for _ in 0..RUNS_MAX {
             let (outcome, open) = {
-                let (facts, host, open) = (self.facts, self.acceptor.hostname(), RefCell::default());
+                let facts = self.facts;
+                let host = self.acceptor.hostname();
+                let open = RefCell::default();
                 let context = Account { scripts, naming: &naming, facts, host, answers: &answers, open };
                 let before = allowance;
                 let outcome = sieve::run(script, environment, &context, &mut allowance);

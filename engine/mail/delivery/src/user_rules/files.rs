@@ -38,7 +38,8 @@ pub struct AttachmentFile {
 impl AttachmentFile {
     /// Describes a file that is not stored yet.
     pub fn new(name: &str, media_type: &str) -> AttachmentFile {
-        let (name, media_type) = (name.to_owned(), media_type.to_owned());
+        let name = name.to_owned();
+        let media_type = media_type.to_owned();
         AttachmentFile { name, media_type, uid: Uid::MIN, size: 0, body: BlobHash([0; 32]) }
     }
 

@@ -62,7 +62,8 @@ mod tests {
     #[test]
     fn a_notification_causes_no_other_and_takes_no_header_from_a_script() {
         let address = Address::parse("a@x.example").unwrap();
-        let (subject, person) = (Some("Hi\r\nX-Added: 1".to_owned()), ReversePath::Address(address.clone()));
+        let subject = Some("Hi\r\nX-Added: 1".to_owned());
+        let person = ReversePath::Address(address.clone());
         let asked = estafette_sieve::Notification {
             to: String::new(),
             from: None,

@@ -38,7 +38,8 @@ pub(super) fn read(text: &str, default_domain: &str) -> Result<Vec<Report>, Erro
     }
     let mut reports: Vec<Report> = Vec::new();
     for policy in policies {
-        let (domain, result) = (name(string(policy, "/policy/policy-domain")), read_policy(policy));
+        let domain = name(string(policy, "/policy/policy-domain"));
+        let result = read_policy(policy);
         let domain = if domain.is_empty() { name(default_domain) } else { domain };
         if domain.is_empty() {
             return Err(Error::malformed("a policy names no domain"));

@@ -36,7 +36,8 @@ pub(crate) fn compose(report: &Report, file: &[u8], to: &Address, now_ms: u64) -
             ("multipart/report; report-type=\"tlsrpt\"", "TLS report", "application/tlsrpt+gzip", "json.gz")
         }
     };
-    let (begin, end) = (report.begin_ms / 1000, report.end_ms / 1000);
+    let begin = report.begin_ms / 1000;
+    let end = report.end_ms / 1000;
     let name = format!("{submitter}!{domain}!{begin}!{end}!{unique}.{extension}");
     let text = english("report-body", &[("title", title), ("domain", domain), ("submitter", submitter)]);
     let file = Part::file(media_type, None, file)

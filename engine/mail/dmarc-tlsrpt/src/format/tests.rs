@@ -130,7 +130,8 @@ fn compression_is_recognized_by_content() {
 #[test]
 fn limits_and_damage_are_errors() {
     let error = |file: &[u8]| read_file(file).unwrap_err().to_string();
-    let (xml, large) = (XML.as_bytes(), gzip(&vec![b' '; 17 << 20]));
+    let xml = XML.as_bytes();
+    let large = gzip(&vec![b' '; 17 << 20]);
     assert!(error(&zip(&[&large, &large])).contains("decompressed size"));
     assert!(error(&gzip(&gzip(&gzip(xml)))).contains("layers"));
     assert!(error(&zip(&[xml; 17])).contains("number of files"));

@@ -30,7 +30,8 @@ pub fn read_message(message: &[u8], recipient_domain: &str) -> Result<Vec<Report
     if message.len() > MESSAGE_MAX_BYTES {
         return Err(Error::TooLarge("size"));
     }
-    let (structure, mut found) = (Structure::without_envelopes([message]), Found::new());
+    let structure = Structure::without_envelopes([message]);
+    let mut found = Found::new();
     let named =
         Message::read(message, true).field("tls-report-domain").filter(|name| !name.trim().is_empty());
     found.tls_domain = named.unwrap_or_else(|| recipient_domain.to_owned());
@@ -77,7 +78,8 @@ impl Found {
     }
 
     fn add(&mut self, file: &[u8], layers: u8) -> Result<(), Error> {
-        let (is_gzip, is_zip) = (file.starts_with(b"\x1f\x8b"), file.starts_with(b"PK\x03\x04"));
+        let is_gzip = file.starts_with(b"\x1f\x8b");
+        let is_zip = file.starts_with(b"PK\x03\x04");
         if (is_gzip || is_zip) && layers == LAYERS_MAX {
             return Err(Error::TooLarge("layers of compression"));
         }

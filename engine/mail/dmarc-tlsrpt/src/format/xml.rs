@@ -32,7 +32,9 @@ struct Reading {
 pub(super) fn read(text: &str) -> Result<Report, Error> {
     let mut reader = quick_xml::Reader::from_str(text);
     let config = reader.config_mut();
-    (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
+    config.check_end_names = false;
+    config.allow_unmatched_ends = true;
+    config.allow_dangling_amp = true;
     let mut reading = Reading::default();
     while !reading.is_complete {
         match reader.read_event().map_err(Error::malformed)? {
@@ -82,7 +84,8 @@ impl Reading {
             return Ok(());
         };
         while self.open.len() > depth {
-            let (element, text) = (self.open.pop().unwrap_or_default(), std::mem::take(&mut self.text));
+            let element = self.open.pop().unwrap_or_default();
+            let text = std::mem::take(&mut self.text);
             let parent = self.open.last().cloned().unwrap_or_default();
             self.set_metadata(&parent, &element, &text);
             self.set_record(&parent, &element, &text)?;
@@ -92,7 +95,8 @@ impl Reading {
     }
 
     fn set_metadata(&mut self, parent: &str, element: &str, text: &str) {
-        let (report, policy) = (&mut self.report, &mut self.policy);
+        let report = &mut self.report;
+        let policy = &mut self.policy;
         match (parent, element) {
             ("report_metadata", "org_name") => report.organization = clean(text),
             ("report_metadata", "email") => report.contact = clean(text),

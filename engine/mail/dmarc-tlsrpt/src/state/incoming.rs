@@ -104,7 +104,8 @@ pub(super) fn store(
     report: NewReport,
 ) -> Result<Stored, MachineError> {
     let domain = report.domain.to_be_bytes();
-    let (key, content_key) = (Table::Reporters.key(&[&domain]), Table::Content.key(&[&domain, &report.id]));
+    let key = Table::Reporters.key(&[&domain]);
+    let content_key = Table::Content.key(&[&domain, &report.id]);
     if tx.read(Family::SharedState, &content_key)?.is_some() {
         return Ok(Stored::Duplicate);
     }
@@ -162,7 +163,8 @@ impl Reporters {
         let position = |name: &str| self.list.iter().position(|(known, _)| known == name);
         let name =
             if position(name).is_none() && self.list.len() >= REPORTERS_MAX { ANONYMOUS } else { name };
-        let (known, last) = (position(name), position(ANONYMOUS).unwrap_or(self.list.len()));
+        let known = position(name);
+        let last = position(ANONYMOUS).unwrap_or(self.list.len());
         if known.is_none() {
             self.list.insert(last, (name.to_owned(), 0));
         }

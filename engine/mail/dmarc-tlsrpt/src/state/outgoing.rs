@@ -111,7 +111,8 @@ pub(super) fn count(tx: &mut Transaction, context: &Context, batch: Batch) -> Re
     let today = context.time_ms / 1000 / DAY_SECONDS * DAY_SECONDS;
     let begin = batch.day.min(today).max(closed_until(tx)?);
     let key = Table::Period.key(&[&begin.to_be_bytes()]);
-    let (nonce, unused) = (id_of(&[&context.seed]), Usage::default());
+    let nonce = id_of(&[&context.seed]);
+    let unused = Usage::default();
     let mut period = get(tx, &key)?.unwrap_or(Period { begin, end: None, nonce, dmarc: unused, tls: unused });
     for counts in batch.reports {
         add(tx, &mut period, counts)?;
@@ -123,11 +124,12 @@ pub(super) fn count(tx: &mut Transaction, context: &Context, batch: Batch) -> Re
 
 /// Adds to the rows of one report. Beyond a limit, only the existing rows still count.
 fn add(tx: &mut Transaction, period: &mut Period, counts: Counts) -> Result<(), MachineError> {
-    let (begin, Counts { subject, site, rows }) = (period.begin.to_be_bytes(), counts);
+    let begin = period.begin.to_be_bytes();
+    let Counts { subject, site, rows } = counts;
     let kind = subject.kind.as_str().as_bytes();
     let id = id_of(&[kind, subject.domain.as_bytes()]);
-    let (site_key, key) =
-        (Table::Site.key(&[&begin, kind, site.as_bytes()]), Table::Pending.key(&[&begin, &id]));
+    let site_key = Table::Site.key(&[&begin, kind, site.as_bytes()]);
+    let key = Table::Pending.key(&[&begin, &id]);
     let of_period = if subject.kind == ReportKind::Dmarc { &mut period.dmarc } else { &mut period.tls };
     let mut of_site: Usage = get(tx, &site_key)?.unwrap_or_default();
     let mut exists = get::<Subject>(tx, &key)?.is_some();

@@ -51,7 +51,8 @@ impl Bench {
 
     fn receive(&mut self, reporter: &str, name: &str, cost: u64) -> Stored {
         self.now += 1;
-        let (id, entry) = (id_of(&[name.as_bytes()]), Entry { cost, info: name.to_owned() });
+        let id = id_of(&[name.as_bytes()]);
+        let entry = Entry { cost, info: name.to_owned() };
         let report = NewReport {
             domain: 1,
             id,
@@ -170,15 +171,18 @@ fn commands_keep_their_encoding() {
 fn no_command_fails_at_the_boundaries() {
     let bench = Bench::new();
     for mut case in estafette_fixture::boundaries::cases(100) {
-        let (mut tx, mut closed) = (bench.store.transaction(), 0);
+        let mut tx = bench.store.transaction();
+        let mut closed = 0;
         case.raise(&mut closed);
         put(&mut tx, &Table::Closed.key(&[]), &closed);
         for round in 0..4_u8 {
             let subject = Subject { kind: ReportKind::Dmarc, domain: "a".to_owned(), policy: String::new() };
             let reports =
                 vec![Counts { subject, site: "a".to_owned(), rows: vec![("row".to_owned(), u64::MAX); 2] }];
-            let (id, entry) = ([round; 16], Entry { cost: u64::MAX / 2, info: String::new() });
-            let (reporter, content) = (round.to_string(), Vec::new());
+            let id = [round; 16];
+            let entry = Entry { cost: u64::MAX / 2, info: String::new() };
+            let reporter = round.to_string();
+            let content = Vec::new();
             for sample in [
                 Command::Count(Batch { id, day: DAY, reports }),
                 Command::Close { until: u64::MAX },

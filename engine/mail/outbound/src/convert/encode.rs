@@ -26,11 +26,14 @@ pub(super) fn base64_lines(content: &[u8]) -> Vec<u8> {
 /// break cannot create a MIME boundary. With `end_line`, the output ends with a line ending even if
 /// the content does not.
 pub(super) fn quoted_printable(content: &[u8], end_line: bool) -> Vec<u8> {
-    let (mut out, mut column, mut rest) = (Vec::with_capacity(content.len() / 8 * 9), 0, content);
+    let mut out = Vec::with_capacity(content.len() / 8 * 9);
+    let mut column = 0;
+    let mut rest = content;
     while let Some((byte, after)) = rest.split_first() {
         if let Some(next_line) = rest.strip_prefix(b"\r\n") {
             out.extend_from_slice(b"\r\n");
-            (column, rest) = (0, next_line);
+            column = 0;
+            rest = next_line;
             continue;
         }
         if column + ESCAPE_BYTES >= ENCODED_LINE_MAX_BYTES {
@@ -48,7 +51,8 @@ pub(super) fn quoted_printable(content: &[u8], end_line: bool) -> Vec<u8> {
             // Writing to a Vec cannot fail.
             let _ = write!(out, "={byte:02X}");
         }
-        (column, rest) = (column + if is_literal { 1 } else { ESCAPE_BYTES }, after);
+        column += if is_literal { 1 } else { ESCAPE_BYTES };
+        rest = after;
     }
     if end_line && column > 0 {
         out.extend_from_slice(b"=\r\n");
@@ -66,12 +70,14 @@ pub(super) fn folded(text: &[u8], out: &mut Vec<u8>) {
     };
     for line in text.split_inclusive(|byte| *byte == b'\n') {
         let content = line.strip_suffix(b"\r\n").or_else(|| line.strip_suffix(b"\n"));
-        let (mut rest, mut room) = (content.unwrap_or(line), LINE_MAX_BYTES);
+        let mut rest = content.unwrap_or(line);
+        let mut room = LINE_MAX_BYTES;
         while let Some(window) = rest.get(..=room) {
             let space = window.iter().rposition(is_space).filter(|at| *at > 0);
             let (head, tail) = rest.split_at(space.unwrap_or(room));
             append(head, if space.is_some() { b"\r\n" } else { b"\r\n " });
-            (rest, room) = (tail, LINE_MAX_BYTES - usize::from(space.is_none()));
+            rest = tail;
+            room = LINE_MAX_BYTES - usize::from(space.is_none());
         }
         append(rest, if content.is_some() { b"\r\n" } else { b"" });
     }

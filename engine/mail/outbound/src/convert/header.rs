@@ -41,7 +41,8 @@ pub(super) fn to_ascii(field: &Field<'_>) -> Option<String> {
     if field.raw().is_ascii() {
         return None;
     }
-    let (name, value) = (str::from_utf8(field.name()).ok()?, str::from_utf8(field.value()).ok()?);
+    let name = str::from_utf8(field.name()).ok()?;
+    let value = str::from_utf8(field.value()).ok()?;
     let value = if ADDRESS_FIELDS.iter().any(|known| field.is(known)) {
         with_a_labels(&with_encoded_names(value)?)
     } else if STRUCTURED_FIELDS.iter().any(|known| field.is(known)) {
@@ -72,8 +73,11 @@ fn with_a_labels(value: &str) -> String {
 /// comment is not closed.
 fn with_encoded_names(value: &str) -> Option<String> {
     // The text since the last separator, as it is written and without its quoting.
-    let (mut out, mut written, mut name) = (String::new(), String::new(), String::new());
-    let (mut is_quoted, mut is_escaped) = (false, false);
+    let mut out = String::new();
+    let mut written = String::new();
+    let mut name = String::new();
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     let mut chars = value.chars();
     while let Some(c) = chars.next() {
         if !is_quoted && c == '(' {
@@ -106,7 +110,9 @@ fn with_encoded_names(value: &str) -> Option<String> {
 /// Reads a comment after its opening parenthesis. Returns its content as it is written, and without
 /// its quoting.
 fn comment(chars: &mut std::str::Chars<'_>) -> Option<(String, String)> {
-    let (mut raw, mut text, mut depth) = (String::new(), String::new(), 1_usize);
+    let mut raw = String::new();
+    let mut text = String::new();
+    let mut depth = 1_usize;
     loop {
         let mut c = chars.next()?;
         match c {

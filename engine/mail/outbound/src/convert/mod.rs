@@ -74,7 +74,8 @@ impl<'a> Converter<'a> {
     /// Converts the header of a part, and its body if it is a leaf that must be re-encoded.
     /// `is_message` tells that the header is that of a top-level or encapsulated message.
     fn part(&mut self, part: &Part, is_message: bool) {
-        let (header, body) = (self.slice(part.header_range()), self.slice(part.body_range()));
+        let header = self.slice(part.header_range());
+        let body = self.slice(part.body_range());
         if part.header_start < self.done || !header.ends_with(b"\n") {
             return;
         }
@@ -88,7 +89,8 @@ impl<'a> Converter<'a> {
             (None, _) => None,
         };
         let is_ascii = self.limits.seven_bit || (self.limits.ascii_header && part.parent.is_none());
-        let (mut written, mut end) = (Vec::with_capacity(header.len()), 0);
+        let mut written = Vec::with_capacity(header.len());
+        let mut end = 0;
         for field in fields(header) {
             written.extend_from_slice(header.get(end..field.raw.start).unwrap_or_default());
             end = field.raw.end;

@@ -228,12 +228,14 @@ fn returned_content_follows_ret_and_size() {
         assert!(wait.recv().unwrap());
         store.blob(&hash).unwrap().unwrap()
     };
-    let (small, large) = (put(ORIGINAL.to_owned()), put(format!("{ORIGINAL}{}", "x".repeat(100_000))));
+    let small = put(ORIGINAL.to_owned());
+    let large = put(format!("{ORIGINAL}{}", "x".repeat(100_000)));
     let is_whole = |kind, dsn_return, body: &Blob| {
         let entry = Entry { dsn_return, ..entry(vec![]) };
         matches!(Returned::of(kind, &entry, body).unwrap(), Returned::Whole(_))
     };
-    let (full, headers) = (Some(DsnReturn::Full), Some(DsnReturn::Headers));
+    let full = Some(DsnReturn::Full);
+    let headers = Some(DsnReturn::Headers);
     assert!(is_whole(DsnKind::Failure, None, &small) && !is_whole(DsnKind::Failure, None, &large));
     assert!(is_whole(DsnKind::Failure, full, &large) && !is_whole(DsnKind::Failure, headers, &small));
     assert!(!is_whole(DsnKind::Delay, full, &small) && !is_whole(DsnKind::Success, full, &small));

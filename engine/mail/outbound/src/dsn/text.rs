@@ -92,7 +92,8 @@ fn date(time_ms: u64) -> String {
 /// Wraps a paragraph into indented lines that end with CRLF. Control characters separate words, so
 /// a quoted reply cannot start a line of its own.
 fn wrapped(indent: &str, paragraph: &str) -> String {
-    let (mut text, mut column) = (String::new(), 0);
+    let mut text = String::new();
+    let mut column = 0;
     for word in paragraph.split(|c: char| c == ' ' || c.is_control()).filter(|word| !word.is_empty()) {
         let width = word.chars().count();
         if column > 0 && column + 1 + width > LINE_WIDTH {

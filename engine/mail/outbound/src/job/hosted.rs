@@ -104,8 +104,11 @@ impl Context {
 impl Job<'_> {
     /// Sends the message, unless some recipients belong here or must wait. The others then stay due.
     pub(super) async fn run_routed(&mut self, domain: &Domain, via: Option<&str>) -> Result<End, Error> {
-        let (context, order) = (self.context, self.order);
-        let (mut results, mut leases, mut relayed) = (Results::new(), Vec::new(), 0);
+        let context = self.context;
+        let order = self.order;
+        let mut results = Results::new();
+        let mut leases = Vec::new();
+        let mut relayed = 0;
         let deferral = |index, text| (index, State::Pending, LastReply::own(450, (4, 2, 1), text));
         for (index, to) in order.recipients() {
             match (context.step(order, index, to), to.local.zip(context.acceptor.mail_store())) {

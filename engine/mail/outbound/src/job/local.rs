@@ -24,7 +24,8 @@ impl Job<'_> {
 
     /// A delivery keeps its original ID, so a mailbox that already has the message ignores it.
     async fn deliver_local(&self, entry: &Entry) -> Result<Results, Error> {
-        let (mut results, has_grace) = (Results::new(), entry.control.generated);
+        let mut results = Results::new();
+        let has_grace = entry.control.generated;
         for (index, recipient) in self.order.recipients() {
             let Some(account) = recipient.local else { continue };
             let (state, reply) = match entry.local_actions.get(&index) {
@@ -153,7 +154,8 @@ impl Job<'_> {
     /// Returns the failed forwards among `indexes` to their owners. Removes those of which the sender is
     /// not told, and returns the command that records them.
     async fn return_forwards(&self, entry: &Entry, indexes: &mut Vec<u32>) -> Result<Option<Command>, Error> {
-        let (id, body) = (self.key.id, NewBlob::stored(&self.body(entry)?));
+        let id = self.key.id;
+        let body = NewBlob::stored(&self.body(entry)?);
         match self.context.acceptor.return_forwards(id, entry, indexes, &body).await {
             Err(error) if self.is_stale(entry) => {
                 tracing::warn!(queue_entry = %self.key, %error, "cannot return a failed forward to its owner");

@@ -154,7 +154,9 @@ impl Context {
                 *state = State::Expired;
             }
             if matches!(state, State::Failed | State::Expired) && entry.owed(recipient, *state).is_none() {
-                let (from, to, queue_id) = (&entry.reverse_path, &recipient.address, EntryId(entry.message));
+                let from = &entry.reverse_path;
+                let to = &recipient.address;
+                let queue_id = EntryId(entry.message);
                 tracing::warn!(queue_entry = %key, %queue_id, sender = %from, recipient = %to, %reply, "delivery failed; no DSN requested");
             }
         }

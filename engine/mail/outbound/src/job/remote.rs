@@ -65,7 +65,8 @@ struct Attempt<'a> {
 
 impl Job<'_> {
     pub(super) async fn run_remote(&mut self, domain: &Domain, via: Option<&str>) -> Result<End, Error> {
-        let (order, settings) = (self.order, &self.context.settings);
+        let order = self.order;
+        let settings = &self.context.settings;
         let mut transcript = Transcript::default();
         let route = match &order.route {
             Some(route) => Ok(route.clone()),
@@ -105,7 +106,8 @@ impl Job<'_> {
 
     /// Checks the limits of the site. Returns a claim if the job needs one for a new connection.
     async fn admit(&self, route: &Route) -> Result<Option<Claim>, End> {
-        let (Some(site), shaper) = (self.site(), &self.context.settings.shaper) else { return Ok(None) };
+        let Some(site) = self.site() else { return Ok(None) };
+        let shaper = &self.context.settings.shaper;
         let settings = shaper.settings();
         let name = settings.site_of(route);
         if name != site.name && self.order.may_move {
@@ -130,7 +132,8 @@ impl Job<'_> {
         claim: Option<Claim>,
         transcript: &mut Transcript,
     ) -> Result<Outcomes, Error> {
-        let (settings, site) = (&self.context.settings, self.order.place.site());
+        let settings = &self.context.settings;
+        let site = self.order.place.site();
         let sources = match site {
             // An old server trusts the addresses of the nodes, from which the callouts come too.
             _ if self.to_old_server => vec![Source::default()],
@@ -158,7 +161,8 @@ impl Job<'_> {
                     Box::pin(connection.quit()).await;
                     Box::pin(self.second_session(&mut attempt, &mut outcomes, transcript)).await;
                 } else {
-                    let (domain, source) = (domain.clone(), attempt.source.clone());
+                    let domain = domain.clone();
+                    let source = attempt.source.clone();
                     self.link = Some(Link { connection, domain, source, claim: attempt.claim.take() });
                 }
                 outcomes
@@ -238,7 +242,8 @@ impl Job<'_> {
 
     /// Slows mail down after a reputation deferral, or eases its slow-downs after a delivery.
     async fn tell_shaper(&self, source: &Source, outcomes: &Outcomes) {
-        let (Some(site), settings) = (self.site(), &self.context.settings) else { return };
+        let Some(site) = self.site() else { return };
+        let settings = &self.context.settings;
         let lane = &self.order.lane.lane;
         let deferral =
             outcomes.iter().filter(|outcome| is_deferred(outcome)).flatten().find_map(|(_, reply)| {
@@ -286,7 +291,8 @@ impl Job<'_> {
         let (message, reader) = MessageReader::open(body, envelope(self.order, indexes))?;
         let recipient_index = indexes.first().copied().unwrap_or(0);
         let keyring = context.settings.keyring.as_deref();
-        let (keeps_sender, client_name) = (self.to_old_server, connection.client_name());
+        let keeps_sender = self.to_old_server;
+        let client_name = connection.client_name();
         let origin = Origin { entry, recipient_index, keyring, keeps_sender, client_name };
         let prepared =
             prepare(message, &reader, connection.extensions(), (&context.converting, claimant), origin).await;
@@ -351,7 +357,8 @@ impl Job<'_> {
 
     /// Logs and counts the outcomes, and tells the observer.
     fn results(&self, outcomes: Outcomes) -> Results {
-        let (entry, queue_id) = (&self.order.entry, EntryId(self.order.entry.message));
+        let entry = &self.order.entry;
+        let queue_id = EntryId(self.order.entry.message);
         let known = self.order.recipients().zip(outcomes).filter_map(|(one, outcome)| Some((one, outcome?)));
         let results = known.map(|((index, recipient), (state, reply))| {
             let word = match state {

@@ -212,10 +212,11 @@ mod tests {
 
     #[test]
     fn every_selector_and_matching_type() {
-        let (ours, other) = (chain(&["mx.example.net"], "x"), chain(&["mx.example.net"], "x"));
+        let ours = chain(&["mx.example.net"], "x");
+        let other = chain(&["mx.example.net"], "x");
         for (selector, matching) in [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (1, 2)] {
-            let (leaf, issuer) =
-                (record(3, selector, matching, &ours[0]), record(2, selector, matching, &ours[1]));
+            let leaf = record(3, selector, matching, &ours[0]);
+            let issuer = record(2, selector, matching, &ours[1]);
             for record in [leaf, issuer.clone()] {
                 let records = [record];
                 assert_eq!(verify(&records, &ours), Ok(()), "{records:?}");

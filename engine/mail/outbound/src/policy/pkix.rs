@@ -21,7 +21,8 @@ pub(super) fn verify_path<'a>(
 ) -> Result<EndEntityCert<'a>, TlsFailure> {
     let (leaf, issuers) = chain.split_first().ok_or_else(|| failure(&Error::BadDer))?;
     let leaf = EndEntityCert::try_from(leaf).map_err(|error| failure(&error))?;
-    let (algorithms, usage) = (webpki::ALL_VERIFICATION_ALGS, KeyUsage::server_auth());
+    let algorithms = webpki::ALL_VERIFICATION_ALGS;
+    let usage = KeyUsage::server_auth();
     leaf.verify_for_usage(algorithms, anchors, issuers, UnixTime::now(), usage, None, None)
         .map_err(|error| failure(&error))?;
     Ok(leaf)

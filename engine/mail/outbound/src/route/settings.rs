@@ -272,7 +272,8 @@ impl RelaySettings {
             let parse = |list: &[String]| {
                 list.iter().map(|text| text.parse()).collect::<Result<Vec<DomainPattern>, _>>()
             };
-            let (recipients, senders) = (parse(&route.recipient_domains)?, parse(&route.sender_domains)?);
+            let recipients = parse(&route.recipient_domains)?;
+            let senders = parse(&route.sender_domains)?;
             if recipients.is_empty() && senders.is_empty() {
                 return Err(Error::RelayRoute(number));
             }

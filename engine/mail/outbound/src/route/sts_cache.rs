@@ -75,7 +75,8 @@ impl Cached {
     fn read(path: &Path) -> Option<Cached> {
         let text = std::fs::read_to_string(path).ok()?;
         let field = |name| text.lines().find_map(|line| line.strip_prefix(name));
-        let (id, fetched_ms) = (field("id: ")?.to_owned(), field("fetched_ms: ")?.parse().ok()?);
+        let id = field("id: ")?.to_owned();
+        let fetched_ms = field("fetched_ms: ")?.parse().ok()?;
         Some(Cached { id, fetched_ms, policy: Arc::new(Policy::parse(&text).ok()?) })
     }
 
@@ -165,7 +166,8 @@ impl StsCache {
         match fetch(net, domain, timeout).await {
             Ok(policy) => {
                 let cached = Cached { id: id.to_owned(), fetched_ms: now_ms(), policy: Arc::new(policy) };
-                (state.cached, state.failed) = (Some(cached.clone()), None);
+                state.cached = Some(cached.clone());
+                state.failed = None;
                 self.save(domain, cached).await;
                 Ok(())
             }
@@ -185,7 +187,8 @@ impl StsCache {
 
     async fn save(&self, domain: &str, cached: Cached) {
         let Some(folder) = self.folder.clone() else { return };
-        let (name, into) = (domain.to_owned(), folder.clone());
+        let name = domain.to_owned();
+        let into = folder.clone();
         if let Ok(Err(error)) = spawn_blocking(move || cached.write(&into, &name)).await {
             tracing::warn!(domain, %error, "cannot save an MTA-STS policy; a restart will forget it");
         }

@@ -47,7 +47,8 @@ mod tests {
 
     #[test]
     fn one_caller_probes_when_the_time_is_up() {
-        let (unreachable, path) = (Unreachable::new(), (([192, 0, 2, 1], 25).into(), None));
+        let unreachable = Unreachable::new();
+        let path = (([192, 0, 2, 1], 25).into(), None);
         unreachable.0.insert(path, Instant::now());
         assert_eq!([(); 3].map(|()| unreachable.should_avoid(path)), [false, true, true]);
         unreachable.clear(path);

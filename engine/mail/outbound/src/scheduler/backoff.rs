@@ -89,15 +89,18 @@ impl Backoffs {
             is_probing: false,
             waiting: Vec::new(),
         });
-        (failing.failures, failing.reply) = (failing.failures.saturating_add(1), reply);
+        failing.failures = failing.failures.saturating_add(1);
+        failing.reply = reply;
         if failing.failures == FAILURES_MIN {
             tracing::warn!(destination = name(target), reply = %failing.reply, "destination is unreachable; delivery is suspended");
         }
         // Connections that began before the pause do not lengthen it.
         if failing.failures >= FAILURES_MIN && failing.until <= now {
-            let (first, longest) = (PAUSES.0.min(schedule.retry_first), PAUSES.1.min(schedule.retry_max));
+            let first = PAUSES.0.min(schedule.retry_first);
+            let longest = PAUSES.1.min(schedule.retry_max);
             failing.pause = failing.pause.saturating_mul(2).min(longest).max(first);
-            (failing.until, failing.deferrals) = (now + failing.pause, DEFERRALS_MAX);
+            failing.until = now + failing.pause;
+            failing.deferrals = DEFERRALS_MAX;
         }
     }
 
@@ -120,7 +123,8 @@ impl Backoffs {
 
     /// Returns the lanes whose pause is over, and whether others still wait.
     pub(super) fn sweep(&mut self, now: Instant) -> (Vec<LaneRef>, bool) {
-        let (mut lanes, mut are_waiting) = (Vec::new(), false);
+        let mut lanes = Vec::new();
+        let mut are_waiting = false;
         self.0.retain(|_, failing| {
             if failing.until <= now && !failing.is_probing {
                 lanes.append(&mut failing.waiting);

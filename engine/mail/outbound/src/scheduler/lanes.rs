@@ -155,7 +155,8 @@ impl Lanes {
         }
         let front = state.listed.front().copied();
         if front.is_none() {
-            (state.is_awake, state.listed) = (false, VecDeque::new());
+            state.is_awake = false;
+            state.listed = VecDeque::new();
             self.schedule(key, now_ms);
         }
         Ok(result.map(|()| front)?)

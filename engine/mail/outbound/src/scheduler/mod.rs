@@ -132,7 +132,8 @@ pub(crate) struct Scheduler {
 
 impl Scheduler {
     pub(crate) fn new(context: Arc<Context>) -> Scheduler {
-        let (settings, shards) = (&context.settings, context.acceptor.shards());
+        let settings = &context.settings;
+        let shards = context.acceptor.shards();
         Scheduler {
             led: BTreeSet::new(),
             lanes: Lanes::default(),

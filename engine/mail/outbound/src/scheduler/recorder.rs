@@ -71,7 +71,8 @@ impl Recorder {
         for (&shard, pipeline) in &mut self.pipelines {
             if pipeline.in_flight.since.is_none() && pipeline.gathering.since.is_some() {
                 pipeline.in_flight = std::mem::take(&mut pipeline.gathering);
-                let (shards, commands) = (self.shards.clone(), std::mem::take(&mut pipeline.commands));
+                let shards = self.shards.clone();
+                let commands = std::mem::take(&mut pipeline.commands);
                 self.proposals.spawn(async move { (shard, propose(&shards, shard, commands).await) });
             }
         }

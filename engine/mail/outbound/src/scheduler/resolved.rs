@@ -59,8 +59,9 @@ mod tests {
 
     #[test]
     fn a_domain_whose_hosts_keep_changing_is_a_site_of_its_own() {
-        let (mut resolved, domain, start) =
-            (Resolved::default(), Domain::parse("a.example").unwrap(), Instant::now());
+        let mut resolved = Resolved::default();
+        let domain = Domain::parse("a.example").unwrap();
+        let start = Instant::now();
         let mut find = |site: &str, seconds| {
             let now = start + Duration::from_secs(seconds);
             resolved.found(domain.clone(), site.to_owned(), now);

@@ -213,7 +213,8 @@ impl Sites {
 
     /// Counts the end of a job, and caches its connection if it `may_reuse` it.
     pub(super) fn end(&mut self, place: &Place, link: Option<Link>, may_reuse: bool, now: Instant) {
-        let (allowance, may_reuse) = (self.allowance(place, now), may_reuse && self.starved.is_empty());
+        let allowance = self.allowance(place, now);
+        let may_reuse = may_reuse && self.starved.is_empty();
         let spent = self.change(place, |site| {
             site.running = site.running.saturating_sub(1);
             let link = link?;

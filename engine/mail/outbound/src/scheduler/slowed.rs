@@ -25,7 +25,8 @@ pub(super) struct Slowed {
 impl Scheduler {
     /// Lists the slow-downs that cover a lane at its place.
     pub(super) fn slow_downs(&self, place: &Place, lane: &Lane) -> Vec<Scope> {
-        let (Place::Direct(site), settings) = (place, &self.context.settings) else { return Vec::new() };
+        let Place::Direct(site) = place else { return Vec::new() };
+        let settings = &self.context.settings;
         settings.shaper.scopes(site, lane, &settings.hostname)
     }
 
@@ -37,7 +38,8 @@ impl Scheduler {
         scopes: &[Scope],
         now: Instant,
     ) -> bool {
-        let (Place::Direct(site), shaper) = (place, &self.context.settings.shaper) else { return false };
+        let Place::Direct(site) = place else { return false };
+        let shaper = &self.context.settings.shaper;
         let latest = scopes.iter().filter_map(|scope| Some((shaper.not_before(site, scope)?, scope))).max();
         let Some((time, scope)) = latest.filter(|(time, _)| *time > now) else { return false };
         if self.slowed.lanes.insert(Arc::clone(lane)) {
@@ -50,7 +52,9 @@ impl Scheduler {
 
     /// Lines up the lanes whose slow-down allows a message, or has ended.
     pub(super) fn release_slowed(&mut self, now: Instant) {
-        let (shaper, mut released, mut next) = (&self.context.settings.shaper, Vec::new(), None::<Instant>);
+        let shaper = &self.context.settings.shaper;
+        let mut released = Vec::new();
+        let mut next = None::<Instant>;
         self.slowed.waiting.retain(|(site, scope), lanes| {
             match shaper.not_before(site, scope).filter(|time| *time > now) {
                 Some(time) => next = Some(next.map_or(time, |next| next.min(time))),
@@ -82,7 +86,8 @@ pub(super) fn lacks_reply(entry: &Entry, lane: &Lane) -> bool {
 /// Returns the commands that name the slow-down of an order. They do not quote the site's reply,
 /// which may concern another customer.
 pub(super) fn explanation(order: &Order) -> Option<Vec<Command>> {
-    let (scope, retry) = (order.slow_downs.first()?, order.entry.retry(*order.indexes.first()?));
+    let scope = order.slow_downs.first()?;
+    let retry = order.entry.retry(*order.indexes.first()?);
     // The sender must not learn the target of a forward.
     let site = if order.lane.lane.forwarded { "the destination" } else { order.place.site()?.name.as_str() };
     let text = format!("Not attempted yet: {scope} to {site} is slowed down after a reputation deferral");

@@ -59,7 +59,8 @@ fn choose(
     now_ms: u64,
     joins: impl Fn(&Lane) -> bool,
 ) -> Choice {
-    let (mut choice, mut others) = (Choice::default(), Vec::new());
+    let mut choice = Choice::default();
+    let mut others = Vec::new();
     let is_local = lane.destination == Destination::Local;
     if is_local && claimed.contains(&DSNS) {
         return Choice { has_more: true, ..choice };
@@ -73,7 +74,8 @@ fn choose(
         !claimed.contains(&index) && (is_local || (is_alike && indexes.len() < TRANSACTION_RECIPIENTS))
     };
     for (index, recipient) in entry.pending().filter(|_| entry.control.hold.is_none()) {
-        let (own, next_ms) = (entry.lane(index, recipient), entry.retry(index).next_ms);
+        let own = entry.lane(index, recipient);
+        let next_ms = entry.retry(index).next_ms;
         match (own == *lane, next_ms <= now_ms) {
             (true, true) if fits(&choice.indexes, index) => choice.indexes.push(index),
             (true, true) => choice.has_more = true,
@@ -169,7 +171,8 @@ impl Scheduler {
         match found {
             Ok(Found::Work(entry, ticket, hold)) => {
                 let indexes = ticket.indexes.iter().copied().filter(|index| *index != DSNS).collect();
-                let (key, lane) = (ticket.key(), Arc::clone(&lane));
+                let key = ticket.key();
+                let lane = Arc::clone(&lane);
                 let may_move =
                     target.1.as_ref().is_some_and(|domain| !self.resolved.is_unstable(domain, now));
                 let order = Order {
@@ -219,7 +222,8 @@ impl Scheduler {
                     && !self.slow_downs(&self.place_of(&lane.lane).0, &lane.lane).is_empty())
         };
         let Some(entry) = entry.filter(is_wanted) else { return Ok(Found::Nothing) };
-        let (active, none) = (self.active.get(&key), BTreeSet::new());
+        let active = self.active.get(&key);
+        let none = BTreeSet::new();
         // One transaction serves all domains that go to the same relay host.
         let joins = |other: &Lane| matches!(place, Place::Relay(..)) && self.place_of(other).0 == *place;
         let choice =
@@ -250,7 +254,8 @@ impl Scheduler {
         };
         self.leases.begun(key);
         let active = self.active.entry(key).or_default();
-        (active.hold, active.tickets) = (Arc::clone(&hold), active.tickets + 1);
+        active.hold = Arc::clone(&hold);
+        active.tickets += 1;
         active.claimed.extend(&choice.indexes);
         if choice.has_more {
             self.revisit(key, lane);

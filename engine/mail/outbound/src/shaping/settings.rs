@@ -124,9 +124,11 @@ impl ShapingSettings {
             messages_per_minute: Some(1),
             ..ProviderSettings::default()
         };
-        let (ipv4, ipv6) = (Some(Ipv4Addr::LOCALHOST), Some(Ipv6Addr::LOCALHOST));
+        let ipv4 = Some(Ipv4Addr::LOCALHOST);
+        let ipv6 = Some(Ipv6Addr::LOCALHOST);
         let pools = vec![PoolSettings { ipv4, ipv6, ..PoolSettings::default() }];
-        let (class, scope) = (Some(BounceClass::Other), Some(ReplyScope::Provider));
+        let class = Some(BounceClass::Other);
+        let scope = Some(ReplyScope::Provider);
         let replies = vec![ReplyRule { class, scope, ..ReplyRule::default() }];
         ShapingSettings { providers: vec![provider], pools, replies, ..ShapingSettings::default() }
     }

@@ -313,7 +313,8 @@ impl Shaper {
 
     /// Reports on the sites of this node. A site can be listed more than once.
     pub(super) async fn report(&self) -> Vec<SiteReport> {
-        let (scheduler, (inquiry, answer)) = (self.scheduler.lock().clone(), oneshot::channel());
+        let scheduler = self.scheduler.lock().clone();
+        let (inquiry, answer) = oneshot::channel();
         let mut reports = Vec::new();
         if let Some(scheduler) = scheduler
             && scheduler.send(inquiry).await.is_ok()

@@ -189,7 +189,8 @@ impl SlowDowns {
     }
 
     fn set(&mut self, key: &SiteKey, slow_down: SlowDown, now: Instant) {
-        let (scope, next) = (slow_down.scope.clone(), now + slow_down.interval());
+        let scope = slow_down.scope.clone();
+        let next = now + slow_down.interval();
         let (not_before, settled) = match self.0.remove(&scope) {
             _ if slow_down.penalty == 0 => {
                 tracing::info!(destination = key.name, pool = key.pool, %scope, "slow-down has ended");
@@ -248,14 +249,16 @@ impl Shaper {
 
     /// Lowers a rate on all nodes, because the site has deferred a message with this `reply`.
     pub(crate) async fn deferred(&self, key: &SiteKey, flow: &Flow, about: ReplyScope, reply: String) {
-        let (settings, none) = (self.settings(), SlowDowns::default());
+        let settings = self.settings();
+        let none = SlowDowns::default();
         let found =
             self.slow_downs.lock().get(key).unwrap_or(&none).after_deferral(flow, about, Instant::now());
         let Some((scope, penalty)) = found.filter(|_| settings.slow_down != TimeSpan::ZERO) else { return };
         if self.not_before(key, &scope).is_none() {
             metrics::counter!("estafette_queue_slow_downs_total").increment(1);
         }
-        let (left_ms, messages_per_minute) = (ms(settings.slow_down.get()), rate(penalty, &settings));
+        let left_ms = ms(settings.slow_down.get());
+        let messages_per_minute = rate(penalty, &settings);
         let slow_down =
             SlowDown { left_ms, reply, scope, messages_per_minute, penalty, customer: flow.customer };
         self.announce(key, vec![slow_down]).await;

@@ -57,7 +57,8 @@ impl Keyring {
         let selector = selector.unwrap_or_else(|| self.free_selector(name, algorithm));
         let add = |key| Change::Dkim { name: name.clone(), change: DkimChange::Add { key, activate: false } };
         // A request that would be refused must not cost the time of generating a key.
-        let (private_key, public_key) = (self.directory().data_key().seal(&[]), Vec::new());
+        let private_key = self.directory().data_key().seal(&[]);
+        let public_key = Vec::new();
         let empty = NewDkimKey { selector: selector.clone(), algorithm, private_key, public_key };
         self.directory().read().validate(&Command { actor, origin, change: add(empty) })?;
         let key = self.generate(name, selector, algorithm).await?;

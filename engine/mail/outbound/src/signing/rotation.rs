@@ -80,7 +80,8 @@ impl Keyring {
             Err(error) => Some(error.to_string()),
         };
         if problem.is_none() && key.state == DkimState::Pending {
-            let (selector, public_key) = (key.selector.clone(), key.public_key.clone());
+            let selector = key.selector.clone();
+            let public_key = key.public_key.clone();
             let change =
                 Change::Dkim { name: name.clone(), change: DkimChange::Confirm { selector, public_key } };
             match self.peers.system_change(change).await {

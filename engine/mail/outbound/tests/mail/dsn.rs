@@ -173,7 +173,8 @@ async fn success_dsn_is_sent_on_request() {
     let mut asks = envelope("a@example.org", &["x@example.net"]);
     notify(&mut asks, true, true, false);
     asks.recipients[0].original = Some(("rfc822".into(), "o@example.net".into()));
-    (asks.dsn_return, asks.dsn_envelope_id) = (Some(DsnReturn::Headers), Some("E=1".into()));
+    asks.dsn_return = Some(DsnReturn::Headers);
+    asks.dsn_envelope_id = Some("E=1".into());
     node.accept(asks, BODY, true).await;
     node.sent().await;
     let mail = relay.mails.lock().last().unwrap().clone();

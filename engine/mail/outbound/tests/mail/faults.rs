@@ -53,7 +53,8 @@ async fn an_idle_connection_that_was_closed_costs_no_attempt() {
     let relay = Relay::start(Script::default()).await;
     let mut schedule = quick();
     // A failed attempt would not be repeated within this test.
-    (schedule.retry_first, schedule.retry_max) = (Duration::from_secs(500), Duration::from_secs(500));
+    schedule.retry_first = Duration::from_secs(500);
+    schedule.retry_max = Duration::from_secs(500);
     let working = node.work_by(Some(target(relay.address, RelayTls::None)), schedule);
     // The close may be seen at the next message only, or before.
     for (number, drop) in

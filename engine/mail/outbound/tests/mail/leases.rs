@@ -188,11 +188,13 @@ async fn cost_of_leases() {
             node.submit(&["x@example.net"], &text(&format!("{number:04}"))).await;
         }
         let entries = || SHARDS.map(|shard| node.shards.group(shard).unwrap().status().last.unwrap_or(0));
-        let (before, since) = (entries().iter().sum::<u64>(), std::time::Instant::now());
+        let before = entries().iter().sum::<u64>();
+        let since = std::time::Instant::now();
         let always = round % 2 == 1;
         let working = node.work_with(plain(&relay), quick(), LeaseSettings { always, ..leases(1, 60_000) });
         node.sent().await;
-        let (seconds, after) = (since.elapsed().as_secs_f64(), entries().iter().sum::<u64>());
+        let seconds = since.elapsed().as_secs_f64();
+        let after = entries().iter().sum::<u64>();
         let rate = MESSAGES as f64 / seconds;
         println!("leases {always}: {rate:.0} messages/s, {} entries", after - before);
         assert_eq!(relay.bodies().len(), MESSAGES);

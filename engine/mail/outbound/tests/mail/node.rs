@@ -93,7 +93,8 @@ impl Node {
         let view = machine.view();
         let control = raft.open(GroupId::CONTROL, Box::new(machine)).await.unwrap();
         control.ready().await.unwrap();
-        let (shards, wakeup) = (Shards::default(), Arc::new(Wakeup::default()));
+        let shards = Shards::default();
+        let wakeup = Arc::new(Wakeup::default());
         for shard in SHARDS {
             shards.insert(shard, open_shard(&raft, shard, &wakeup).await);
         }
@@ -245,7 +246,8 @@ impl Node {
 
     /// Starts a sender with its own group clients.
     pub(crate) fn work_by_way_of(&self, shards: &Shards, settings: Settings) -> Working {
-        let (wakeup, store) = (Arc::clone(&self.wakeup), self.store.clone());
+        let wakeup = Arc::clone(&self.wakeup);
+        let store = self.store.clone();
         let control = GroupClient::new(self.control.clone(), Timeouts::default());
         let storage = estafette_mailstore::Settings::default();
         let locator =

@@ -172,7 +172,8 @@ impl Session {
                 "AUTH" => self.auth(&line).await?,
                 "MAIL" => {
                     self.dropped(Stage::Mail)?;
-                    let (tls, login) = (self.mail.tls, self.mail.login);
+                    let tls = self.mail.tls;
+                    let login = self.mail.login;
                     self.mail = Mail { from: line, to: vec![], body: String::new(), tls, login };
                     let reply = next(&mut self.script.lock().mail, "250 2.1.0 ok");
                     self.say(&reply).await?;

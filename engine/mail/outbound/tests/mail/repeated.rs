@@ -62,7 +62,8 @@ async fn retried_proposal_delivers_once() {
     let node = Node::open(folder.path()).await;
     let way = node.inject_faults();
     for to in [&["a@example.org"][..], &["x@example.net"], &["b@example.org", "both@example.org"]] {
-        (*way.lost.lock(), *way.refused.lock()) = (3, 2);
+        *way.lost.lock() = 3;
+        *way.refused.lock() = 2;
         assert!(all_done(&node.submit(to, BODY).await));
     }
     assert_eq!((node.inbox("a").len(), node.inbox("b").len(), node.entries().len()), (2, 1, 2));
@@ -94,7 +95,8 @@ async fn the_queue_delivers_a_retried_message_once() {
         notify(&mut envelope, true, true, false);
         let [message, first] = [attempt, 1].map(|byte| estafette_queue::EntryId([byte; 16]));
         let mut incoming = node.incoming(envelope, BODY, true);
-        (incoming.id, incoming.source) = (message, estafette_delivery::Source::Received { first });
+        incoming.id = message;
+        incoming.source = estafette_delivery::Source::Received { first };
         let accepted = node.acceptor.accept(incoming).await;
         assert!(all_done(&accepted.outcomes));
     }

@@ -215,7 +215,8 @@ async fn operators_list_retry_and_cancel() {
     // Entries with a long backoff are retried manually.
     let relay = Relay::start(Script { mail: vec!["450 4.7.1 later".into(); 3], ..Script::default() }).await;
     let mut schedule = quick();
-    (schedule.retry_first, schedule.retry_max) = (Duration::from_secs(500), Duration::from_secs(500));
+    schedule.retry_first = Duration::from_secs(500);
+    schedule.retry_max = Duration::from_secs(500);
     let working = node.work_by(Some(target(relay.address, RelayTls::None)), schedule);
     until("all were tried", || {
         node.entries().len() == 3 && node.entries().iter().all(|entry| entry.attempts == 1)

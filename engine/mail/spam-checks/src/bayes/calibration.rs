@@ -210,9 +210,11 @@ fn senders(examples: &[Example<'_>]) -> Vec<Option<u64>> {
 
 /// Scores each fold with a model of the others. Returns the trials of ham and of spam.
 fn cross_validate(examples: &[Example<'_>], senders: &[Option<u64>]) -> [Vec<Trial>; 2] {
-    let (mut ham, mut spam) = (Vec::new(), Vec::new());
+    let mut ham = Vec::new();
+    let mut spam = Vec::new();
     for fold in 0..FOLDS as u64 {
-        let (mut tested, mut learned) = (Vec::new(), Vec::new());
+        let mut tested = Vec::new();
+        let mut learned = Vec::new();
         for (example, sender) in examples.iter().zip(senders) {
             let is_tested = sender.is_some_and(|sender| sender % FOLDS as u64 == fold);
             if is_tested { &mut tested } else { &mut learned }.push(*example);

@@ -69,7 +69,8 @@ impl Sequences {
     /// callback should not branch, because it is unpredictable.
     #[inline(always)]
     fn fold<T>(&self, first: T, mut next: impl FnMut(T, usize, bool) -> T) -> T {
-        let (mut seen, beside) = ([0u64; WEIGHTS / 64], u64::from(self.is_text) << (8 * GRAM_BYTES));
+        let mut seen = [0u64; WEIGHTS / 64];
+        let beside = u64::from(self.is_text) << (8 * GRAM_BYTES);
         self.bytes.array_windows::<GRAM_BYTES>().fold(first, |so_far, gram| {
             let mixed = (u64::from(u32::from_be_bytes(*gram)) | beside).wrapping_mul(0x9e37_79b9_7f4a_7c15);
             let place = (mixed >> (64 - BITS)) as usize;
@@ -162,7 +163,8 @@ impl Grams {
 
     /// Returns the log-odds of spam.
     pub(super) fn score(&self, sequences: &Sequences) -> f32 {
-        let (Some(rounded), weights) = (self.rounded.first_chunk::<WEIGHTS>(), &*ROUNDED) else { return 0.0 };
+        let Some(rounded) = self.rounded.first_chunk::<WEIGHTS>() else { return 0.0 };
+        let weights = &*ROUNDED;
         let (sum, count) = sequences.fold((0i64, 0usize), |(sum, count), place, is_new| {
             let weight = rounded
                 .get(place)
@@ -184,9 +186,11 @@ impl Grams {
         reason = "far smaller than the type"
     )]
     fn step(&self, places: &[usize], is_spam: bool) -> i32 {
-        let (scale, wanted) = (scale(places.len()), if is_spam { 1.0 } else { 0.0 });
+        let scale = scale(places.len());
+        let wanted = if is_spam { 1.0 } else { 0.0 };
         let sum = places.iter().filter_map(|place| self.weights.get(*place)).copied().map(i64::from).sum();
-        let (mut score, mut step) = (score(sum, places.len()), 0.0);
+        let mut score = score(sum, places.len());
+        let mut step = 0.0;
         for _ in 0..REPEATS_MAX {
             let error = wanted - 1.0 / (1.0 + (-score).exp());
             if error.abs() < ERROR_MIN {
@@ -205,7 +209,8 @@ impl Grams {
     /// The result is the mean of the weights during the last pass. The final weights themselves
     /// follow the last few examples wherever spam and ham look alike, as their headers can.
     pub(super) fn fit(examples: &[(&Sequences, bool)]) -> Grams {
-        let (mut current, mut mean) = (Grams::default(), Vec::new());
+        let mut current = Grams::default();
+        let mut mean = Vec::new();
         let count = i64::try_from(examples.len()).unwrap_or(i64::MAX);
         for _ in 0..EPOCHS {
             mean.clone_from(&current.weights);
@@ -245,7 +250,8 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn a_rounded_weight_is_near_the_exact_one(weight: i32, smaller in 0..31) {
-            let (weight, most) = (weight >> smaller, ROUNDED[usize::from(!SIGN)]);
+            let weight = weight >> smaller;
+            let most = ROUNDED[usize::from(!SIGN)];
             let error = ROUNDED[usize::from(rounded(weight))] - weight.clamp(-most, most);
             assert!(error.abs() <= weight.clamp(-most, most).abs() / 16 + (1 << UNIT_BITS), "{weight}: {error}");
         }

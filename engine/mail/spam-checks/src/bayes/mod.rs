@@ -222,7 +222,8 @@ impl Model {
     /// Estimates the spam probability of a message.
     pub fn classify(&self, sample: &Sample) -> Prediction {
         let seen = self.observe(sample);
-        let (ham_limit, cutoff) = (self.calibration.ham_limit(), self.calibration.cutoff(&seen));
+        let ham_limit = self.calibration.ham_limit();
+        let cutoff = self.calibration.cutoff(&seen);
         Prediction {
             ham_limit,
             ..Prediction::new(seen.scores, self.census.provisional(sample.is_html), cutoff)

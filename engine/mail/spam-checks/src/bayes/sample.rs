@@ -119,7 +119,8 @@ impl Excerpt {
     /// are replaced by zeros. The topmost `Received` header is left out, because a scan precedes it.
     pub fn of_stored(message: &Message<'_>) -> Excerpt {
         let mut excerpt = Excerpt::of(message);
-        let (header, mut is_topmost) = (std::mem::take(&mut excerpt.header), true);
+        let header = std::mem::take(&mut excerpt.header);
+        let mut is_topmost = true;
         for field in fields(&header) {
             if field.is("subject") {
                 excerpt.header.extend(without_numbers(field.raw()));
@@ -280,7 +281,8 @@ impl Part {
 
     /// Extracts the features of `fields`, which lie in the header section `block`.
     fn of_header<'a>(block: &[u8], fields: impl Iterator<Item = &'a Field<'a>>) -> Part {
-        let (mut grams, mut words) = (Sequences::new(false, GRAMS_OF_HEADER), WordReader::default());
+        let mut grams = Sequences::new(false, GRAMS_OF_HEADER);
+        let mut words = WordReader::default();
         for (field, length) in within_limit(fields) {
             grams.add(start(field.raw(), length));
             words.field(block, field, field.raw.start + length);
@@ -293,7 +295,8 @@ impl Part {
         hosts: impl Iterator<Item = &'a str>,
         mut room: usize,
     ) -> Part {
-        let (mut grams, mut words) = (Sequences::new(true, GRAMS_OF_TEXT), WordReader::default());
+        let mut grams = Sequences::new(true, GRAMS_OF_TEXT);
+        let mut words = WordReader::default();
         let mut last = "";
         hosts
             .filter(|host| std::mem::replace(&mut last, *host) != *host)
@@ -324,13 +327,15 @@ fn keep_once(features: &mut Vec<u64>) {
     let mut seen = [0u64; 1 << (KNOWN_BITS - 6)];
     let Some(first) = features.first().copied() else { return };
     features.resize(features.len().next_multiple_of(GROUP), first);
-    let (mut at, mut kept) = (0, 0);
+    let mut at = 0;
+    let mut kept = 0;
     while let Some(group) = features.get(at..).and_then(<[u64]>::first_chunk::<GROUP>).copied() {
         let mut are_new = [false; GROUP];
         for (feature, is_new) in group.into_iter().zip(&mut are_new) {
             let known_by = (feature >> (64 - KNOWN_BITS)) as usize;
             if let Some(bits) = seen.get_mut(known_by / 64) {
-                (*is_new, *bits) = (*bits >> (known_by % 64) & 1 == 0, *bits | 1 << (known_by % 64));
+                *is_new = *bits >> (known_by % 64) & 1 == 0;
+                *bits |= 1 << (known_by % 64);
             }
         }
         let Some(places) = features.get_mut(kept..).and_then(<[u64]>::first_chunk_mut::<GROUP>) else {
@@ -343,7 +348,8 @@ fn keep_once(features: &mut Vec<u64>) {
             }
             new += usize::from(is_new);
         }
-        (at, kept) = (at + GROUP, kept + new);
+        at += GROUP;
+        kept += new;
     }
     features.truncate(kept);
 }
@@ -457,7 +463,8 @@ mod tests {
         let letter = b"Subject: s\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\nContent-Type: text/html\r\n\r\n<p>Look</p>\r\n\
             --b\r\nContent-Type: text/html\r\nContent-Disposition: attachment\r\n\r\n<p>cheap <i>pills</i></p>\r\n--b--\r\n";
         let message = Message::read(letter, true);
-        let (sample, kept) = (Sample::of(&message), Sample::of_excerpt(&Excerpt::of(&message)));
+        let sample = Sample::of(&message);
+        let kept = Sample::of_excerpt(&Excerpt::of(&message));
         assert_eq!(sample, kept);
         assert!(
             sample.text.words.contains(&hash(0, b"pills", 0..5)),

@@ -51,7 +51,10 @@ impl Model {
         let mut rest = bytes.strip_prefix(&HEAD).ok_or(ModelError::Unknown)?;
         let mut model = Model::default();
         let mut count = || take(&mut rest).map(u32::from_le_bytes);
-        let (spam, ham, sent, html_ham) = (count()?, count()?, count()?, count()?);
+        let spam = count()?;
+        let ham = count()?;
+        let sent = count()?;
+        let html_ham = count()?;
         model.census = Census { spam, ham, sent, html_ham, ..Census::default() };
         let length = usize::from(u16::from_le_bytes(take(&mut rest)?));
         let calibration = rest.split_off(..length).ok_or(ModelError::Damaged)?;
@@ -94,7 +97,8 @@ mod tests {
 
     #[test]
     fn a_model_round_trips() {
-        let (spam, ham) = (sample("buy cheap pills now"), sample("see you at lunch tomorrow"));
+        let spam = sample("buy cheap pills now");
+        let ham = sample("see you at lunch tomorrow");
         let model = Model::fit([
             Example { sample: &spam, is_spam: true, supplier: 0 },
             Example { sample: &ham, is_spam: false, supplier: 0 },

@@ -58,7 +58,8 @@ fn the_order_of_training_does_not_matter() {
 
 #[test]
 fn deciding_alone_takes_enough_messages_accounts_and_html_ham() {
-    let (plain, html) = ("verify your account now or lose it", "<p>verify your account now or lose it</p>");
+    let plain = "verify your account now or lose it";
+    let html = "<p>verify your account now or lose it</p>";
     let spam = [numbered(plain, READY_MIN / 2), numbered(html, READY_MIN / 2)].concat();
     let letters = numbered("minutes of the meeting", READY_MIN);
     let verdicts = |model: Model| [plain, html].map(|text| decides_spam(&model, text));
@@ -73,7 +74,8 @@ fn deciding_alone_takes_enough_messages_accounts_and_html_ham() {
 /// After a single spam report, common header words must not make all mail look like spam.
 #[test]
 fn one_personal_report_has_no_effect() {
-    let (ham, spam) = (numbered("see you at lunch", PERSONAL_MIN), numbered("buy cheap pills", PERSONAL_MIN));
+    let ham = numbered("see you at lunch", PERSONAL_MIN);
+    let spam = numbered("buy cheap pills", PERSONAL_MIN);
     let neutral = Model::default().classify(&ham[0]);
     assert_eq!(Personal::fit(examples(&spam[..1], &[])).classify(&ham[0], &neutral), neutral);
     let personal = Personal::fit(examples(&spam, &ham));
@@ -84,7 +86,8 @@ fn one_personal_report_has_no_effect() {
 #[test]
 fn a_personal_model_with_little_ham_adds_little() {
     let text = "you can unsubscribe from this newsletter at any time";
-    let (spam, neutral) = (numbered(text, 100), Prediction::new([1.0, 1.0], None, None));
+    let spam = numbered(text, 100);
+    let neutral = Prediction::new([1.0, 1.0], None, None);
     let with = |ham| {
         Personal::fit(examples(&spam, &numbered("lunch", ham))).classify(&sample(USUAL, text), &neutral)
     };

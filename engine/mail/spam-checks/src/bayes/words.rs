@@ -206,7 +206,8 @@ impl Words {
         let (spam, ham) = (spam.max(1) as f32, ham.max(1) as f32);
         let mut shares = in_spam;
         for (share, in_ham) in shares.iter_mut().zip(in_ham) {
-            let (count, of_spam) = (*share + in_ham, *share * ham);
+            let count = *share + in_ham;
+            let of_spam = *share * ham;
             let of_both = (of_spam + in_ham * spam).max(1.0);
             *share = (PRIOR_WEIGHT * PRIOR * of_both + count * of_spam) / ((PRIOR_WEIGHT + count) * of_both);
         }
@@ -222,10 +223,12 @@ impl Words {
         // Each step is branchless over a chunk of words, so that it can be vectorized.
         for words in words.chunks(FETCHED) {
             self.fetch(words);
-            let (mut in_spam, mut in_ham) = ([0.0; FETCHED], [0.0; FETCHED]);
+            let mut in_spam = [0.0; FETCHED];
+            let mut in_ham = [0.0; FETCHED];
             for ((word, in_spam), in_ham) in words.iter().zip(&mut in_spam).zip(&mut in_ham) {
                 let (spam, ham) = self.counts(*word);
-                (*in_spam, *in_ham) = (f32::from(spam), f32::from(ham));
+                *in_spam = f32::from(spam);
+                *in_ham = f32::from(ham);
             }
             coverage.in_ham += in_ham.iter().filter(|ham| **ham > 0.0).count();
             coverage.in_either +=

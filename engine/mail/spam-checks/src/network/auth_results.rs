@@ -4,7 +4,8 @@
 /// Such headers must be removed from incoming mail (RFC 8601 §5). The ID may be quoted, and be
 /// accompanied by comments and a version (§2.2).
 pub fn has_authserv_id(results: &[u8], host: &str) -> bool {
-    let (mut name, mut depth) = (Vec::new(), 0_u32);
+    let mut name = Vec::new();
+    let mut depth = 0_u32;
     let mut bytes = results.iter();
     while let Some(byte) = bytes.next() {
         match byte {
@@ -36,7 +37,9 @@ pub(super) fn reports_dmarc_pass(results: &[u8], author_domain: &str) -> bool {
 }
 
 fn without_quotes_and_comments(text: &str) -> String {
-    let (mut plain, mut depth, mut is_quoted) = (String::with_capacity(text.len()), 0_u32, false);
+    let mut plain = String::with_capacity(text.len());
+    let mut depth = 0_u32;
+    let mut is_quoted = false;
     let mut signs = text.chars();
     while let Some(sign) = signs.next() {
         match sign {

@@ -138,7 +138,8 @@ impl Network {
             self.arc_of(&message, until),
         )
         .await;
-        let (dkim, domain) = (dkim.concat(), spf_domain(hello, sender).to_ascii_lowercase());
+        let dkim = dkim.concat();
+        let domain = spf_domain(hello, sender).to_ascii_lowercase();
         let parameters = || DmarcParameters::new(&message, &dkim, &domain, &spf);
         let (dmarc, policy_domain) = self.dmarc_of(parameters, began + self.settings.within).await;
         let author = message.from.first().map(String::as_str).unwrap_or_default();

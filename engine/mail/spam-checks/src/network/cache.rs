@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn entries_expire() {
-        let (recent, long) = (ResultCache::default(), "c".repeat(256));
+        let recent = ResultCache::default();
+        let long = "c".repeat(256);
         recent.keep("a", 1);
         recent.keep(&long, 3);
         if let Some(before) = Instant::now().checked_sub(TTL) {

@@ -131,7 +131,9 @@ mod tests {
             phrases in proptest::collection::vec("(a|b|é|\\.|aaaa aaa)(a|b| |é|aaaa){1,3}", 0..40),
             text in "(a|b| |é|\\.|aaaa| aaaa aaa){0,40}",
         ) {
-            let (text, mut found, mut expected) = (text.as_bytes(), Vec::new(), Vec::new());
+            let text = text.as_bytes();
+            let mut found = Vec::new();
+            let mut expected = Vec::new();
             let dictionary = Dictionary::new(phrases.iter().cloned().zip(0usize..).collect());
             dictionary.find(text, |index, place| found.push((place.start, index)));
             found.sort_unstable();

@@ -298,7 +298,8 @@ impl Examiner<'_, '_> {
 
     /// A truncated or damaged entry is judged by the part that could be read.
     fn inflate(&mut self, entry: impl Read) -> Vec<u8> {
-        let (limit, mut inner) = (self.budget.inflated_bytes.min(FILE_MAX_BYTES), Vec::new());
+        let limit = self.budget.inflated_bytes.min(FILE_MAX_BYTES);
+        let mut inner = Vec::new();
         self.budget.inflated_bytes -= limit;
         let _ = entry.take(limit as u64).read_to_end(&mut inner);
         self.budget.inflated_bytes += limit - inner.len();

@@ -135,7 +135,8 @@ fn examine_target(
     is_own: bool,
     report: &mut Report<'_>,
 ) -> bool {
-    let (host, path) = (link.host(), path_of(link));
+    let host = link.host();
+    let path = path_of(link);
     let is_planted = path.contains("/wp-") || path.contains("/.");
     report.add_if(
         is_planted && SYSTEM_FOLDERS.iter().any(|folder| path.contains(folder)),

@@ -146,7 +146,8 @@ impl Report<'_> {
     /// A finding that always counts replaces one that authentication would waive.
     fn add_with(&mut self, check: Check, object: &str, terms: Terms) {
         let Terms { unless_authenticated, organization, warning } = terms;
-        let (name, score) = (check.name(), self.data.score(check));
+        let name = check.name();
+        let score = self.data.score(check);
         let is_same = |finding: &Finding| (finding.name, finding.organization) == (name, organization);
         let is_covered = |old: &Finding| is_same(old) && (unless_authenticated || !old.unless_authenticated);
         if score == 0.0 || self.findings.iter().any(is_covered) {

@@ -93,7 +93,8 @@ impl<'a> HostName<'a> {
             return false;
         }
         let is_prefix = self.host.match_indices(genuine).any(|(at, _)| {
-            let (before, after) = (self.host.get(..at), self.host.get(at + genuine.len()..));
+            let before = self.host.get(..at);
+            let after = self.host.get(at + genuine.len()..);
             before.is_some_and(|before| before.is_empty() || before.ends_with('.'))
                 && after.is_some_and(|after| after.starts_with(['.', '-']) && after.len() > ".xx".len())
         });
@@ -213,7 +214,9 @@ impl Brands {
 
     /// Returns the brands that consecutive words spell, with the positions of those words.
     pub(super) fn named_in(&self, words: &[&str]) -> Vec<(&Brand, Range<usize>)> {
-        let (mut found, mut key, mut start) = (Vec::new(), String::new(), 0);
+        let mut found = Vec::new();
+        let mut key = String::new();
+        let mut start = 0;
         while start < words.len() {
             key.clear();
             let mut longest = None;

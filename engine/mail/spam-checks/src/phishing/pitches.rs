@@ -185,8 +185,10 @@ fn strongest(case: &Case<'_>, origin: &Origin<'_>, report: &Report<'_>) -> Optio
     let led_by = |main: usize, more: usize| if main > 0 { main + more } else { 0 };
     let both = |one: usize, other: usize| if other > 0 { led_by(one, other) } else { 0 };
     let is_dubious = (origin.is_throwaway || origin.has_filler) && origin.is_funnel(case);
-    let (brand, hype) = (usize::from(origin.claims_brand), count(Theme::Hype));
-    let (ailments, goods) = (count(Theme::Ailment).min(AILMENTS_MAX), count(Theme::Product));
+    let brand = usize::from(origin.claims_brand);
+    let hype = count(Theme::Hype);
+    let ailments = count(Theme::Ailment).min(AILMENTS_MAX);
+    let goods = count(Theme::Product);
     let (cure, product) = match is_dubious {
         true => (led_by(ailments, hype + 1), led_by(goods + hype, 1)),
         false => (both(ailments.min(hype), hype), led_by(goods, hype)),
@@ -242,7 +244,8 @@ fn is_addressed(case: &Case<'_>, origin: &Origin<'_>) -> bool {
 
 fn circumstances(case: &Case<'_>, origin: &Origin<'_>, kind: Check) -> [(Check, bool); 9] {
     let Case { data, message, sender, wording, .. } = *case;
-    let (is_alias, is_funnel) = (origin.is_alias(case), origin.is_funnel(case));
+    let is_alias = origin.is_alias(case);
+    let is_funnel = origin.is_funnel(case);
     let is_brand_in_subject = || {
         let subject = folded(message.subject());
         wording.is_in_subject(Topic::Pitch(Theme::Store))

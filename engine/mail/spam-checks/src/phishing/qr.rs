@@ -94,12 +94,14 @@ fn confirm(image: &GrayImage, left: i64, y: i64, side: u32) -> Option<Finder> {
         [true, false, true].map(|dark| {
             let mut run = 0;
             while run < side && is_dark(image, x, at) == dark {
-                (run, at) = (run + 1, at + step);
+                run += 1;
+                at += step;
             }
             run
         })
     };
-    let ([above, gap_above, top], [below, gap_below, bottom]) = (runs(y, -1), runs(y + 1, 1));
+    let [above, gap_above, top] = runs(y, -1);
+    let [below, gap_below, bottom] = runs(y + 1, 1);
     let column = [top, gap_above, above + below, gap_below, bottom];
     let height: u32 = column.iter().sum();
     let first = y + 1 - i64::from(above + gap_above + top);
@@ -113,11 +115,13 @@ fn confirm(image: &GrayImage, left: i64, y: i64, side: u32) -> Option<Finder> {
 fn finders(image: &GrayImage) -> Vec<Finder> {
     let mut found: Vec<Finder> = Vec::new();
     for (y, row) in (0..).zip(image.as_raw().chunks(image.width().max(1) as usize)) {
-        let (mut runs, mut end) = ([0; 5], 0);
+        let mut runs = [0; 5];
+        let mut end = 0;
         for run in row.chunk_by(|one, other| (one ^ other) < 128) {
             let length = u32::try_from(run.len()).unwrap_or_default();
             let [_, a, b, c, d] = runs;
-            (runs, end) = ([a, b, c, d, length], end + i64::from(length));
+            runs = [a, b, c, d, length];
+            end += i64::from(length);
             if run.first() >= Some(&128) || !is_finder(runs) {
                 continue;
             }
@@ -139,7 +143,8 @@ pub(super) fn in_pixels(image: &GrayImage) -> Vec<String> {
     let all = finders(image);
     let pairs = all.iter().flat_map(|corner| all.iter().map(move |right| (corner, right)));
     let corners = pairs.filter_map(|(corner, right)| {
-        let (dx, dy) = (right.x - corner.x, right.y - corner.y);
+        let dx = right.x - corner.x;
+        let dy = right.y - corner.y;
         let is_below = |below: &&Finder| {
             (below.x - corner.x + dy).abs() + (below.y - corner.y - dx).abs() < corner.side / 3
         };
@@ -158,7 +163,8 @@ fn read(image: &GrayImage, [corner, right, below]: [Finder; 3]) -> Option<String
         let side = u32::try_from(span).ok()? + FINDER_SIDE;
         let grid = (SIDE_MIN..=SIDE_MAX).contains(&side).then(|| {
             SimpleGrid::from_func(side as usize, |column, row| {
-                let (u, v) = (column as i64 - 3, row as i64 - 3);
+                let u = column as i64 - 3;
+                let v = row as i64 - 3;
                 let at = |start: i64, across: i64, down: i64| {
                     (start * span + u * (across - start) + v * (down - start)) / (2 * span)
                 };

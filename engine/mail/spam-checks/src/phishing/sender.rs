@@ -80,7 +80,8 @@ pub(super) fn examine(case: &Case<'_>, report: &mut Report<'_>) {
         *to != sender.address && to.rsplit_once('@').is_some_and(|(_, domain)| data.hosts.is_freemail(domain))
     };
     let reply_to = addresses_of(message, "reply-to").find(is_elsewhere);
-    let (mut name, subject) = (folded(&sender.name), folded(message.subject()));
+    let mut name = folded(&sender.name);
+    let subject = folded(message.subject());
     if let Some(to) = &reply_to {
         report.add_with(Check::ReplyFreemail, to, Terms::waived_if(sender.is_known() || sender.is_service));
         // A contact form shows its visitor's address as the name too. Its domain is no further claim.

@@ -167,7 +167,8 @@ fn authentication_waives_the_findings_of_ordinary_mail() {
         found.iter().any(|finding| !finding.unless_authenticated)
     };
     let alert = |site| format!("Verify your account <a href=https://{site}/>here</a>. © 2026 PayPal");
-    let (forward, list) = ("a@gmail.com\r\nSubject: Fwd: PayPal", "\r\nList-Post: <mailto:l@a.example>");
+    let forward = "a@gmail.com\r\nSubject: Fwd: PayPal";
+    let list = "\r\nList-Post: <mailto:l@a.example>";
     let form = |domain| format!("web@{domain}\r\nReply-To: b@gmail.com");
     let complaint = "My account was locked. Email: b@gmail.com";
     assert!(!counts(forward, &alert("www.paypal.com")) && counts(forward, &alert("b.example")));
@@ -297,7 +298,8 @@ fn what_lies_beyond_the_budget_is_judged_by_its_name() {
 fn oversized_streams_and_images_are_left_unread() {
     let link = b"4 0 <</URI(https://bit.ly/x)>>";
     let stream = |padding| pdf_stream("/Type/ObjStm", &[&link[..], &vec![b' '; padding]].concat());
-    let (mut canvas, mut large) = (GrayImage::from_pixel(1500, 1400, Luma([255])), Cursor::new(Vec::new()));
+    let mut canvas = GrayImage::from_pixel(1500, 1400, Luma([255]));
+    let mut large = Cursor::new(Vec::new());
     imageops::replace(&mut canvas, &qr_code(3), 0, 0);
     canvas.write_to(&mut large, ImageFormat::Png).unwrap();
     let found = "FILE_CARRIES_LINK LINKS_ANONYMOUS LINK_SHORTENER";

@@ -113,7 +113,8 @@ pub(super) struct Phrases {
 
 /// Expands each `{a|b}` of a phrase.
 fn expand(phrase: &str) -> Result<Vec<String>, PhishingError> {
-    let (mut all, mut rest) = (vec![String::new()], phrase);
+    let mut all = vec![String::new()];
+    let mut rest = phrase;
     while let Some((before, group)) = rest.split_once('{') {
         let (choices, after) = group
             .split_once('}')

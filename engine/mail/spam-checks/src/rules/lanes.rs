@@ -28,13 +28,15 @@ impl Search<'_> {
     /// Records all patterns that match. Returns `None`, with incomplete results, if the DFA has too
     /// many states.
     pub(super) fn read(&mut self, text: &[u8]) -> Option<()> {
-        let (mut state, mut rest) = (self.steps.start(self.automaton, text, 0)?, text);
+        let mut state = self.steps.start(self.automaton, text, 0)?;
+        let mut rest = text;
         let length = text.len() / LANES;
         if text.len() >= FETCHED_FROM_BYTES {
             self.steps.fetch();
         }
         if length >= PART_MIN_BYTES {
-            let (mut parts, mut starts) = ([text; LANES], [state; LANES]);
+            let mut parts = [text; LANES];
+            let mut starts = [state; LANES];
             for (part, start) in parts.iter_mut().zip(&mut starts) {
                 *start = self.steps.start(self.automaton, text, text.len() - rest.len())?;
                 (*part, rest) = rest.split_at_checked(length)?;
@@ -51,7 +53,8 @@ impl Search<'_> {
     }
 
     fn side_by_side(&mut self, parts: [&[u8]; LANES], starts: [State; LANES]) -> Option<[State; LANES]> {
-        let ([first, second, third, fourth], [mut a, mut b, mut c, mut d]) = (parts, starts);
+        let [first, second, third, fourth] = parts;
+        let [mut a, mut b, mut c, mut d] = starts;
         for (((one, two), three), four) in first.iter().zip(second).zip(third).zip(fourth) {
             (a, b) = (self.step(a, *one)?, self.step(b, *two)?);
             (c, d) = (self.step(c, *three)?, self.step(d, *four)?);

@@ -189,7 +189,8 @@ mod tests {
     /// Draws lines of glyphs on white, offset by `margin` pixels from the left and the top.
     fn writing(seed: u32, margin: u32) -> Option<ImageHash> {
         let image = RgbImage::from_fn(400 + margin, 240 + margin, |x, y| {
-            let (column, row) = (x.wrapping_sub(margin) / 8, y.wrapping_sub(margin) / 10);
+            let column = x.wrapping_sub(margin) / 8;
+            let row = y.wrapping_sub(margin) / 10;
             let sign = super::super::mix(u64::from(seed), u64::from(column) << 32 | u64::from(row));
             let is_written = column < 46
                 && row < 20

@@ -179,7 +179,8 @@ impl fmt::Display for Sketch {
 impl Checksums {
     /// Computes the fingerprints of a message.
     pub fn of(message: &Message<'_>) -> Checksums {
-        let (mut words, mut below) = (Words::new(WORDS_MAX), Words::new(WORDS_MAX));
+        let mut words = Words::new(WORDS_MAX);
+        let mut below = Words::new(WORDS_MAX);
         let (subject, says_so) = plain_subject(message.subject());
         let is_reply = says_so || message.has("in-reply-to") || message.has("references");
         words.read(subject);
@@ -193,7 +194,8 @@ impl Checksums {
         }
         let says_little = words.len() + below.len() < ImageHash::WORDS_MAX;
         let picture = says_little.then(|| ImageHash::largest(message)).flatten();
-        let (own, below) = (words.finish(), below.finish().words);
+        let own = words.finish();
+        let below = below.finish().words;
         let sketch = Sketch { picture, ..Sketch::new(message, says_so.then_some(subject), &own, &below) };
         let mut words = own.words;
         words.extend(below);
@@ -238,8 +240,10 @@ fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
     const MET: usize = 512;
     // Hashes are uniform, so the cutoff can be estimated, and larger ones need not be sorted.
     let count = u32::try_from(all.len()).unwrap_or(u32::MAX).max(1);
-    let (mut least, mut most) = (0, (u32::MAX / count).saturating_mul(EXPECTED));
-    let (mut kept, mut met) = (Vec::with_capacity(2 * FEATURES_MAX), [None; MET]);
+    let mut least = 0;
+    let mut most = (u32::MAX / count).saturating_mul(EXPECTED);
+    let mut kept = Vec::with_capacity(2 * FEATURES_MAX);
+    let mut met = [None; MET];
     loop {
         let sorted = kept.len();
         for hashes in all.chunks(u32::BITS as usize) {
@@ -257,7 +261,8 @@ fn smallest(all: &[u32]) -> (Vec<u32>, bool) {
         if kept.len() > FEATURES_MAX || most == u32::MAX {
             return (kept.get(..FEATURES_MAX).unwrap_or(&kept).to_vec(), kept.len() > FEATURES_MAX);
         }
-        (least, most) = (most + 1, most.saturating_mul(2));
+        least = most + 1;
+        most = most.saturating_mul(2);
     }
 }
 
@@ -296,10 +301,13 @@ fn features_of(words: &[Word]) -> impl Iterator<Item = u32> {
 /// sorted inputs.
 fn shared(own: &[u32], others: &[u32]) -> u128 {
     const _: () = assert!(FEATURES_MAX < u128::BITS as usize);
-    let (mut bits, mut here, mut there) = (0, 0, 0);
+    let mut bits = 0;
+    let mut here = 0;
+    let mut there = 0;
     while let (Some(own), Some(other)) = (own.get(here), others.get(there)) {
         bits |= u128::from(own == other) << (here % u128::BITS as usize);
-        (here, there) = (here + usize::from(own <= other), there + usize::from(other <= own));
+        here += usize::from(own <= other);
+        there += usize::from(other <= own);
     }
     bits
 }
@@ -369,7 +377,8 @@ impl Sketch {
 
     fn texts_alike(&self, other: &Sketch, weight: impl Fn(&u32) -> f32 + Copy) -> f32 {
         let limit = self.limit().min(other.limit());
-        let (own, others) = (self.up_to(limit), other.up_to(limit));
+        let own = self.up_to(limit);
+        let others = other.up_to(limit);
         let mut shared = shared(own, others);
         let count = shared.count_ones() as usize;
         if count < COMMON_MIN {
@@ -382,7 +391,8 @@ impl Sketch {
         }
         let mut common = 0.0;
         while let Some(feature) = own.get(shared.trailing_zeros() as usize).filter(|_| shared != 0) {
-            (common, shared) = (common + weight(feature), shared & (shared - 1));
+            common += weight(feature);
+            shared &= shared - 1;
         }
         let total = |features: &[u32]| features.iter().map(weight).sum::<f32>();
         let of_smaller = common / total(own).min(total(others)).max(f32::EPSILON);
@@ -402,7 +412,8 @@ impl Sketch {
 
 /// Strips list tags and reply prefixes from a subject. Also returns whether it had a reply prefix.
 fn plain_subject(subject: &str) -> (&str, bool) {
-    let (mut rest, mut is_reply) = (subject.trim(), false);
+    let mut rest = subject.trim();
+    let mut is_reply = false;
     loop {
         let list = rest.strip_prefix('[').and_then(|rest| rest.split_once(']'));
         rest = match (strip_reply_prefix(rest), list) {
@@ -419,7 +430,8 @@ fn plain_subject(subject: &str) -> (&str, bool) {
 /// Strips one prefix such as `Re:` or `Re[2]:`.
 fn strip_reply_prefix(subject: &str) -> Option<&str> {
     let colon = subject.bytes().take(REPLY_PREFIX_MAX_BYTES).position(|byte| byte == b':')?;
-    let (sign, after) = (subject.get(..colon)?, subject.get(colon + 1..)?);
+    let sign = subject.get(..colon)?;
+    let after = subject.get(colon + 1..)?;
     let sign = sign.trim_end_matches(|c: char| c.is_ascii_digit() || matches!(c, '[' | ']' | ' '));
     let is_sign = ["re", "fw", "fwd", "aw", "wg"].iter().any(|known| sign.eq_ignore_ascii_case(known));
     is_sign.then(|| after.trim_start())

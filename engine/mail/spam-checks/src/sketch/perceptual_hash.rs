@@ -42,7 +42,8 @@ pub(super) fn perceptual_hash_of(image: &RgbaImage) -> Option<u64> {
     let usual = mean(points.iter().map(|point| point.abs()));
     // The lower bound keeps the sum positive for an image that consists only of ink.
     let laid = (WIDENING * (unevenness(&points) - EVEN * usual)).max(usual * f32::EPSILON);
-    let (mut of_rows, mut of_columns) = ([0.0; SIDE], [0.0; SIDE]);
+    let mut of_rows = [0.0; SIDE];
+    let mut of_columns = [0.0; SIDE];
     for (row, of_row) in points.chunks_exact(SIDE).zip(&mut of_rows) {
         for (point, of_column) in row.iter().zip(&mut of_columns) {
             let ink = (point.abs() - NOISE * usual).max(0.0) + laid;
@@ -50,7 +51,8 @@ pub(super) fn perceptual_hash_of(image: &RgbaImage) -> Option<u64> {
             *of_column += ink;
         }
     }
-    let (down, across) = (waves(&of_rows)?, waves(&of_columns)?);
+    let down = waves(&of_rows)?;
+    let across = waves(&of_columns)?;
     let mut levels = Vec::with_capacity(down.len() * across.len());
     for across in &across {
         let rows: Vec<f32> = points.chunks_exact(SIDE).map(|row| product(row, across)).collect();
@@ -73,7 +75,8 @@ fn unevenness(points: &[f32]) -> f32 {
 /// Downscales the image to darkness values on a white background, from 0 to 255, in row order.
 #[expect(clippy::cast_precision_loss, reason = "a mean needs no more than the first digits")]
 fn score_of(image: &RgbaImage) -> Vec<f32> {
-    let (width, pixels) = (image.width() as usize, image.as_raw().as_chunks::<4>().0);
+    let width = image.width() as usize;
+    let pixels = image.as_raw().as_chunks::<4>().0;
     let dark = |pixel: &[u8; 4]| {
         let [red, green, blue, cover] = pixel.map(u32::from);
         (255 - (RED * red + GREEN * green + BLUE * blue) / (RED + GREEN + BLUE)) * cover

@@ -60,7 +60,8 @@ pub(crate) fn own_lines<'a>(text: &'a str, is_reply: bool, mut take: impl FnMut(
         None if at >= found.end && below <= FOOTER_MAX_BYTES => Some(Lines::Below),
         None => Some(Lines::Own),
     });
-    let (mut lines, mut start) = (kinds.zip(&lines).peekable(), 0);
+    let mut lines = kinds.zip(&lines).peekable();
+    let mut start = 0;
     while let Some((kind, first)) = lines.next() {
         let mut end = start + first.len();
         while let Some((_, line)) = lines.next_if(|(next, _)| *next == kind) {

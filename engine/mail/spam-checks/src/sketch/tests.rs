@@ -77,7 +77,8 @@ fn sharing(common: u32, own: std::ops::Range<u32>) -> Sketch {
 
 #[test]
 fn two_replies_need_more_in_common() {
-    let (one, other) = (sharing(30, 100..110), sharing(30, 200..266));
+    let one = sharing(30, 100..110);
+    let other = sharing(30, 200..266);
     let similarity = |answers: [&[u32]; 2]| {
         let [one, other] = [(&one, answers[0]), (&other, answers[1])]
             .map(|(sketch, answers)| Sketch { answers: answers.to_vec(), ..sketch.clone() });

@@ -142,7 +142,8 @@ impl Token {
     /// The fast equivalent of [`Token::push`] for the first `length` bytes, if all are letters.
     #[inline]
     pub(super) fn of_letters(bytes: u8x16, length: usize) -> Option<Token> {
-        let (small, all) = (bytes | u8x16::splat(0x20), (1 << length.min(WIDTH + 1)) - 1);
+        let small = bytes | u8x16::splat(0x20);
+        let all = (1 << length.min(WIDTH + 1)) - 1;
         if between(small, b'a', b'z').to_bitmask() & all != all {
             return None;
         }
@@ -180,7 +181,8 @@ impl Token {
 
     pub(super) fn push_foreign(&mut self, letter: char) {
         self.hash = mix(self.hash, u64::from(u32::from(letter)));
-        (self.counts, self.is_foreign) = (self.counts.wrapping_add(1), true);
+        self.counts = self.counts.wrapping_add(1);
+        self.is_foreign = true;
         // Indic scripts, Sinhala and Hangul.
         self.is_syllabic |= matches!(letter, '\u{900}'..='\u{dff}' | '\u{ac00}'..='\u{d7a3}');
     }
@@ -205,7 +207,8 @@ impl Token {
     /// Returns whether the token looks like a natural word. It is branchless, being unpredictable.
     #[inline]
     pub(super) fn is_word(&self) -> bool {
-        let (length, digits) = (self.length(), self.count(DIGITS));
+        let length = self.length();
+        let digits = self.count(DIGITS);
         let is_spoken = self.is_foreign | (!self.is_jumble() & (self.has_vowel() | (length <= 4)));
         (LETTERS_MIN - u64::from(self.is_syllabic)..=LETTERS_MAX).contains(&length)
             & (length > 2 * digits)

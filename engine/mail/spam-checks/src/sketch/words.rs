@@ -118,7 +118,8 @@ impl Words {
 
     /// Adds the words of a quoted text. They hash differently from the author's own words.
     pub(crate) fn read_quoted(&mut self, text: &str) {
-        let (words, stop_words) = (self.found.len(), self.stop_words.len());
+        let words = self.found.len();
+        let stop_words = self.stop_words.len();
         self.read(text);
         let quoted = self.found.iter_mut().skip(words).chain(self.stop_words.iter_mut().skip(stop_words));
         quoted.for_each(|word| *word = mix(*word, QUOTED));
@@ -205,7 +206,8 @@ impl Words {
     fn take(&mut self, token: Token) {
         self.before = None;
         self.end_spelled();
-        let (word, count) = (token.word(), self.found.len());
+        let word = token.word();
+        let count = self.found.len();
         let is_frequent = self.frequent.contains(word);
         let is_kept = token.is_word() & !is_frequent & (count < self.max);
         self.found.push(word);

@@ -24,8 +24,8 @@ pub(super) static STAGE: Stage = Stage {
 
 /// Returns whether the From domain is authenticated, and draws no more complaints than any sender does.
 pub fn is_in_good_standing(evidence: &Evidence<'_>) -> bool {
-    let (authentication, author) =
-        (evidence.lookups.authentication.got(), evidence.message.authors().first());
+    let authentication = evidence.lookups.authentication.got();
+    let author = evidence.message.authors().first();
     authentication.zip(author).is_some_and(|(found, author)| found.is_of_author(author))
         && evidence.history.reputation.is_none_or(|reputation| reputation.has_few_complaints())
 }

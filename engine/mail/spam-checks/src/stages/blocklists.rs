@@ -37,7 +37,8 @@ fn run(found: &Listings, majority_score: f64, describe: fn(&Listing) -> Phrase) 
     if found.items.is_empty() {
         return None;
     }
-    let (mut listed, mut problems) = (Vec::new(), BTreeMap::new());
+    let mut listed = Vec::new();
+    let mut problems = BTreeMap::new();
     for one in &found.items {
         match one.response {
             ListResponse::Listed(code, weight) => listed.push((one, code, weight)),
@@ -53,7 +54,9 @@ fn run(found: &Listings, majority_score: f64, describe: fn(&Listing) -> Phrase) 
         }
     }
     listed.sort_by(|one, other| other.2.total_cmp(&one.2));
-    let (mut clauses, mut counted, mut sum) = (Vec::new(), BTreeSet::new(), 0.0_f64);
+    let mut clauses = Vec::new();
+    let mut counted = BTreeSet::new();
+    let mut sum = 0.0_f64;
     let mut votes: BTreeMap<&String, BTreeSet<&String>> = BTreeMap::new();
     for &(one, code, weight) in &listed {
         votes.entry(&one.name).or_default().extend((weight > 0.0).then_some(&one.list));

@@ -143,7 +143,8 @@ fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
     if bulk.is_reported_ham {
         return Assessment::new(0.0, phrase!("bulk-ham"));
     }
-    let (sender, is_allowed) = (sender_of(evidence), evidence.history.is_allowed_client);
+    let sender = sender_of(evidence);
+    let is_allowed = evidence.history.is_allowed_client;
     // A company has one logo in its promotions and in its sign-in codes.
     let is_logo = is_image && (is_allowed || sender == Sender::Authenticated);
     // Phishing copies the text of genuine mail, which must not suffer from the reports.
@@ -163,7 +164,8 @@ fn assess(evidence: &Evidence<'_>, bulk: &Bulk, is_image: bool) -> Assessment {
 
 /// Scores bulk mail by its sender and by the clients of its copies. A DNS error alone adds no score.
 fn by_origin(evidence: &Evidence<'_>, bulk: &Bulk, sender: Sender) -> Assessment {
-    let (history, spam) = (evidence.history, |reason| Assessment::new(SPAM_SCORE, reason));
+    let history = evidence.history;
+    let spam = |reason| Assessment::new(SPAM_SCORE, reason);
     match sender {
         Sender::Authenticated if history.reputation.is_some_and(Reputation::is_bad_across_campaigns) => {
             spam(phrase!("bulk-campaigns"))
@@ -229,7 +231,8 @@ pub struct Prospect {
 /// Returns the prospects of a message with these `results`, the weakest trigger first. `is_image`
 /// selects the campaign of an image that accompanies the text.
 pub fn prospects(evidence: &Evidence<'_>, results: &[StageResult], is_image: bool) -> Vec<Prospect> {
-    let (count, blamed) = (Bulk::default(), reputable_domain(evidence));
+    let count = Bulk::default();
+    let blamed = reputable_domain(evidence);
     let developments = [
         (Trigger::Count, count),
         (Trigger::Origin, Bulk { is_distributed: true, is_spam_campaign: true, ..count }),

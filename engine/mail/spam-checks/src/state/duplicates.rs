@@ -51,7 +51,8 @@ impl RecentCampaigns {
         let mut shared = [0u8; KEPT_MAX];
         for mut bits in rows_of(sketch).filter_map(|row| self.having.get(row).copied()) {
             while let Some(count) = shared.get_mut(bits.trailing_zeros() as usize) {
-                (*count, bits) = (count.saturating_add(1), bits & (bits - 1));
+                *count = count.saturating_add(1);
+                bits &= bits - 1;
             }
         }
         let is_alike = |known: &&Recent| {
@@ -108,7 +109,8 @@ mod tests {
         #![proptest_config(proptest::test_runner::Config::with_cases(20))]
         #[test]
         fn lookup_agrees_with_exhaustive_search(all in vec((btree_set(0u32..300, 0..96), 0u32..3), 400)) {
-            let (mut duplicates, mut kept) = (RecentCampaigns::default(), Vec::<(u64, Sketch)>::new());
+            let mut duplicates = RecentCampaigns::default();
+            let mut kept = Vec::<(u64, Sketch)>::new();
             for (number, (features, kind)) in (0..).zip(all) {
                 let features = features.into_iter().map(|feature| feature * (1 + 63 * (kind & 1))).collect();
                 let sketch = Sketch { features, is_sample: kind == 2, ..Sketch::default() };

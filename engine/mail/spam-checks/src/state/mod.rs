@@ -247,7 +247,8 @@ impl FilterState {
     }
 
     fn marked(&mut self, time_ms: u64, mark: Feedback, limits: &Limits, rows: &mut dyn Rows) {
-        let (by, is_withdrawn) = (mark.by.number(), mark.excerpt.is_none());
+        let by = mark.by.number();
+        let is_withdrawn = mark.excerpt.is_none();
         for campaign in mark.campaigns.iter().copied() {
             match (is_withdrawn, mark.is_spam) {
                 (true, was_spam) => self.campaigns.unmarked(campaign, by, was_spam),

@@ -192,7 +192,8 @@ fn reports_train_and_can_be_reset() {
 #[test]
 fn contacts_reputation_and_spamtrap_hits_persist_and_expire() {
     let mut bench = Bench::default();
-    let (client, who) = (IpAddr::from([192, 0, 2, 7]), ContactHash::new(1, "A@x.example"));
+    let client = IpAddr::from([192, 0, 2, 7]);
+    let who = ContactHash::new(1, "A@x.example");
     let domain = DomainUpdate { domain: "x.example".to_owned(), ham: 3, complained: Some(7) };
     let other = DomainUpdate { complained: Some(8), ham: 0, ..domain.clone() };
     bench.apply(vec![
@@ -412,7 +413,8 @@ fn imitations_do_not_claw_back_authenticated_copies() {
 /// An expired triplet that has not been swept must not count as new on every attempt.
 #[test]
 fn a_triplet_whose_trust_has_ended_waits_like_a_new_one() {
-    let (mut bench, triplet) = (Bench::default(), Triplet([1; 16]));
+    let mut bench = Bench::default();
+    let triplet = Triplet([1; 16]);
     bench.apply(vec![Event::Passed(triplet)]);
     bench.time_ms = 36 * DAY_MS + 1;
     bench.apply(vec![Event::Tried(triplet)]);
@@ -460,7 +462,8 @@ fn a_repeated_segment_is_applied_once() {
     let mut bench = Bench::default();
     for (node, name) in [(1, 7), (1, 7), (1, 8), (2, 7), (1, 7)] {
         bench.apply(vec![Event::Segment { node, name }, ham.clone()]);
-        (bench.state, bench.time_ms) = (bench.again(), bench.time_ms + 1);
+        bench.state = bench.again();
+        bench.time_ms += 1;
     }
     assert_eq!(bench.state.reputation("a.example", NOW).map(|reputation| reputation.ham), Some(3));
 }
@@ -479,7 +482,8 @@ fn a_recipient_outside_the_window_counts_again() {
 
 #[test]
 fn no_command_fails_at_the_boundaries() {
-    let (client, domain) = (IpAddr::from([192, 0, 2, 7]), || "x.example".to_owned());
+    let client = IpAddr::from([192, 0, 2, 7]);
+    let domain = || "x.example".to_owned();
     let triplet = Triplet::new(client, None, "a@x.example", "b@y.example");
     let mut bench = Bench::default();
     bench.apply(vec![pitch(1, true, true)]);
@@ -503,7 +507,8 @@ fn no_command_fails_at_the_boundaries() {
         Event::Reset(Scope::Account(1)),
     ];
     for mut case in estafette_fixture::boundaries::cases(20) {
-        let (mut state, mut rows) = (FilterState::default(), Table::default());
+        let mut state = FilterState::default();
+        let mut rows = Table::default();
         for sample in script.iter().chain(&script) {
             let batch = Batch { limits: case.vary(&Limits::default()), events: vec![case.vary(sample)] };
             state.apply(case.time_ms(), batch, &mut rows);

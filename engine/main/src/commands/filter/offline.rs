@@ -114,7 +114,8 @@ impl LearnArguments {
             .and_then(|()| replace(&self.state.join(STATE_FILE), 0o666, &model.encode()))
             .map_err(|source| CliError::File { path: self.state.clone(), source })?;
         let census = model.census();
-        let (spam, good) = (census.spam, census.ham);
+        let spam = census.spam;
+        let good = census.ham;
         let readiness = match (census.is_ready(), census.is_ready_for_html()) {
             (true, true) => String::new(),
             (true, false) => {
@@ -213,7 +214,8 @@ impl ClassifyArguments {
             writeln!(std::io::stderr(), "warning: {} {warning}", state.display())?;
         }
         let rules = Rules::shipped().map_err(|error| CliError::argument("rules", error))?;
-        let (phishing, terms) = (read_phishing(self.phishing.as_deref())?, default_terms(&[]));
+        let phishing = read_phishing(self.phishing.as_deref())?;
+        let terms = default_terms(&[]);
         let mut out = BufWriter::new(std::io::stdout().lock());
         for path in files(&self.paths)? {
             let (explanation, spam_probability) =

@@ -15,7 +15,8 @@ const PROPERTIES_MAX_BYTES: usize = 64 * 1024;
 
 /// The name and the content of each file of a tar archive.
 fn unpack(body: &[u8]) -> Option<Vec<(String, &[u8])>> {
-    let (mut archive, mut files) = (tar::Archive::new(body), Vec::new());
+    let mut archive = tar::Archive::new(body);
+    let mut files = Vec::new();
     for entry in archive.entries().ok()? {
         let entry = entry.ok()?;
         let kind = entry.header().entry_type();
@@ -23,8 +24,8 @@ fn unpack(body: &[u8]) -> Option<Vec<(String, &[u8])>> {
         if !kind.is_file() && !kind.is_dir() {
             return None;
         }
-        let (start, size) =
-            (usize::try_from(entry.raw_file_position()).ok()?, usize::try_from(entry.size()).ok()?);
+        let start = usize::try_from(entry.raw_file_position()).ok()?;
+        let size = usize::try_from(entry.size()).ok()?;
         let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
         files.extend(kind.is_file().then_some((name, body.get(start..)?.get(..size)?)));
     }

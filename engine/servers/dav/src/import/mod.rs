@@ -135,9 +135,10 @@ impl Dav {
     ) -> BoxFuture<'static, Result<DavImport, Error>> {
         let dav = Arc::clone(self);
         Box::pin(async move {
-            let (worker, present) =
-                (dav.imports.admit(dav.mail.peers().claimant(account)).await, Arc::new(()));
-            let (caller, deadline) = (Arc::downgrade(&present), Instant::now() + IMPORT_TIMEOUT);
+            let worker = dav.imports.admit(dav.mail.peers().claimant(account)).await;
+            let present = Arc::new(());
+            let caller = Arc::downgrade(&present);
+            let deadline = Instant::now() + IMPORT_TIMEOUT;
             let mut run = Run { dav, account, mode, caller, deadline, result: DavImport::default() };
             let work = move || -> Result<DavImport, Error> {
                 match source {
@@ -196,7 +197,8 @@ impl Run {
 
     /// Runs a step on a node that has the account.
     fn ask<T: Record>(&self, step: Step) -> Result<T, Error> {
-        let (dav, user) = (Arc::clone(&self.dav), User::server(self.account));
+        let dav = Arc::clone(&self.dav);
+        let user = User::server(self.account);
         let job = Job::Task(Task::Import(step));
         let answer = self.wait(async move { Box::pin(dav.run(user.into(), job, None)).await })?;
         let error =
@@ -222,7 +224,9 @@ impl Run {
 
     /// Finds or creates the collection for one of the source. Returns `None` if it is refused.
     fn open(&mut self, wanted: Wanted) -> Result<Option<Filling>, Error> {
-        let (kind, source, what) = (wanted.kind, wanted.source, wanted.name.clone());
+        let kind = wanted.kind;
+        let source = wanted.source;
+        let what = wanted.name.clone();
         let Opened { name, title, earlier } = match self.ask(Step::Open(wanted, self.mode == Mode::Store)) {
             Err(error) if error.status() == 403 => {
                 self.skip(&what, DavOmission::Refused, &error.to_string());
@@ -241,7 +245,9 @@ impl Run {
             unchanged: 0,
             kept: 0,
         };
-        let (seen, objects, places) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let seen = BTreeMap::new();
+        let objects = Vec::new();
+        let places = Vec::new();
         Ok(Some(Filling { counts, source, earlier, seen, objects, places, is_whole: true }))
     }
 
@@ -260,7 +266,8 @@ impl Run {
         charset: Option<&str>,
     ) -> Result<(), Error> {
         self.check_time()?;
-        let (home, max_bytes) = (Home::from(filling.counts.kind), self.dav.object_max_bytes());
+        let home = Home::from(filling.counts.kind);
+        let max_bytes = self.dav.object_max_bytes();
         let text = match home {
             Home::Books => repair::cards(bytes, charset),
             Home::Calendars => repair::calendar(bytes, charset),
@@ -323,11 +330,13 @@ impl Run {
 
     /// Stores the waiting objects, and removes those with the keys `gone`.
     fn commit(&mut self, filling: &mut Filling, gone: Vec<[u8; 16]>) -> Result<(), Error> {
-        let (objects, mut places) = (take(&mut filling.objects), take(&mut filling.places).into_iter());
+        let objects = take(&mut filling.objects);
+        let mut places = take(&mut filling.places).into_iter();
         if objects.is_empty() && gone.is_empty() {
             return Ok(());
         }
-        let (source, counts) = (filling.source, &mut filling.counts);
+        let source = filling.source;
+        let counts = &mut filling.counts;
         let batch = Batch { kind: counts.kind, name: counts.name.clone(), source, objects, gone };
         for outcome in self.ask::<Vec<Outcome>>(Step::Store(batch, self.mode == Mode::Store))? {
             let what = format!("{}: {}", counts.title, places.next().unwrap_or_default());

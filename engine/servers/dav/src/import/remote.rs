@@ -162,7 +162,8 @@ pub(super) fn import(run: &mut Run, old: &OldAccount) -> Result<(), Error> {
 /// The server that the SRV record of a domain names (RFC 6764 §3). A forged record must not get the
 /// password, so the server has to be within that domain (§8).
 fn announced(run: &Run, domain: &str, home: Home) -> Result<Option<Url>, Error> {
-    let (net, name) = (run.dav.net.clone(), format!("{}._tcp.{domain}", home.pick("_carddavs", "_caldavs")));
+    let net = run.dav.net.clone();
+    let name = format!("{}._tcp.{domain}", home.pick("_carddavs", "_caldavs"));
     let found = run.wait(async move { net.resolver().srv(&name).await.map(|answer| answer.records) })?;
     let mut records = found.unwrap_or_default();
     records.retain(|one| one.target == domain || one.target.ends_with(&format!(".{domain}")));
@@ -241,7 +242,8 @@ impl<'a> Remote<'a> {
     /// not one of WebDAV.
     fn describe(&self, url: &Url, depth: &str, wanted: Element) -> Result<(Url, Vec<Response>), Error> {
         let body = Some(Element::dav("propfind").with(wanted));
-        let ((reached, answer), mut all) = (self.send(("PROPFIND", depth), url, body, SMALL)?, Vec::new());
+        let (reached, answer) = self.send(("PROPFIND", depth), url, body, SMALL)?;
+        let mut all = Vec::new();
         match answer.status().as_u16() {
             207 => response::read(answer.body(), &mut |one| all.push(one))
                 .map_err(|_| unusable("the old server has sent invalid XML"))?,
@@ -259,7 +261,8 @@ impl<'a> Remote<'a> {
 
     /// Finds the homes of the account.
     fn discover(&self) -> Result<Vec<Url>, Error> {
-        let (home, is_principal) = (self.home(), self.old.url.contains(LOGIN_PLACEHOLDER));
+        let home = self.home();
+        let is_principal = self.old.url.contains(LOGIN_PLACEHOLDER);
         let set = (home.namespace(), home.pick("addressbook-home-set", "calendar-home-set"));
         let describe = |url: &Url| self.describe(url, "0", prop([(DAV, "current-user-principal"), set]));
         let links = |(base, all): &(Url, Vec<Response>), (namespace, name): (&str, &str)| -> Vec<Url> {
@@ -377,7 +380,9 @@ impl<'a> Remote<'a> {
     fn members(&self, url: &Url) -> Result<(Vec<String>, bool), Error> {
         let body = Element::dav("propfind").with(prop([(DAV, "resourcetype"), (DAV, "getetag")]));
         let answer = self.send(("PROPFIND", "1"), url, Some(body), LARGE)?.1;
-        let (mut members, mut responses, mut is_cut) = (Vec::new(), 0, false);
+        let mut members = Vec::new();
+        let mut responses = 0;
+        let mut is_cut = false;
         let read = response::read(answer.body(), &mut |one| {
             responses += 1;
             is_cut |= one.status.is_some_and(|status| status >= 300 && status != 404);
@@ -391,7 +396,8 @@ impl<'a> Remote<'a> {
     /// Fetches objects in one report (RFC 4791 §7.9, RFC 6352 §8.7), and returns them by name. The result is
     /// empty if the report fails, as it does if one object is no valid XML text.
     fn multiget(&self, url: &Url, hrefs: &[String]) -> Result<BTreeMap<String, String>, Error> {
-        let (home, mut texts) = (self.home(), BTreeMap::new());
+        let home = self.home();
+        let mut texts = BTreeMap::new();
         let data = (home.namespace(), home.pick("address-data", "calendar-data"));
         let report = Element::new(data.0, home.pick("addressbook-multiget", "calendar-multiget"))
             .with(prop([(DAV, "getetag"), data]))

@@ -116,7 +116,8 @@ fn within(collection: &Collection, hash: &[u8; 16]) -> [u8; 16] {
 }
 
 fn journal_put(key: [u8; 16], expected: Option<[u8; 16]>, tag: [u8; 16], state: Vec<u8>) -> DocumentEdit {
-    let (collection, document) = (JOURNAL.to_owned(), Document { tag, key, state, ..Document::default() });
+    let collection = JOURNAL.to_owned();
+    let document = Document { tag, key, state, ..Document::default() };
     DocumentEdit::Put { collection, name: hex::encode(key), expected, document, content: Vec::new() }
 }
 
@@ -142,8 +143,10 @@ impl Context {
 
     /// Chooses the name here of a collection of the source.
     fn choose_name(&self, wanted: &Wanted, given: &Element) -> Result<String, Error> {
-        let (home, name) = (Home::from(wanted.kind), wanted.name.as_str());
-        let (all, is_feed) = (self.collections(home)?, subscription::url_of(given).is_some());
+        let home = Home::from(wanted.kind);
+        let name = wanted.name.as_str();
+        let all = self.collections(home)?;
+        let is_feed = subscription::url_of(given).is_some();
         let substitute = format!("imported-{}", hex::encode(digest(name.as_bytes())));
         let fitting: Vec<&Collection> = all
             .iter()
@@ -174,7 +177,9 @@ impl Context {
     /// The edits that prepare the journal for a collection that goes to `name`.
     fn open_journal(&self, wanted: &Wanted, name: &str) -> Result<Vec<DocumentEdit>, Error> {
         let entries = self.view.collection(JOURNAL).or_fail()?.map(|row| row.documents);
-        let (is_full, mark, mut edits) = (entries >= Some(JOURNAL_MAX), wanted.default_mark(), Vec::new());
+        let is_full = entries >= Some(JOURNAL_MAX);
+        let mark = wanted.default_mark();
+        let mut edits = Vec::new();
         edits.extend(is_full.then(|| DocumentEdit::DeleteCollection { collection: JOURNAL.to_owned() }));
         if is_full || entries.is_none() {
             let collection = JOURNAL.to_owned();
@@ -190,15 +195,17 @@ impl Context {
 
     /// Creates the collection, or gives it the properties that it lacks.
     fn open_import(&mut self, wanted: &Wanted, writes: bool) -> Result<Opened, Error> {
-        let (home, given) = (Home::from(wanted.kind), Element::parse(wanted.properties.as_bytes())?);
+        let home = Home::from(wanted.kind);
+        let given = Element::parse(wanted.properties.as_bytes())?;
         let name = self.choose_name(wanted, &given)?;
-        let (key, is_new) = (storage_key(home, &name), self.find_collection(home, &name)?.is_none());
+        let key = storage_key(home, &name);
+        let is_new = self.find_collection(home, &name)?.is_none();
         let expected = self.view.collection(&key).or_fail()?.map(|row| row.properties);
         let stored =
             expected.as_ref().filter(|stored| !stored.is_empty()).map(|stored| Element::parse(stored));
         let mut properties = stored.transpose()?.unwrap_or_else(|| Element::dav("prop"));
-        let (before, title) =
-            (properties.children.len(), Element::dav("displayname").with_text(&wanted.name));
+        let before = properties.children.len();
+        let title = Element::dav("displayname").with_text(&wanted.name);
         for one in given.children.into_iter().chain(is_new.then_some(title)) {
             let is_fixed = !is_new && [COMPONENT_SET, "source"].contains(&one.name.as_str());
             if !is_fixed && properties.child(&one.namespace, &one.name).is_none() {
@@ -219,9 +226,11 @@ impl Context {
         if writes && !edits.is_empty() {
             self.commit(edits, true)?;
         }
-        let (found, mut earlier) = (self.find_collection(home, &name)?, Vec::new());
+        let found = self.find_collection(home, &name)?;
+        let mut earlier = Vec::new();
         if let Some(collection) = found.as_ref().filter(|_| wanted.deletes) {
-            let (source, all) = (within(collection, &wanted.source), self.view.documents(JOURNAL).or_fail()?);
+            let source = within(collection, &wanted.source);
+            let all = self.view.documents(JOURNAL).or_fail()?;
             let entries = all.iter().filter_map(|(_, document)| Entry::of(document));
             earlier.extend(entries.filter(|entry| entry.source == source).map(|entry| entry.key));
         }
@@ -237,7 +246,8 @@ impl Context {
             None => return Ok(vec![Outcome::Added; batch.objects.len()]),
         };
         collection.require(Rights::WRITE)?;
-        let (mut edits, mut outcomes) = (Vec::new(), Vec::new());
+        let mut edits = Vec::new();
+        let mut outcomes = Vec::new();
         for object in &batch.objects {
             outcomes.push(self.take_object(&collection, &batch.source, object, &mut edits)?);
         }
@@ -283,8 +293,10 @@ impl Context {
         if object.kind.as_ref().is_some_and(|kind| !collection.takes(kind)) {
             return Ok(Outcome::WrongType);
         }
-        let (key, id) = (object.document.key, within(collection, &object.document.key));
-        let (present, noted) = (self.with_key(collection, &key)?, self.journal(&id)?);
+        let key = object.document.key;
+        let id = within(collection, &object.document.key);
+        let present = self.with_key(collection, &key)?;
+        let noted = self.journal(&id)?;
         let imported = noted.as_ref().map(|noted| noted.tag);
         let is_untouched = present.as_ref().map(|(_, document)| document.tag) == imported;
         let is_known =

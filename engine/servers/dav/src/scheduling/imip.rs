@@ -60,7 +60,8 @@ impl Letter {
         let title: String =
             message.summary.replace(char::is_control, " ").chars().take(TITLE_MAX_CHARS).collect();
         let subject = english("imip-subject", &[("purpose", purpose), ("title", &title)]);
-        let (from, details) = (message.from.clone(), message.details.clone());
+        let from = message.from.clone();
+        let details = message.details.clone();
         Letter { from, subject, details, method: message.purpose.method().to_owned() }
     }
 
@@ -94,13 +95,14 @@ impl Letter {
     ) -> Option<Result<(), Rejected>> {
         let from = Address::parse(&self.from).ok()?;
         let recipient = |to: &String| Some(Recipient::new(ForwardPath::Address(Address::parse(to).ok()?)));
-        let (recipients, smtputf8) =
-            (to.iter().map(recipient).collect::<Option<_>>()?, from.needs_smtputf8());
+        let recipients = to.iter().map(recipient).collect::<Option<_>>()?;
+        let smtputf8 = from.needs_smtputf8();
         let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Address(from), recipients) };
         let id = author.id_for(&[text, &to.join(",")]);
         let queue_id = StoredMessage::queue_id(author.time_ms, id.first_chunk().copied().unwrap_or_default());
         let submitter = Submitter { account: author.account, client: author.client, envelope: &envelope };
-        let (inbound, content) = (dav.inbound.get(), self.compose(dav, author, id, text, to));
+        let inbound = dav.inbound.get();
+        let content = self.compose(dav, author, id, text, to);
         Some(Box::pin(inbound.submit_composed("dav", submitter, content, Some(queue_id))).await)
     }
 

@@ -53,7 +53,8 @@ impl Dav {
     /// Applies a message for an account on any node. Returns [`itip::DELIVERED`], [`itip::DEFERRED`] if
     /// another attempt may succeed, or else [`itip::SENT`].
     pub(super) async fn deliver(self: &Arc<Self>, account: AccountId, delivery: Delivery) -> &'static str {
-        let (mut places, mut next) = (vec![Access::from(User::server(account))], 0);
+        let mut places = vec![Access::from(User::server(account))];
+        let mut next = 0;
         while let Some(access) = places.get(next).cloned() {
             let job = Job::Task(Task::Deliver(delivery.clone()));
             match Box::pin(self.run(access, job, None)).await.status {
@@ -107,7 +108,8 @@ impl Context {
         reply: &Incoming,
         found: Vec<Stored>,
     ) -> Result<(), Error> {
-        let (user, mut is_known) = (self.user.account, false);
+        let user = self.user.account;
+        let mut is_known = false;
         for mut stored in found.into_iter().filter(|stored| stored.origin() != Origin::Delivered) {
             let Some(own) = itip::organizer(&stored.calendar).filter(|one| self.organizes_as(user, one))
             else {
@@ -132,8 +134,10 @@ impl Context {
         message: &Incoming,
         found: Vec<Stored>,
     ) -> Result<(), Error> {
-        let (dav, direct) = (Arc::clone(&self.dav), delivery.direct.as_ref());
-        let (person, is_refresh) = (dav.person(self.account.id), direct.is_some_and(|one| one.is_refresh));
+        let dav = Arc::clone(&self.dav);
+        let direct = delivery.direct.as_ref();
+        let person = dav.person(self.account.id);
+        let is_refresh = direct.is_some_and(|one| one.is_refresh);
         let is_author = |calendar: &Calendar| {
             itip::organizer(calendar).is_some_and(|one| {
                 one == delivery.author || direct.is_some_and(|direct| dav.person(direct.sender).owns(&one))
@@ -145,10 +149,12 @@ impl Context {
         if direct.is_none() && (found.is_empty() || person.owns(&delivery.author)) {
             return Err(not_found());
         }
-        let (own, is_own) = (person.primary_address(), |address: &str| person.owns(address));
+        let own = person.primary_address();
+        let is_own = |address: &str| person.owns(address);
         let member = direct.map(|direct| (direct.to.as_str(), own.as_str()));
         let to = Recipient { is_own: &is_own, member, mailed: direct.is_none().then(crate::now) };
-        let (mut edits, is_new) = (Vec::new(), found.is_empty());
+        let mut edits = Vec::new();
+        let is_new = found.is_empty();
         // A meeting is in two calendars while a client moves it.
         for stored in found.iter().filter(|stored| stored.origin() != Origin::Organized).take(2) {
             let text = match is_refresh {
@@ -197,8 +203,8 @@ impl Context {
 
     fn add_meeting(&self, text: String) -> Result<Vec<DocumentEdit>, Error> {
         let calendar = Calendar::parse(&text)?;
-        let (collection, mut document) =
-            (self.default_calendar(calendar.kind())?, describe(&text, calendar.uid(), Some(&calendar)));
+        let collection = self.default_calendar(calendar.kind())?;
+        let mut document = describe(&text, calendar.uid(), Some(&calendar));
         State::set_origin(&mut document, Origin::Delivered);
         let name = self.name_for(&collection, calendar.uid(), &document)?;
         Ok(collection.put(&name, None, document, text))
@@ -212,8 +218,8 @@ impl Context {
         }
         let id = delivery.direct.as_ref().map_or_else(|| digest(text.as_bytes()), |direct| direct.id);
         let document = describe(&text, &hex::encode(id), Some(message.calendar()));
-        let (inbox, document) =
-            (self.collection(Home::Calendars, INBOX)?, Document { state: Vec::new(), ..document });
+        let inbox = self.collection(Home::Calendars, INBOX)?;
+        let document = Document { state: Vec::new(), ..document };
         self.append((&inbox.key, INBOX_MAX), format!("{}.ics", hex::encode(id)), document, text.into_bytes())
     }
 }

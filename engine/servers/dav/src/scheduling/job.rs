@@ -111,7 +111,8 @@ async fn run(dav: Arc<Dav>, board: Arc<Board>, state: &mut State) -> JobResult {
     let mut changed = std::mem::take(&mut board.accounts.lock().changed);
     changed.retain(|at| led.contains(&at.shard));
     if !unread.is_empty() || !changed.is_empty() {
-        let (mail, shards) = (Arc::clone(&dav.mail), unread.clone());
+        let mail = Arc::clone(&dav.mail);
+        let shards = unread.clone();
         let found = tokio::task::spawn_blocking(move || find(&mail, &shards, changed)).await??;
         state.scanned.extend(unread.into_iter().map(|shard| (shard, Instant::now())));
         board.accounts.lock().due.extend(found.into_iter().map(|at| (at, 0)));

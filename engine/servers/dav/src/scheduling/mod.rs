@@ -136,7 +136,8 @@ impl Context {
     ) -> Result<Vec<DocumentEdit>, Error> {
         let row = self.view.collection(collection).or_fail()?;
         let expected = self.view.document(collection, &name).or_fail()?.map(|old| old.tag);
-        let (collection, mut edits) = (collection.to_owned(), Vec::new());
+        let collection = collection.to_owned();
+        let mut edits = Vec::new();
         match row {
             None => {
                 let collection = collection.clone();
@@ -269,7 +270,8 @@ impl Context {
         else {
             return Ok(Plan::default());
         };
-        let (key, (sender, organizer)) = (digest(meeting.uid().as_bytes()), self.party(meeting, origin));
+        let key = digest(meeting.uid().as_bytes());
+        let (sender, organizer) = self.party(meeting, origin);
         let origin = if organizer.is_some() { Origin::Organized } else { origin };
         if let Some((old, new)) = old.as_ref().zip(new.as_deref_mut()) {
             itip::check_comparable(old, new)?;
@@ -286,7 +288,8 @@ impl Context {
             self.check_organizer(old, new.as_deref_mut())?;
         }
         let cancelled = self.last_cancellation(&hex::encode(key))?.max(self.elsewhere.cancelled);
-        let (is_deletion, is_user) = (new.is_none(), sender == self.user.account);
+        let is_deletion = new.is_none();
+        let is_user = sender == self.user.account;
         let is_silent = call.header("schedule-reply").is_some_and(|value| value.eq_ignore_ascii_case("F"))
             || (self.elsewhere.is_moving && is_user && !is_update);
         let messages = self.as_actor(sender, organizer.as_deref(), |actor| match is_silent {

@@ -57,7 +57,8 @@ fn find(message: &[u8]) -> Option<Found> {
     let slice = |range: std::ops::Range<u64>| {
         message.get(usize::try_from(range.start).ok()?..usize::try_from(range.end).ok()?)
     };
-    let (header, mut authors) = (slice(structure.root()?.part().header_range())?, BTreeSet::new());
+    let header = slice(structure.root()?.part().header_range())?;
+    let mut authors = BTreeSet::new();
     for value in field_values(header, "From") {
         authors.extend(estafette_message::originators(value)?.iter().map(|address| address.to_lowercase()));
     }

@@ -73,8 +73,8 @@ fn due_ms(document: &Document) -> u64 {
 
 impl Entry {
     fn stored(&self, meeting: [u8; 16], due_ms: u64) -> (Document, Vec<u8>) {
-        let (content, summary) =
-            (estafette_record::encode(self), [&meeting[..], &due_ms.to_be_bytes()].concat());
+        let content = estafette_record::encode(self);
+        let summary = [&meeting[..], &due_ms.to_be_bytes()].concat();
         let tag = digest(&[&digest(&content)[..], &summary].concat());
         (Document { tag, key: self.author.id, summary, ..Document::default() }, content)
     }
@@ -99,16 +99,17 @@ impl Context {
         if row.documents >= ENTRIES_MAX || row.bytes >= ENTRIES_MAX_BYTES {
             return Err(Error::http(503, "too many invitations are waiting to be sent; try again later"));
         }
-        let (mut texts, mut positions) = (Vec::new(), BTreeMap::new());
+        let mut texts = Vec::new();
+        let mut positions = BTreeMap::new();
         let outgoing = |mut message: Message| {
             let text = *positions.entry(Arc::clone(&message.text)).or_insert_with(|| {
                 texts.push(message.text.to_string());
                 texts.len() - 1
             });
-            let (to, still_invited) =
-                (std::mem::take(&mut message.to), std::mem::take(&mut message.still_invited));
-            let (is_refresh, has_status) =
-                (message.purpose == Purpose::Refresh, message.purpose.has_status());
+            let to = std::mem::take(&mut message.to);
+            let still_invited = std::mem::take(&mut message.still_invited);
+            let is_refresh = message.purpose == Purpose::Refresh;
+            let has_status = message.purpose.has_status();
             let (unmailed, undelivered) = if is_refresh { (Vec::new(), to) } else { (to, Vec::new()) };
             Outgoing {
                 letter: Letter::of(&message),
@@ -120,7 +121,8 @@ impl Context {
                 text,
             }
         };
-        let (name, time_ms) = (format!("{:020}", row.change), now_ms());
+        let name = format!("{:020}", row.change);
+        let time_ms = now_ms();
         let id = digest(format!("{} {name} {time_ms} {meeting:?}", self.account.id).as_bytes());
         let author = Author { account: sender, client: self.user.client, time_ms, id };
         let messages = messages.into_iter().map(outgoing).collect();
@@ -202,8 +204,8 @@ impl Dav {
         let next = later.map(|(_, entry)| due_ms(entry)).min();
         for (name, head) in entries {
             let Some(blocked) = meetings.get_mut(&meeting_of(&head)) else { continue };
-            let (claimant, size) =
-                (self.mail.peers().claimant(account), head.size.try_into().unwrap_or(usize::MAX));
+            let claimant = self.mail.peers().claimant(account);
+            let size = head.size.try_into().unwrap_or(usize::MAX);
             let _memory = self.invitations.acquire_many(claimant, size).await;
             let read = move |context: &mut Context| {
                 fail::fail_point!("scheduling::before_sending");
@@ -298,12 +300,14 @@ impl Dav {
                 .into_iter()
                 .for_each(|account| recipients.entry(account).or_default().push(to));
         }
-        let (letter, id) = (&message.letter, author.id_for(&[text]));
+        let letter = &message.letter;
+        let id = author.id_for(&[text]);
         let mut deliveries = Vec::new();
         for (account, addresses) in recipients.iter().filter(|(account, _)| !spared.contains(account)) {
             let to = addresses.first().map(|to| (*to).clone()).unwrap_or_default();
             let direct = Some(Direct { id, sender: author.account, to, is_refresh: message.is_refresh });
-            let (dav, account) = (Arc::clone(self), *account);
+            let dav = Arc::clone(self);
+            let account = *account;
             deliveries.push(async move {
                 let delivery = Delivery { author: letter.from.clone(), text: text.to_owned(), direct };
                 (account, dav.deliver(account, delivery).await)

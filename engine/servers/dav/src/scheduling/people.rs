@@ -60,7 +60,8 @@ impl Person<'_> {
 
     /// The colleague, or the account itself, that owns an address.
     pub(crate) fn colleague_at(self, address: &str) -> Option<AccountId> {
-        let (address, directory) = (Address::parse(address).ok()?, self.mail.directory().read());
+        let address = Address::parse(address).ok()?;
+        let directory = self.mail.directory().read();
         directory.owners(&address).into_iter().find(|owner| are_colleagues(&directory, self.account, *owner))
     }
 
@@ -85,7 +86,8 @@ impl Person<'_> {
 
     /// Whether `group` reaches `address`; `None` if the group is not one of the account's customer.
     pub(crate) fn is_member(self, group: &str, address: &str) -> Option<bool> {
-        let (group, directory) = (Address::parse(group).ok()?, self.mail.directory().read());
+        let group = Address::parse(group).ok()?;
+        let directory = self.mail.directory().read();
         let customer = directory.customer_of_domain(directory.domain_named(&group.domain)?.id)?;
         if directory.customer_of_account(self.account) != Some(customer) {
             return None;

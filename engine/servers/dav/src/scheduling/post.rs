@@ -52,7 +52,8 @@ impl Context {
     /// Answers with the record of the account's busy [`Period`]s (RFC 6638 §9.1). The event with the UID
     /// `masked` does not count.
     pub(crate) fn busy_times(&self, range: TimeRange, masked: Option<&str>) -> Result<Answer, Error> {
-        let (mut periods, masked) = (Vec::new(), masked.map(|uid| digest(uid.as_bytes())));
+        let mut periods = Vec::new();
+        let masked = masked.map(|uid| digest(uid.as_bytes()));
         for calendar in self.collections(Home::Calendars)?.iter().filter(|one| one.is_writable()) {
             let transparency = calendar.properties.child(CALDAV, "schedule-calendar-transp");
             if transparency.is_none_or(|one| one.child(CALDAV, "transparent").is_none()) {
@@ -123,7 +124,8 @@ impl Dav {
             return Err(Condition(403, CALDAV, "valid-organizer")
                 .failed(format!("you may not send as {}", message.from)));
         }
-        let (to, time_ms) = (std::mem::take(&mut message.to), estafette_storage::now_ms());
+        let to = std::mem::take(&mut message.to);
+        let time_ms = estafette_storage::now_ms();
         let author = Author {
             account: user.account,
             client: user.client,

@@ -50,7 +50,8 @@ impl Dav {
         slot: &Permit,
     ) -> Elsewhere {
         let is_update = ["if-match", "if-schedule-tag-match"].iter().any(|name| call.header(name).is_some());
-        let (user, is_stored) = (access.user, call.method == "PUT" && !is_update);
+        let user = access.user;
+        let is_stored = call.method == "PUT" && !is_update;
         let mut found = Elsewhere::default();
         if user.is_read_only || !(is_stored || call.method == "DELETE") {
             return found;
@@ -93,7 +94,8 @@ impl Context {
     /// nobody has to be told how it differs from the one here.
     pub(crate) fn find_twin(&self, text: &str, is_stored: bool) -> Result<Answer, Error> {
         let mut given = Calendar::parse(text)?;
-        let (key, mut is_moving) = (digest(given.uid().as_bytes()), false);
+        let key = digest(given.uid().as_bytes());
+        let mut is_moving = false;
         let twin = self.find_uid(&key)?.into_iter().find_map(|one| {
             let (party, organizer) = self.party(&one.calendar, one.origin());
             // The object of another organizer is no copy of the user's.
@@ -150,13 +152,15 @@ impl Context {
         if messages.is_empty() {
             return Ok(());
         }
-        let (prefix, mut versions) = (storage_key(Home::Calendars, ""), 0);
+        let prefix = storage_key(Home::Calendars, "");
+        let mut versions = 0;
         for (name, _) in self.view.collections().or_fail()? {
             if name.starts_with(&prefix) && name != collection.key {
                 versions += usize::from(self.view.document_with_key(&name, key).or_fail()?.is_some());
             }
         }
-        let (owner, user) = (self.dav.person(self.account.id), self.dav.person(self.user.account));
+        let owner = self.dav.person(self.account.id);
+        let user = self.dav.person(self.user.account);
         let reason = if versions > self.other_versions(collection, key)?.len() {
             if is_deletion {
                 messages.clear();

@@ -109,7 +109,8 @@ impl Subscription {
         memchr::memmem::find(&row.properties, b"source")?;
         let properties = Element::parse(&row.properties).ok().filter(|all| url_of(all).is_some())?;
         let id = hex::encode(digest(format!("{} {key}", row.created_ms).as_bytes()));
-        let (events, status) = (format!("{EVENTS_PREFIX}{id}"), format!("x/status-{id}"));
+        let events = format!("{EVENTS_PREFIX}{id}");
+        let status = format!("x/status-{id}");
         Some(Subscription { key: key.to_owned(), stored: row.properties.clone(), properties, events, status })
     }
 
@@ -138,7 +139,8 @@ impl Context {
 
     /// Replaces the status that the view has. This conflicts if another node has changed it.
     fn set_status(&mut self, subscription: &Subscription, status: &Status) -> Result<(), Error> {
-        let (key, properties) = (subscription.status.clone(), estafette_record::encode(status));
+        let key = subscription.status.clone();
+        let properties = estafette_record::encode(status);
         let edits = match self.view.collection(&key).or_fail()? {
             Some(row) => {
                 vec![DocumentEdit::PutCollection {
@@ -207,8 +209,9 @@ impl Context {
             shown.into_iter().filter_map(|(name, text)| Some(Element::new(ESTAFETTE, name).with_text(text?)));
         calendar.properties.children.extend(shown);
         calendar.row = self.view.collection(&subscription.events).or_fail()?;
-        (calendar.role, calendar.rights, calendar.key) =
-            (Role::Subscription, Rights::READ, subscription.events);
+        calendar.role = Role::Subscription;
+        calendar.rights = Rights::READ;
+        calendar.key = subscription.events;
         Ok(calendar)
     }
 

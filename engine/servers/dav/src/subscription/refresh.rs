@@ -84,13 +84,15 @@ fn parse(bytes: &[u8], charset: Option<&str>, max_bytes: usize) -> Result<Vec<Ob
     if !ends_calendar(bytes) {
         return Err(not_a_calendar());
     }
-    let (text, deadline) = (repair::calendar(bytes, charset), Instant::now() + PARSE_TIMEOUT);
+    let text = repair::calendar(bytes, charset);
+    let deadline = Instant::now() + PARSE_TIMEOUT;
     let pieces = split::calendar(&text).map_err(|_| too_large())?;
     if pieces.len() > OBJECTS_MAX || pieces.iter().map(split::Piece::size).sum::<usize>() > OBJECTS_MAX_BYTES
     {
         return Err(too_large());
     }
-    let (mut objects, mut keys) = (Vec::new(), BTreeSet::new());
+    let mut objects = Vec::new();
+    let mut keys = BTreeSet::new();
     for piece in &pieces {
         yield_turn();
         if Instant::now() > deadline {
@@ -106,7 +108,8 @@ fn parse(bytes: &[u8], charset: Option<&str>, max_bytes: usize) -> Result<Vec<Ob
             object = Object::of_calendar(&calendar, calendar.root().to_string());
         }
         // Without a state, the object is no meeting and has no schedule tag.
-        (object.document.tag, object.document.state) = (object.essence, Vec::new());
+        object.document.tag = object.essence;
+        object.document.state = Vec::new();
         if object.text.len() <= max_bytes && keys.insert(object.document.key) {
             objects.push(object);
         }
@@ -136,7 +139,8 @@ impl Dav {
             Err(HttpError::TooLarge(_)) => return Err(too_large()),
             Err(error) => return Err(unreachable(error.to_string())),
         };
-        let (etag, modified) = (known.etag.clone(), known.modified.clone());
+        let etag = known.etag.clone();
+        let modified = known.modified.clone();
         match head.status.as_u16() {
             200 => {}
             304 if etag.is_some() || modified.is_some() => {
@@ -146,7 +150,8 @@ impl Dav {
                 return Err(unreachable(format!("the publisher has answered with the status {status}")));
             }
         }
-        let (charset, max_bytes) = (charset(&head.headers), self.object_max_bytes());
+        let charset = charset(&head.headers);
+        let max_bytes = self.object_max_bytes();
         let parsed = place.run(move || parse(&body, charset.as_deref(), max_bytes)).await;
         let objects = Some(parsed.map_err(|_| not_a_calendar())??);
         let given = |name: HeaderName| {
@@ -290,11 +295,12 @@ impl Context {
 
     /// Checks the limits that all subscriptions of the account share.
     fn check_room(&self, subscription: &Subscription, objects: &[Object]) -> Result<(), Error> {
-        let (mut count, mut bytes) =
-            (objects.len() as u64, objects.iter().map(|one| one.text.len() as u64).sum::<u64>());
+        let mut count = objects.len() as u64;
+        let mut bytes = objects.iter().map(|one| one.text.len() as u64).sum::<u64>();
         for (key, row) in self.view.collections().or_fail()? {
             if key.starts_with(EVENTS_PREFIX) && key != subscription.events {
-                (count, bytes) = (count + row.documents, bytes + row.bytes);
+                count += row.documents;
+                bytes += row.bytes;
             }
         }
         let has_room = count <= OBJECTS_MAX as u64 && bytes <= OBJECTS_MAX_BYTES as u64;
@@ -314,15 +320,17 @@ impl Context {
         for (key, (_, tag)) in stored.iter().filter(|(key, _)| !wanted.contains(*key)) {
             departed.entry(*tag).or_default().push(*key);
         }
-        let (collection, mut edits, mut bytes) = (|| subscription.events.clone(), Vec::new(), 0);
+        let collection = || subscription.events.clone();
+        let mut edits = Vec::new();
+        let mut bytes = 0;
         for Object { document, text, .. } in objects {
             let is_same = stored.get(&document.key).is_some_and(|(_, tag)| *tag == document.tag);
             let same =
                 if is_same { Some(document.key) } else { departed.get_mut(&document.tag).and_then(Vec::pop) };
             let expected = stored.remove(&same.unwrap_or(document.key)).map(|(_, tag)| tag);
             if same.is_none() {
-                let (name, content) =
-                    (format!("{}.ics", hex::encode(document.key)), text.clone().into_bytes());
+                let name = format!("{}.ics", hex::encode(document.key));
+                let content = text.clone().into_bytes();
                 edits.push(DocumentEdit::Put {
                     collection: collection(),
                     name,

@@ -94,9 +94,11 @@ pub(super) async fn append_all(
     let name = existing_name(name)?;
     // A missing target is reported before a bad URL. This is also the read barrier for the URLs.
     session.status(name.clone(), Detail::Counts).await?;
-    let (mut batch, mut total_bytes) = (AppendBatch::default(), 0_u64);
+    let mut batch = AppendBatch::default();
+    let mut total_bytes = 0_u64;
     for NewMessage { flags, date, parts, binary } in messages {
-        let (mut fragments, before) = (Vec::new(), total_bytes);
+        let mut fragments = Vec::new();
+        let before = total_bytes;
         for part in parts {
             let fragment = match part {
                 NewPart::Text { spool_handle, body, .. } => text(session, spool_handle, body).await?,
@@ -114,7 +116,8 @@ pub(super) async fn append_all(
         if total_bytes == before {
             return Ok(Response::Failed(Failure::EmptyMessage));
         }
-        let ((flags, _), date_ms) = (convert::flags(&flags), date.map(convert::date_ms));
+        let (flags, _) = convert::flags(&flags);
+        let date_ms = date.map(convert::date_ms);
         session.stage_fragments(&mut batch, flags, date_ms, fragments, line_endings(binary)).await?;
     }
     let (uid_validity, uids) = match replaces {

@@ -69,8 +69,10 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
         }
         Request::Append { name, flags, date, spool_handle, body, binary } => {
             // Keywords that are too long for the store are dropped.
-            let ((flags, _), date_ms) = (convert::flags(&flags), date.map(convert::date_ms));
-            let (name, spool) = (existing_name(&name)?, append::open_spool(spool_handle)?);
+            let (flags, _) = convert::flags(&flags);
+            let date_ms = date.map(convert::date_ms);
+            let name = existing_name(&name)?;
+            let spool = append::open_spool(spool_handle)?;
             let (uid_validity, uid) =
                 session.append(&name, flags, date_ms, spool, body, append::line_endings(binary)).await?;
             Response::Appended { uid_validity, uid }

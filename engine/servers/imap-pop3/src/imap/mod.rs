@@ -189,7 +189,8 @@ impl Service<Session> for ImapService {
                 }
             }
             (Request::Unauthenticate, session) => {
-                (*session, self.shared) = (None, None);
+                *session = None;
+                self.shared = None;
                 self.login.log_out();
                 Ok(Response::Done)
             }
@@ -300,7 +301,8 @@ async fn execute_with_retries(session: &mut AccountSession, mut request: Request
         match (commands::execute(session, request).await, retry) {
             (Err(error), Some(retry)) => {
                 Box::pin(session.recover(error)).await?;
-                (request, retries) = (retry, retries + 1);
+                request = retry;
+                retries += 1;
             }
             (outcome, _) => return outcome,
         }

@@ -26,7 +26,8 @@ pub(super) async fn fill(session: &AccountSession, messages: &mut [Message]) -> 
         let mut previews: Vec<Preview> = group.iter().map(|_| Preview::default()).collect();
         // A message has few sources, and most need only the first.
         for round in 0.. {
-            let (mut tried, mut ranges) = (Vec::new(), Vec::new());
+            let mut tried = Vec::new();
+            let mut ranges = Vec::new();
             for (index, (message, preview)) in group.iter().zip(&previews).enumerate() {
                 let Some(structure) =
                     message.structure.clone().filter(|_| !preview.has_words && message.preview.is_none())

@@ -45,9 +45,11 @@ impl ImapService {
     /// Executes a request for up to one interval.
     pub(super) async fn start_long(&mut self, request: Request) -> Result<Response, Error> {
         let mut session = self.session.take().ok_or(Error::Unexpected)?;
-        let (mail, client, mut link) =
-            (Arc::clone(&self.imap_pop3.mail), self.peer.remote.ip(), self.shared.take());
-        let (progress, is_search) = (Progress::default(), is_search(&request));
+        let mail = Arc::clone(&self.imap_pop3.mail);
+        let client = self.peer.remote.ip();
+        let mut link = self.shared.take();
+        let progress = Progress::default();
+        let is_search = is_search(&request);
         let mut work = Box::pin(progress.clone().track(async move {
             let outcome = dispatch(&mail, client, &mut session, &mut link, request).await;
             (session, link, outcome)
@@ -69,7 +71,8 @@ impl ImapService {
     }
 
     fn restore(&mut self, (session, link, outcome): Ended) -> Result<Response, Error> {
-        (self.session, self.shared) = (Some(session), link);
+        self.session = Some(session);
+        self.shared = link;
         outcome
     }
 

@@ -53,7 +53,8 @@ impl ProxyAcceptor {
             }
             Protocol::Pop3 => {
                 let injector = named(&self.pop3, &head.listener, |injector| injector.name())?;
-                let (protocol, account) = (Arc::clone(&injector), at.account);
+                let protocol = Arc::clone(&injector);
+                let account = at.account;
                 injector
                     .inject(theirs, ends, move |peer| protocol.protocol().current().proxied(peer, account))
                     .await

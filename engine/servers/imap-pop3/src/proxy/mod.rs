@@ -70,7 +70,9 @@ pub(crate) async fn connect(
     peer: Peer,
     at: AccountRef,
 ) -> Option<Backend> {
-    let (account, remote, local) = (at.account.0, peer.remote, peer.local);
+    let account = at.account.0;
+    let remote = peer.remote;
+    let local = peer.local;
     let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local };
     let (response, stream) = mail.open_proxy(SESSION.head(&head), listener, at).await?;
     let HandshakeReply { append_max_bytes } = SESSION.reply(&response)?;

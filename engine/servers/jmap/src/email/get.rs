@@ -79,7 +79,9 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
     let shape = Shape::parse(&mut arguments, properties, true)?;
     arguments.finish()?;
     let view = context.view()?;
-    let (mut list, mut not_found, mut has_skipped) = (Vec::new(), Vec::new(), false);
+    let mut list = Vec::new();
+    let mut not_found = Vec::new();
+    let mut has_skipped = false;
     for id in ids.map_or_else(|| all_ids(context, &view, Id::Email, |entry| entry.email.0), Ok)? {
         context.check_time()?;
         let read = |email: Email| context.unless_lost(email.blob, || render(context, &email, &shape));
@@ -148,7 +150,9 @@ pub(crate) fn parse(context: &mut Context, mut arguments: Fields) -> Result<Obje
     let shape = Shape::parse(&mut arguments, properties, false)?;
     arguments.finish()?;
     let view = context.view()?;
-    let (mut parsed, mut not_parsable, mut not_found) = (Object::new(), Vec::new(), Vec::new());
+    let mut parsed = Object::new();
+    let mut not_parsable = Vec::new();
+    let mut not_found = Vec::new();
     for id in ids {
         context.check_time()?;
         match parse_one(context, &view, &id, &shape) {

@@ -45,10 +45,12 @@ impl<'a> Threads<'a> {
         if let Some(answer) = self.known.get(&key) {
             return Ok(*answer);
         }
-        let (mut some, mut all) = (false, true);
+        let mut some = false;
+        let mut all = true;
         for id in self.view.thread(thread)? {
             let has = self.view.email(id)?.is_some_and(|email| has_keyword(&email.flags, keyword));
-            (some, all) = (some || has, all && has);
+            some = some || has;
+            all = all && has;
         }
         if self.known.len() >= THREAD_ANSWERS_MAX {
             self.known.clear();
@@ -122,7 +124,8 @@ impl<'a> Matcher<'a> {
     }
 
     fn evaluate(&mut self, email: &Email) -> Result<bool, store::Error> {
-        let (mail, threads) = (self.context.mail(), &mut self.threads);
+        let mail = self.context.mail();
+        let threads = &mut self.threads;
         // The caller reports the timeout in place of this error.
         let may_read = || self.context.check_time().map_err(|_| store::Error::Refused(Refusal::TooMuch));
         let mut test = |condition: &&Condition, email: &Email| -> Result<bool, store::Error> {
@@ -177,7 +180,9 @@ struct Scope {
 
 impl Scope {
     fn of(view: &AccountView, filter: &Filter<Condition>) -> Result<Scope, Error> {
-        let (mut mailboxes, mut range_ms, mut is_exact) = (None, i64::MIN..i64::MAX, true);
+        let mut mailboxes = None;
+        let mut range_ms = i64::MIN..i64::MAX;
+        let mut is_exact = true;
         let all = || view.mailboxes().or_fail().map(|all| all.into_iter().map(|mailbox| mailbox.id));
         let mut conjuncts = filter.conjuncts();
         // One mailbox is the smallest scope.
@@ -334,7 +339,8 @@ fn query_state(view: &AccountView) -> String {
 
 pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let window = Window::parse(&mut arguments, Id::Email)?;
-    let (query, view) = (Query::parse(context, arguments)?, context.view()?);
+    let query = Query::parse(context, arguments)?;
+    let view = context.view()?;
     let scope = Scope::of(&view, &query.filter)?;
     let mut page = window.page(query.total(&view, &scope)?);
     query.run(context, &view, &scope, &mut |entry| page.push(entry.email.0))?;
@@ -343,7 +349,8 @@ pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Obje
 
 pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
     let call = QueryChanges::parse(&mut arguments, Id::Email)?;
-    let (query, view) = (Query::parse(context, arguments)?, context.view()?);
+    let query = Query::parse(context, arguments)?;
+    let view = context.view()?;
     let set = all_changes_since(&view, DataType::Email, &call.since)?;
     let mut moved = touched(&set);
     let row = |id: &u64| read::email(view.rows(), view.at(), EmailId(*id)).or_fail();
@@ -364,10 +371,12 @@ pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Res
     let total = query.total(&view, &scope)?;
     if let Some(direction) = query.direction().filter(|_| total.is_some() || !call.calculate_total) {
         // The results beyond the last moved email do not matter.
-        let (mut oldest, mut newest) = (i64::MAX, i64::MIN);
+        let mut oldest = i64::MAX;
+        let mut newest = i64::MIN;
         for id in &moved {
             let Some(row) = row(id)? else { continue };
-            (oldest, newest) = (oldest.min(row.received_ms), newest.max(row.received_ms));
+            oldest = oldest.min(row.received_ms);
+            newest = newest.max(row.received_ms);
         }
         match direction {
             Direction::Backward => scope.range_ms.start = scope.range_ms.start.max(oldest),
@@ -394,7 +403,8 @@ pub(crate) fn get_snippets(context: &mut Context, mut arguments: Fields) -> Resu
     arguments.finish()?;
     let view = context.view()?;
     let matcher = Matcher::new(context, &view, &filter)?;
-    let (mut list, mut not_found) = (Vec::new(), Vec::new());
+    let mut list = Vec::new();
+    let mut not_found = Vec::new();
     for id in ids {
         context.check_time()?;
         let Some(email) = find(&view, context.created.resolve(&id))? else {

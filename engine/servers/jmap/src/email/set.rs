@@ -69,7 +69,8 @@ fn compose(
         random: u128::from_be_bytes(crate::random()?),
         hostname: &inbound.hostname,
     };
-    let (mut writer, mut missing) = (Writer::new(context)?, Vec::new());
+    let mut writer = Writer::new(context)?;
+    let mut missing = Vec::new();
     for piece in draft.compose(fields)? {
         match piece {
             Piece::Text(text) => writer.push(text.into())?,
@@ -115,8 +116,11 @@ fn create_all(
     build: Build,
     response: &mut SetResponse,
 ) -> Result<(), Error> {
-    let (view, mut creations) = (context.view()?, creations.into_iter().peekable());
-    let (mut keys, mut edits, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
+    let view = context.view()?;
+    let mut creations = creations.into_iter().peekable();
+    let mut keys = Vec::new();
+    let mut edits = Vec::new();
+    let mut blobs = Vec::new();
     while let Some((key, properties)) = creations.next() {
         let mut fields = Fields::properties(properties);
         let prepared = Placement::parse(&mut fields, &context.created).and_then(|mut place| {
@@ -185,7 +189,9 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     let mut response = SetResponse::default();
     create_all(context, set.create, compose, &mut response)?;
     let view = context.view()?;
-    let (mut updated, mut destroyed, mut edits) = (Vec::new(), Vec::new(), Vec::new());
+    let mut updated = Vec::new();
+    let mut destroyed = Vec::new();
+    let mut edits = Vec::new();
     for (id, patch) in set.update {
         let id = context.created.resolve(&id).to_owned();
         match update(context, &view, &id, patch) {

@@ -79,7 +79,9 @@ pub(super) fn sorted(
         addresses: by("from") || by("to"),
         references: false,
     };
-    let (mut keyed, mut threads, mut room) = (Vec::new(), Threads::new(view), KEYS_MAX_BYTES);
+    let mut keyed = Vec::new();
+    let mut threads = Threads::new(view);
+    let mut room = KEYS_MAX_BYTES;
     for batch in matches.chunks(BATCH_EMAILS) {
         context.check_time()?;
         let emails = batch.iter().filter_map(|entry| view.email(entry.email).transpose());
@@ -93,8 +95,8 @@ pub(super) fn sorted(
             headers = context.mail().email_sort_keys(view, &blobs, wanted, keys).or_fail()?.into_iter();
         }
         for email in emails {
-            let (mut of_headers, mut keys) =
-                (headers.next().unwrap_or_default().into_iter(), Vec::with_capacity(sort.len()));
+            let mut of_headers = headers.next().unwrap_or_default().into_iter();
+            let mut keys = Vec::with_capacity(sort.len());
             for one in sort {
                 let key =
                     of_headers.next().flatten().map_or_else(|| of_metadata(one, &email, &mut threads), Ok)?;

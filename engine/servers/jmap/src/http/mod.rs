@@ -90,7 +90,8 @@ impl Resource {
     /// Finds the resource of a request, and its account.
     fn of(request: &Request, user: User, sender: &Sender) -> Result<(Resource, AccountId), Problem> {
         let mut segments = request.uri().path().strip_prefix(PATH_PREFIX).unwrap_or_default().split('/');
-        let (name, is_client) = (segments.next(), matches!(sender, Sender::Client(_)));
+        let name = segments.next();
+        let is_client = matches!(sender, Sender::Client(_));
         let named = segments.next().and_then(|id| Id::Account.parse(id)).map(AccountId);
         let (resource, method, account) = match (name, named) {
             (Some("api"), _) => (Resource::Api, Method::POST, user.account),
@@ -379,7 +380,8 @@ impl Jmap {
             return Err(too_large());
         }
         let memory = self.bodies.empty_permit(claimant);
-        let (mut bytes, deadline) = (Vec::new(), Instant::now() + BODY_TIMEOUT);
+        let mut bytes = Vec::new();
+        let deadline = Instant::now() + BODY_TIMEOUT;
         while let Some(piece) = next_piece(body, deadline).await? {
             if bytes.len() + piece.len() > REQUEST_MAX_BYTES {
                 return Err(too_large());

@@ -108,16 +108,20 @@ impl Jmap {
         if request.method() != Method::GET {
             return Err(Problem::http(405, "use GET"));
         }
-        let (user, account) = (login.user, Id::Account.of(self.account(login.user)?.account.0));
+        let user = login.user;
+        let account = Id::Account.of(self.account(login.user)?.account.0);
         // The client has reached this name, so it works whichever node or proxy it leads to.
         let host =
             request.headers().get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
         let host = host.filter(|host| !host.as_str().contains('@'));
         let host = host.ok_or_else(|| Problem::http(400, "the Host header is missing or invalid"))?;
         let base = format!("{}://{host}{PATH_PREFIX}", if login.is_secure { "https" } else { "http" });
-        let (mut of_server, mut of_account, mut primary) = (Object::new(), Object::new(), Object::new());
+        let mut of_server = Object::new();
+        let mut of_account = Object::new();
+        let mut primary = Object::new();
         for capability in Capability::ALL {
-            let (uri, (server, own)) = (capability.uri(), self.capability(capability, user));
+            let uri = capability.uri();
+            let (server, own) = self.capability(capability, user);
             of_server.insert(uri.to_owned(), server);
             if own.is_null() {
                 continue;

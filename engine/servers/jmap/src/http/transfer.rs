@@ -113,7 +113,9 @@ impl Jmap {
             return Err(problem(failure(StoreError::DiskFull)));
         }
         let mut spool = Spool::new(self.mail.store()).or_fail().map_err(problem)?;
-        let (mut pending, mut size, deadline) = (Vec::new(), 0, Instant::now() + UPLOAD_TIMEOUT);
+        let mut pending = Vec::new();
+        let mut size = 0;
+        let deadline = Instant::now() + UPLOAD_TIMEOUT;
         while let Some(piece) = next_piece(&mut body, deadline).await? {
             size += piece.len() as u64;
             self.check_upload_size(at, size)?;
@@ -157,15 +159,16 @@ impl Jmap {
     ) -> Result<Response, Problem> {
         // Clients do not encode the name, so it may have slashes or be cut short.
         let mut segments = head.uri.path().splitn(6, '/').skip(4);
-        let (id, name) =
-            (segments.next().unwrap_or_default().to_owned(), segments.next().unwrap_or_default());
+        let id = segments.next().unwrap_or_default().to_owned();
+        let name = segments.next().unwrap_or_default();
         // The content of a blob never changes, so its ID is a strong validator.
         let tag = format!("\"{id}\"");
         let is_current = head.headers.get(header::IF_RANGE).is_none_or(|known| *known == tag);
         let range = head.headers.get(header::RANGE).filter(|_| is_current && head.method == Method::GET);
         let range = range.and_then(|value| value.to_str().ok());
         let needs_size = range.is_some();
-        let (workers, claimant) = (self.workers.clone(), self.mail.peers().claimant(user.account));
+        let workers = self.workers.clone();
+        let claimant = self.mail.peers().claimant(user.account);
         // The slot travels with the blocking work, which goes on if the client leaves.
         let found = self
             .context(claimant, user, at)

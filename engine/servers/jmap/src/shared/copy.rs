@@ -60,7 +60,8 @@ impl Copier {
         }
         context.directory_barrier()?;
         let from = from.filter(|from| !context.jmap.rights(*from, context.user.account).is_empty());
-        let (agent, created) = (Agent::of(context), context.created.clone());
+        let agent = Agent::of(context);
+        let created = context.created.clone();
         Ok(Copier {
             agent,
             from: from.ok_or_else(no_source)?,
@@ -113,7 +114,8 @@ impl Copier {
     }
 
     async fn blobs(self, ids: BTreeSet<String>) -> Result<Answer, Error> {
-        let (mut copied, mut not_copied) = (Object::new(), Object::new());
+        let mut copied = Object::new();
+        let mut not_copied = Object::new();
         for id in ids {
             match self.transfer(&id).await {
                 Ok(new) => copied.insert(id, new.into()),
@@ -153,7 +155,8 @@ impl Copier {
             return Err(Error::state_mismatch());
         }
         let list = found.get("list").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
-        let (mut emails, mut not_created) = (Object::new(), Object::new());
+        let mut emails = Object::new();
+        let mut not_created = Object::new();
         for (key, wanted) in call.create {
             let id = call.originals.get(&key).map(String::as_str);
             let original = list.iter().find(|one| one.get("id").and_then(Value::as_str) == id);

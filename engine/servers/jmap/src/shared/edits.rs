@@ -123,8 +123,8 @@ impl Guard<'_> {
         }
         // Only the difference is checked, so only the difference is committed.
         let kept = if flags.clear { Flags::default() } else { without(&email.flags, &flags.remove) };
-        let (add, remove) =
-            (without(&flags.add, &email.flags), without(&without(&email.flags, &kept), &flags.add));
+        let add = without(&flags.add, &email.flags);
+        let remove = without(&without(&email.flags, &kept), &flags.add);
         let for_flags = rights_for_flags(&add) | rights_for_flags(&remove);
         for one in &wanted {
             let to_add = if present.contains(one) { Rights::NONE } else { Rights::INSERT };
@@ -139,7 +139,8 @@ impl Guard<'_> {
         // A mailbox that the guest can only add to keeps what it has got.
         wanted.retain(|one| self.rights.reads(*one));
         self.moved.insert(id, wanted);
-        let (within, flags) = (present.into_iter().collect(), Patch { clear: false, add, remove });
+        let within = present.into_iter().collect();
+        let flags = Patch { clear: false, add, remove };
         Ok(Edit::UpdateCopies { id, within, flags, mailboxes })
     }
 }

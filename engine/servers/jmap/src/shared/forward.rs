@@ -72,7 +72,8 @@ impl Agent {
         let claimant = self.jmap.mail.peers().claimant(self.user.account);
         let exchange = async move {
             let mut chunks = self.open(&path, Some(body)).await?.into_body().into_data_stream();
-            let (budget, mut text) = (self.jmap.budget(claimant), Vec::new());
+            let budget = self.jmap.budget(claimant);
+            let mut text = Vec::new();
             while let Some(chunk) = chunks.next().await {
                 let chunk = chunk.map_err(|_| UNKNOWN)?;
                 budget.spend(chunk.len()).map_err(|error| if error.ends_call() { UNKNOWN } else { 413 })?;
@@ -122,7 +123,8 @@ pub(crate) fn forward(
 ) -> Result<Object, Error> {
     let account = Id::Account.parse(named).map(AccountId).ok_or_else(no_account)?;
     context.check_time()?;
-    let (agent, created) = (Agent::of(context), context.created.clone());
+    let agent = Agent::of(context);
+    let created = context.created.clone();
     let using: Vec<&'static str> = context.using.iter().map(|capability| capability.uri()).collect();
     context.forwarded =
         Some(Box::pin(async move { agent.call(account, (method, arguments), &using, &created).await }));

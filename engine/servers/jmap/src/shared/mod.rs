@@ -88,7 +88,8 @@ pub(crate) fn enter(
     if method.ends_with("/copy") {
         return Ok((arguments, None));
     }
-    let (mut arguments, suffix) = (arguments.rest(), state_suffix(rights));
+    let mut arguments = arguments.rest();
+    let suffix = state_suffix(rights);
     for name in ["sinceState", "sinceQueryState", "ifInState"] {
         let Some(Value::String(state)) = arguments.get_mut(name) else { continue };
         let outdated = if name == "ifInState" { Error::state_mismatch } else { Error::unknown_state };

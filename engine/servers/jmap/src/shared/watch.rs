@@ -55,7 +55,8 @@ fn is_empty(set: &ChangeSet) -> bool {
 impl Position {
     /// The present position. A type keeps its state if all its changes are hidden. This call blocks.
     fn advanced(self, mail: &MailStore, at: AccountRef, rights: &Arc<MailRights>) -> Result<Position, Error> {
-        let (view, suffix) = (mail.account_view(at).or_fail()?.restricted(rights), state_suffix(rights));
+        let view = mail.account_view(at).or_fail()?.restricted(rights);
+        let suffix = state_suffix(rights);
         let mut types = vec![
             ("Mailbox", DataType::Mailbox),
             ("Thread", DataType::Thread),
@@ -66,7 +67,8 @@ impl Position {
             types.push(("Snooze", snooze::SNOOZES));
             types.extend(may_send(rights).then_some(("EmailSubmission", submission::SUBMISSIONS)));
         }
-        let (mut states, may_hide) = (States::new(), view.is_partial() && suffix == self.suffix);
+        let mut states = States::new();
+        let may_hide = view.is_partial() && suffix == self.suffix;
         for (name, of) in types {
             let is_hidden =
                 may_hide && view.changes(of, self.examined, 1).or_fail()?.is_some_and(|set| is_empty(&set));
@@ -87,8 +89,10 @@ impl Jmap {
     pub(crate) async fn watch(&self, user: User, at: AccountRef, body: &[u8]) -> Result<String, Problem> {
         let mut position: Position =
             serde_json::from_slice(body).map_err(|error| Problem::http(400, error))?;
-        let (known, end) = (position.states.clone(), Instant::now() + WATCH_TIMEOUT);
-        let (account, mut directory) = (self.mail.watch_account(at.account), self.mail.watch_directory());
+        let known = position.states.clone();
+        let end = Instant::now() + WATCH_TIMEOUT;
+        let account = self.mail.watch_account(at.account);
+        let mut directory = self.mail.watch_directory();
         loop {
             let rights = Arc::new(self.rights(at.account, user.account));
             if rights.is_empty() {
@@ -97,7 +101,8 @@ impl Jmap {
             if self.mail.remote_location(at).is_some() || self.mail.peers().is_partitioned() {
                 return Err(Problem::http(503, "the account has left this node"));
             }
-            let (mail, held) = (Arc::clone(&self.mail), Arc::clone(&rights));
+            let mail = Arc::clone(&self.mail);
+            let held = Arc::clone(&rights);
             let advance = move || position.advanced(&mail, at, &held);
             let advanced = self.workers.run(self.mail.peers().claimant(user.account), advance).await;
             position = advanced
@@ -160,7 +165,8 @@ impl SharedStates {
             sent: BTreeMap::new(),
         };
         all.add_accounts();
-        let (end, mut waiting) = (Instant::now() + START_TIMEOUT, Vec::from_iter(all.latest.keys().copied()));
+        let end = Instant::now() + START_TIMEOUT;
+        let mut waiting = Vec::from_iter(all.latest.keys().copied());
         while !waiting.is_empty() {
             let Ok(answered) = timeout_at(end, all.changed()).await else { break };
             waiting.retain(|account| *account != answered);
@@ -221,7 +227,8 @@ impl SharedStates {
     /// An account that is no longer shared is reported once more, so that the client asks for it and
     /// finds the new session.
     pub(crate) fn take_changes(&mut self) -> Object {
-        let (before, mut changes) = (std::mem::replace(&mut self.sent, self.latest.clone()), BTreeMap::new());
+        let before = std::mem::replace(&mut self.sent, self.latest.clone());
+        let mut changes = BTreeMap::new();
         for (account, states) in &self.latest {
             let mut changed = states.clone();
             changed.retain(|name, state| before.get(account).and_then(|old| old.get(name)) != Some(&*state));

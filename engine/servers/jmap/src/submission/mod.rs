@@ -265,7 +265,8 @@ fn results(context: &Context, view: &AccountView, mut arguments: Fields) -> Resu
             }
             "before" | "after" => {
                 let time_ms = fields.date(name)?.ok_or_else(|| Error::argument(name, "expected a date"))?;
-                let (time_ms, is_before) = (u64::try_from(time_ms).unwrap_or(0), name == "before");
+                let time_ms = u64::try_from(time_ms).unwrap_or(0);
+                let is_before = name == "before";
                 Ok(Some(Box::new(move |record| (record.send_ms < time_ms) == is_before)))
             }
             _ => Ok(None),
@@ -289,14 +290,16 @@ fn results(context: &Context, view: &AccountView, mut arguments: Fields) -> Resu
 }
 
 pub(crate) fn query(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    let (window, view) = (Window::parse(&mut arguments, Id::Submission)?, context.view()?);
+    let window = Window::parse(&mut arguments, Id::Submission)?;
+    let view = context.view()?;
     window.among(&results(context, &view, arguments)?, &state(&view))
 }
 
 pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Result<Object, Error> {
-    let (call, view) = (QueryChanges::parse(&mut arguments, Id::Submission)?, context.view()?);
-    let (results, set) =
-        (results(context, &view, arguments)?, all_changes_since(&view, SUBMISSIONS, &call.since)?);
+    let call = QueryChanges::parse(&mut arguments, Id::Submission)?;
+    let view = context.view()?;
+    let results = results(context, &view, arguments)?;
+    let set = all_changes_since(&view, SUBMISSIONS, &call.since)?;
     call.response(&state(&view), (&touched(&set), &set.created), (&results, results.len()))
 }
 
@@ -340,7 +343,8 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     arguments.finish()?;
     context.begin_set(SUBMISSIONS, &set)?;
     // The emails of the submissions whose change has succeeded, by the IDs of the submissions.
-    let (mut response, mut emails) = (SetResponse::default(), BTreeMap::new());
+    let mut response = SetResponse::default();
+    let mut emails = BTreeMap::new();
     for (key, properties) in set.create {
         let outcome = send::create(context, properties).map(|(id, record)| {
             emails.insert(Id::Submission.of(id), Id::Email.of(record.email));

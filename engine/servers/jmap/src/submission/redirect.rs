@@ -72,7 +72,8 @@ fn authenticated_domain(header: &[u8]) -> Option<String> {
             fields(header).take_while(|field| !field.is(QUEUE_ID_FIELD)).find(|field| field.is(name))?;
         Some(String::from_utf8_lossy(field.value()).trim().to_ascii_lowercase())
     };
-    let (authenticated, results) = (own("X-Authenticated-Domain")?, own("Authentication-Results")?);
+    let authenticated = own("X-Authenticated-Domain")?;
+    let results = own("Authentication-Results")?;
     // This result follows those that quote the sender's signatures.
     let dmarc = results.rsplit_once("\r\n\tdmarc=")?.1;
     let is_aligned = format!(".{domain}").ends_with(&format!(".{authenticated}"));
@@ -175,7 +176,8 @@ pub(super) fn compose(
     if record.redirect == Some(Author::Replaced) {
         header = replace_author(&header, &sender).into();
     }
-    let (mut spool, content) = (Spool::new(context.mail().store()).or_fail()?, Content::stored(blob.clone()));
+    let mut spool = Spool::new(context.mail().store()).or_fail()?;
+    let content = Content::stored(blob.clone());
     spool.push(&[resent.into(), header]).or_fail()?;
     for chunk in chunks(&content, body) {
         spool.push(&[chunk?]).or_fail()?;

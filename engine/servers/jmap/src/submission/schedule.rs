@@ -169,7 +169,8 @@ async fn run(
     led.retain(|shard| scanned.get(shard).is_none_or(|time| time.elapsed() >= RESCAN_INTERVAL));
     scanned.extend(led.iter().map(|shard| (*shard, Instant::now())));
     if !led.is_empty() || !accounts.is_empty() {
-        let (jmap, mut taken) = (Arc::clone(&jmap), std::mem::take(times));
+        let jmap = Arc::clone(&jmap);
+        let mut taken = std::mem::take(times);
         let refresh = move || {
             taken.refresh_all(&jmap, &led, &accounts);
             taken

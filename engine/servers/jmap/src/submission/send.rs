@@ -58,13 +58,15 @@ fn submit(context: &Context, record: &Record) -> Result<Result<String, Rejected>
         }
         _ => NewBlob::opened(&blob).or_fail()?,
     };
-    let (account, is_author_verified) = (record.sender(context), record.redirect == Some(Author::Verified));
+    let account = record.sender(context);
+    let is_author_verified = record.redirect == Some(Author::Verified);
     // The client files the message only in the account that has its draft.
     let team =
         context.mail().team_of(account, &envelope.reverse_path).filter(|team| *team != context.at.account);
     let copy = team.map(|team| (team, blob.clone()));
     let message = StoredMessage { account, client: record.client, envelope, blob, is_author_verified };
-    let (inbound, stage) = (context.jmap.inbound.get(), record.stage.clone());
+    let inbound = context.jmap.inbound.get();
+    let stage = record.stage.clone();
     context.wait(|mail| async move {
         let Stage::Sending { queue_id, .. } = stage else {
             return inbound.check(&message).await.map(|()| String::new());
@@ -114,7 +116,8 @@ fn obstacle(context: &Context, sender: AccountId) -> Result<Option<&'static str>
 
 /// Checks the properties of a new submission.
 fn prepare(context: &Context, properties: Object) -> Result<Record, Error> {
-    let (view, mut fields) = (context.view()?, Fields::properties(properties));
+    let view = context.view()?;
+    let mut fields = Fields::properties(properties);
     let identity = identity::find(context, &view, &fields.require::<String>("identityId")?)?;
     let (identity_id, identity) =
         identity.ok_or_else(|| Error::property("identityId", "no such identity"))?;
@@ -268,7 +271,8 @@ pub(super) fn create(context: &mut Context, mut properties: Object) -> Result<(u
     if let Some(reply) = obstacle(context, context.user.account)? {
         return Err(Error::new("forbiddenToSend", reply));
     }
-    let (id, record) = (keyed.unwrap_or(u64::from_be_bytes(random()?)), prepare(context, properties)?);
+    let id = keyed.unwrap_or(u64::from_be_bytes(random()?));
+    let record = prepare(context, properties)?;
     // A recipient may have room again, and a limit may have passed, when the time comes.
     if record.stage == Stage::Pending
         && let Err(rejected) = submit(context, &record)?
@@ -306,7 +310,8 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
     let recipients: String =
         record.envelope.rcpt_to.iter().map(|path| format!("  {}\n", path.email)).collect();
     let language = {
-        let (directory, account) = (context.jmap.mail.directory().read(), context.at.account);
+        let directory = context.jmap.mail.directory().read();
+        let account = context.at.account;
         language(&directory, Some(account), directory.account(account).and_then(|account| account.domain))
     };
     let date = estafette_jmap::date::utc(record.send_ms);
@@ -325,10 +330,9 @@ fn notify(context: &Context, record: &Record, queue_id: [u8; 16], reply: &str) -
         )
         .finish(Part::text(&(text("not-sent-body") + "\n")));
     let id = DeliveryId { message: queue_id, recipient: u32::MAX };
-    let (at, message) = (
-        context.at,
-        ImportedMessage { id, flags: Flags::default(), date_ms: None, body: pieces.concat().into() },
-    );
+    let at = context.at;
+    let message =
+        ImportedMessage { id, flags: Flags::default(), date_ms: None, body: pieces.concat().into() };
     context
         .wait(|mail| async move { mail.import(at, MailboxName::inbox(), vec![message]).await })?
         .or_fail()
@@ -372,7 +376,8 @@ pub(super) fn has_left(mail: &MailStore, account: AccountId, guest: AccountId) -
 /// Fails the scheduled mail of the guests that have left. Taking their accounts back would not find that
 /// mail, and a new grant would let it leave.
 fn fail_abandoned(context: &mut Context, view: &AccountView) -> Result<(), Error> {
-    let (mail, account) = (Arc::clone(context.mail()), context.at.account);
+    let mail = Arc::clone(context.mail());
+    let account = context.at.account;
     let is_abandoned =
         |record: &Record| record.waiting_guest().is_some_and(|guest| has_left(&mail, account, guest));
     for (id, record) in all(view)?.into_iter().filter(|(_, record)| is_abandoned(record)) {

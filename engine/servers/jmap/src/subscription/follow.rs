@@ -69,7 +69,9 @@ async fn supervise(jmap: Arc<Jmap>, accounts: &mut Accounts) -> JobResult {
         } else if accounts.empty.get(&at) != Some(&state) {
             accounts.empty.remove(&at);
             accounts.followed.insert(at, None);
-            let (jmap, failures, unrecorded) = (Arc::clone(&jmap), BTreeMap::new(), Results::new());
+            let jmap = Arc::clone(&jmap);
+            let failures = BTreeMap::new();
+            let unrecorded = Results::new();
             accounts
                 .tasks
                 .spawn(async move { (at, Follower { jmap, at, failures, unrecorded }.run().await) });
@@ -105,7 +107,8 @@ struct Follower {
 
 impl Follower {
     fn is_responsible(&self) -> bool {
-        let (mail, at) = (&self.jmap.mail, self.at);
+        let mail = &self.jmap.mail;
+        let at = self.at;
         mail.shards().leads(at.shard)
             && mail.account_ref(at.account).is_some()
             && mail.account_view(at).is_ok()
@@ -140,7 +143,8 @@ impl Follower {
 
     async fn record(&mut self) -> Result<(), Error> {
         if !self.unrecorded.is_empty() {
-            let (context, results) = (self.context(), self.unrecorded.clone());
+            let context = self.context();
+            let results = self.unrecorded.clone();
             context.run(move |mut context| plan::record(&mut context, &results)).await??;
             self.unrecorded.clear();
         }
@@ -148,11 +152,13 @@ impl Follower {
     }
 
     async fn round(&mut self) -> Result<Round, Error> {
-        let (jmap, account) = (Arc::clone(&self.jmap), self.at.account);
+        let jmap = Arc::clone(&self.jmap);
+        let account = self.at.account;
         // The place comes first, so that the credentials are checked just before the messages leave.
         let _place = jmap.pusher.places.acquire(jmap.mail.peers().claimant(account)).await;
         self.record().await?;
-        let (context, began) = (self.context(), Instant::now());
+        let context = self.context();
+        let began = Instant::now();
         let paused: BTreeSet<u64> =
             self.failures.iter().filter(|(_, (_, time))| *time > began).map(|(id, _)| *id).collect();
         let plan = context.run(move |mut context| plan::plan(&mut context, &paused)).await??;

@@ -251,12 +251,14 @@ fn check_room(context: &Context, view: &AccountView) -> Result<(), Error> {
 }
 
 fn create(context: &mut Context, credential: Fingerprint, properties: Object) -> Result<Object, Error> {
-    let (jmap, account) = (Arc::clone(&context.jmap), context.at.account);
+    let jmap = Arc::clone(&context.jmap);
+    let account = context.at.account;
     let new = NewSubscription::parse(properties, context.using.contains(&Capability::Webmail))?;
     let (url, origin) = estafette_egress::https_url(&new.url).ok_or_else(|| {
         Error::property("url", "expected an https URL without credentials, on port 443 or above 1023")
     })?;
-    let (target, view) = (Target { url, origin, keys: new.keys }, context.view()?);
+    let target = Target { url, origin, keys: new.keys };
+    let view = context.view()?;
     let sealed = jmap.mail.directory().data_key().seal(&encode_record(&target));
     let record = Record {
         device: new.device,

@@ -48,9 +48,12 @@ pub(super) struct Plan {
 
 /// Compares the subscriptions with the account. Those in `paused` get no message.
 pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan, Error> {
-    let (jmap, view) = (Arc::clone(&context.jmap), context.view()?);
-    let (all, states) = (stored(&view)?, states::of_account(&jmap.mail, &view));
-    let (state, ids) = (view.states().of(SUBSCRIPTIONS), all.keys().copied().collect());
+    let jmap = Arc::clone(&context.jmap);
+    let view = context.view()?;
+    let all = stored(&view)?;
+    let states = states::of_account(&jmap.mail, &view);
+    let state = view.states().of(SUBSCRIPTIONS);
+    let ids = all.keys().copied().collect();
     let mut plan = Plan { state, ids, pushes: Vec::new(), results: Results::new() };
     let is_due = |id: u64, record: &Record| !paused.contains(&id) && !record.changed(&states).is_empty();
     let credentials = jmap.pusher.sign_ins.fingerprints(view.at().account);
@@ -68,7 +71,8 @@ pub(super) fn plan(context: &mut Context, paused: &BTreeSet<u64>) -> Result<Plan
             Some(target) if record.announces_mail => plan.announce(context, &view, (id, &record), target)?,
             Some(target) => {
                 let changed = record.changed(&states);
-                let (payload, is_urgent) = (state_change(&view, &changed), changed.contains_key(DELIVERY));
+                let payload = state_change(&view, &changed);
+                let is_urgent = changed.contains_key(DELIVERY);
                 let message = Message { target, payload, is_urgent };
                 plan.pushes.push(Push { id, message, sent: as_sent(&states) });
             }
@@ -148,7 +152,8 @@ fn summary(context: &mut Context, id: u64) -> Value {
 /// Stores results. A subscription that has been destroyed meanwhile stays destroyed.
 pub(super) fn record(context: &mut Context, results: &Results) -> Result<(), Error> {
     commit(context, |_, view| {
-        let (mut edits, mut removals) = (Vec::new(), Vec::new());
+        let mut edits = Vec::new();
+        let mut removals = Vec::new();
         for (id, record) in stored(view)? {
             match results.get(&id) {
                 Some(Some(sent)) => edits.push(Record { sent: Some(sent.clone()), ..record }.put(id)),

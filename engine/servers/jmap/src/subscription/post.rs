@@ -49,7 +49,8 @@ pub(crate) fn server_key(jmap: &Jmap) -> Option<String> {
 }
 
 fn authorization(jmap: &Jmap, origin: &str) -> Option<String> {
-    let (tokens, period) = (&jmap.pusher.identity.tokens, now_ms() / 1000 / TOKEN_PERIOD_SECONDS);
+    let tokens = &jmap.pusher.identity.tokens;
+    let period = now_ms() / 1000 / TOKEN_PERIOD_SECONDS;
     let known = tokens.lock().get(origin).filter(|(made, _)| *made == period).cloned();
     if let Some((_, token)) = known {
         return Some(token);
@@ -112,7 +113,8 @@ fn judge(response: &Response<Bytes>) -> Posted {
 
 /// Makes one attempt. The caller holds a place of the pool.
 pub(super) async fn post(jmap: &Jmap, message: &Message) -> Posted {
-    let (http, origin) = (jmap.net.http(), message.target.origin.as_str());
+    let http = jmap.net.http();
+    let origin = message.target.origin.as_str();
     let mut posted = Posted::Failed(Duration::ZERO);
     if let Some(request) = request(jmap, message) {
         match http.send(request, LIMITS).await {

@@ -47,7 +47,8 @@ pub(super) struct Body {
 impl Body {
     /// Reads at most `length` bytes from an offset in the body.
     pub(super) async fn read(&self, offset: u64, length: usize) -> Result<Bytes, Reply> {
-        let (blob, start) = (self.blob.clone(), self.start + offset);
+        let blob = self.blob.clone();
+        let start = self.start + offset;
         if start >= blob.len() {
             return Ok(Bytes::new());
         }
@@ -67,7 +68,8 @@ struct NewBody {
 impl NewBody {
     async fn push(&mut self, piece: &[u8], store: Option<&Store>) -> Result<(), Reply> {
         if let Some(store) = store.filter(|_| self.rest.len() >= PIECE_BYTES && !piece.is_empty()) {
-            let (store, NewBody { spool, rest }) = (store.clone(), std::mem::take(self));
+            let store = store.clone();
+            let NewBody { spool, rest } = std::mem::take(self);
             let write = move || {
                 let mut spool = spool.map_or_else(|| Spool::new(&store), Ok)?;
                 spool.push(&[rest.into()]).map(|()| spool)
@@ -113,7 +115,9 @@ pub(super) async fn converse(
     store: Option<&Store>,
 ) -> Result<(Verdict, Option<Body>), Failure> {
     let mut socket = connect(address).await?;
-    let (mut buffer, mut offset, mut new) = (vec![0; RECEIVE_BYTES], 0, None::<NewBody>);
+    let mut buffer = vec![0; RECEIVE_BYTES];
+    let mut offset = 0;
+    let mut new = None::<NewBody>;
     let verdict = loop {
         match client.step().map_err(|error| Failure::Milter(error.to_string()))? {
             Step::Send(bytes) => socket.write_all(&bytes).await?,

@@ -122,7 +122,8 @@ impl Pipeline<'_> {
     }
 
     async fn ask_milters(&self, content: &Content, results: &mut Vec<StageResult>) -> Result<Draft, Stop> {
-        let (address, is_submitted) = (self.remote.to_canonical(), self.client.identity.is_some());
+        let address = self.remote.to_canonical();
+        let is_submitted = self.client.identity.is_some();
         let mut draft = Draft::of(content).await?;
         let name = if is_submitted { None } else { self.inbound.spam_filter.client_name(address).await };
         let transaction = Transaction {
@@ -168,20 +169,24 @@ impl Pipeline<'_> {
         let answer = tokio::time::timeout(milter.timeout.get(), dialogue).await;
         let (verdict, body) =
             answer.map_err(|_| Failure::Milter(format!("timeout after {}", milter.timeout)))??;
-        let (header, mut result) = (client.into_header(), milter.answered(&verdict));
+        let header = client.into_header();
+        let mut result = milter.answered(&verdict);
         if header != draft.header {
-            (draft.header, draft.has_new_header) = (header, true);
+            draft.header = header;
+            draft.has_new_header = true;
             result.description = phrase!("milter-header", part = result.description);
         }
         if let Some(body) = body {
-            (draft.body, draft.has_new_body) = (body, true);
+            draft.body = body;
+            draft.has_new_body = true;
             result.description = phrase!("milter-body", part = result.description);
         }
         Ok((verdict, result))
     }
 
     async fn apply_edits(&self, content: &mut Content, draft: Draft) -> Result<(), Reply> {
-        let (header, body) = (draft.header.to_bytes(), draft.body);
+        let header = draft.header.to_bytes();
+        let body = draft.body;
         match content {
             Content::Memory(text) => {
                 let header = Bytes::from([&header[..], b"\r\n"].concat());

@@ -45,7 +45,8 @@ impl Default for Milter {
 
 impl Milter {
     pub(crate) fn validate_all(milters: &[Milter]) -> Result<(), OutOfRange> {
-        let (mut names, mut total_ms) = (BTreeSet::new(), 0_u64);
+        let mut names = BTreeSet::new();
+        let mut total_ms = 0_u64;
         for Milter { name, address, timeout, .. } in milters {
             let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
             let is_name = is_word && (1..=NAME_MAX_BYTES).contains(&name.len()) && names.insert(name);

@@ -188,7 +188,8 @@ impl Directory {
     /// The record of `owner` if it is in force for `user`, with the grantees that stand for the user.
     fn grants_for(&self, owner: AccountId, user: AccountId) -> Option<(&AclRecord, [Grantee; 2])> {
         let record = self.acls.get(&owner).filter(|_| self.are_colleagues(owner, user))?;
-        let (own, is_in_domain) = (Grantee::Account(user), self.account(user)?.domain == Some(record.domain));
+        let own = Grantee::Account(user);
+        let is_in_domain = self.account(user)?.domain == Some(record.domain);
         Some((record, [own, if is_in_domain { Grantee::Anyone } else { own }]))
     }
 

@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 pub(crate) type Forwards<'a> = BTreeMap<(ForwardKind, &'a Destination), bool>;
 
 pub(crate) fn forwards<'a>(account: &'a Account, rules: Option<&'a UserRules>) -> Forwards<'a> {
-    let (mut all, services) = (Forwards::new(), account.services);
+    let mut all = Forwards::new();
+    let services = account.services;
     let mut add = |kind: ForwardKind, list: &'a [Destination], is_on: bool| {
         for to in list {
             *all.entry((kind, to)).or_default() |= is_on;

@@ -26,7 +26,8 @@ impl Directory {
     /// # Errors
     /// If a row cannot be written.
     pub fn advance_ids(mut self, age_ms: u64, rows: &mut impl crate::Rows) -> Result<(), crate::Error> {
-        let (ids, usernames) = (ID_MARGIN + age_ms / MS_PER_ID, USERNAME_MARGIN + age_ms / MS_PER_ID);
+        let ids = ID_MARGIN + age_ms / MS_PER_ID;
+        let usernames = USERNAME_MARGIN + age_ms / MS_PER_ID;
         let mut next = self.counters;
         for counter in [&mut next.customer, &mut next.domain, &mut next.account, &mut next.alias] {
             *counter = counter.saturating_add(ids);

@@ -233,7 +233,8 @@ impl Planner {
         let mut edges = Vec::new();
         let mut link = |from, to, cost, shift| edges.push(Edge { from, to, cost, shift });
         for (number, candidate) in self.candidates.iter().enumerate() {
-            let (vertex, load) = (self.candidate_vertex(number), candidate.load);
+            let vertex = self.candidate_vertex(number);
+            let load = candidate.load;
             link(vertex, POOL, Cost { uneven: 2 * load + 1, ..Cost::default() }, None);
             if load > 0 {
                 link(POOL, vertex, Cost { uneven: 1 - 2 * load, ..Cost::default() }, None);
@@ -241,15 +242,16 @@ impl Planner {
         }
         for (place, shard_plan) in self.plans.iter().enumerate() {
             for domain in 0..self.domains {
-                let (vertex, shared) =
-                    (self.domain_vertex(place, domain), self.in_domain(shard_plan, domain));
+                let vertex = self.domain_vertex(place, domain);
+                let shared = self.in_domain(shard_plan, domain);
                 link(1 + place, vertex, Cost { shared, ..Cost::default() }, None);
                 if shared > 0 {
                     link(vertex, 1 + place, Cost { shared: 1 - shared, ..Cost::default() }, None);
                 }
             }
             for (candidate, Candidate { domain, .. }) in self.candidates.iter().enumerate() {
-                let (domain, vertex) = (self.domain_vertex(place, *domain), self.candidate_vertex(candidate));
+                let domain = self.domain_vertex(place, *domain);
+                let vertex = self.candidate_vertex(candidate);
                 let moved = i64::from(!shard_plan.before.contains(&candidate));
                 let shift = |given| Some(Shift { shard_plan: place, candidate, given });
                 if shard_plan.held.contains(&candidate) {
@@ -284,7 +286,8 @@ fn negative_cycle(edges: &[Edge], vertices: usize) -> Option<Vec<&Edge>> {
             let cost = costs.get(edge.from).copied().unwrap_or_default() + edge.cost;
             let (Some(known), Some(last)) = (costs.get_mut(edge.to), last.get_mut(edge.to)) else { continue };
             if cost < *known {
-                (*known, *last) = (cost, Some(edge));
+                *known = cost;
+                *last = Some(edge);
                 found = true;
             }
         }

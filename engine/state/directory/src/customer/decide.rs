@@ -82,7 +82,8 @@ impl Draft<'_> {
         mut new: Customer,
         fields: &CustomerFields,
     ) -> Result<Customer, Refusal> {
-        let (directory, old) = (self.directory, self.directory.customer(new.id));
+        let directory = self.directory;
+        let old = self.directory.customer(new.id);
         if let Some(name) = &fields.name {
             check_name(name)?;
             if directory.customer_named(name).is_some_and(|other| other.id != new.id) {
@@ -110,7 +111,8 @@ impl Draft<'_> {
         if new.suspended && old.is_some_and(|old| !old.suspended) {
             self.suspend(&directory.domains_of_customer(new.id).collect())?;
         }
-        let (audit, old_plan) = (&mut self.audit, old.and_then(|old| directory.plan(old.plan)));
+        let audit = &mut self.audit;
+        let old_plan = old.and_then(|old| directory.plan(old.plan));
         audit.changed("name", old.map(|old| &old.name), Some(&new.name));
         audit.changed("plan", old_plan.map(|plan| &plan.fields.name), Some(&plan.fields.name));
         audit.changed(
@@ -126,7 +128,8 @@ impl Draft<'_> {
 
     /// Ends the web sessions in the domains that a new suspension covers. An operator must remain.
     pub(crate) fn suspend(&mut self, domains: &BTreeSet<DomainId>) -> Result<(), Refusal> {
-        let (directory, session_epoch) = (self.directory, self.counters.audit);
+        let directory = self.directory;
+        let session_epoch = self.counters.audit;
         directory.need_operator(|account| account.domain.is_none_or(|home| !domains.contains(&home)))?;
         for domain in domains.iter().filter_map(|id| directory.domain(*id)) {
             self.put(HostedDomain { session_epoch, ..HostedDomain::clone(domain) });
@@ -152,7 +155,8 @@ impl Draft<'_> {
         let (Actor::Account(actor), false) = (actor, self.by_operator) else { return Ok(()) };
         let Some(old) = directory.account(actor) else { return Ok(()) };
         let mut own: Option<&Account> = Some(&**old);
-        let (mut named, mut removed) = (BTreeMap::new(), BTreeSet::new());
+        let mut named = BTreeMap::new();
+        let mut removed = BTreeSet::new();
         for write in &self.writes {
             match write {
                 Write::Put(Record::Account(id, new)) if *id == actor => own = Some(new),

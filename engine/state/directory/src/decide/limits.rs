@@ -26,8 +26,10 @@ pub(crate) fn check_usage(
     before: Usage,
     after: Usage,
 ) -> Result<(), Refusal> {
-    let (boxes, aliases) = (plan.mailboxes.map(u64::from), plan.aliases.map(u64::from));
-    let (domains, subdomains) = (plan.max_domains.map(u64::from), plan.subdomains.map(u64::from));
+    let boxes = plan.mailboxes.map(u64::from);
+    let aliases = plan.aliases.map(u64::from);
+    let domains = plan.max_domains.map(u64::from);
+    let subdomains = plan.subdomains.map(u64::from);
     // The storage of an overcommitted plan limits real use instead.
     let storage = plan.storage_bytes.filter(|_| !plan.overcommit);
     check(LimitKind::Domains, domains, total.domains, before.domains, after.domains)?;
@@ -86,7 +88,8 @@ impl Draft<'_> {
         asked: Usage,
         administrator: Option<&Account>,
     ) -> Result<(), Refusal> {
-        let (plan, total) = (self.directory.need_plan(customer)?, self.directory.customer_usage(customer));
+        let plan = self.directory.need_plan(customer)?;
+        let total = self.directory.customer_usage(customer);
         let free = administrator.filter(|_| total.domains == 0);
         let asked = free.map_or(asked, |account| plan.counted(asked, account));
         check_usage(&customer.limits(plan), total, Usage::default(), asked)

@@ -303,7 +303,8 @@ impl Directory {
             Actor::Account(id) => self.allowance(id).map(|_| id),
             Actor::System | Actor::Console => None,
         };
-        let (counters, writes) = (self.counters, Vec::new());
+        let counters = self.counters;
+        let writes = Vec::new();
         let by_token = matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
         let mut draft = Draft {
             directory: self,
@@ -388,7 +389,8 @@ impl Directory {
     pub(crate) fn need_operator(&self, stays: impl Fn(&Account) -> bool) -> Result<(), Refusal> {
         let working =
             self.operators.iter().filter_map(|id| self.account(*id)).filter(|a| self.block(a).is_none());
-        let (mut before, mut after) = (false, false);
+        let mut before = false;
+        let mut after = false;
         for account in working {
             before = true;
             after |= stays(account);

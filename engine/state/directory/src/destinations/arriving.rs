@@ -19,7 +19,8 @@ impl Directory {
     /// The addresses that lead to an account, beginning with its own, and whether some were left out.
     pub fn arriving_addresses(&self, account: &Account) -> (Vec<ArrivingAddress>, bool) {
         let (nodes, is_truncated) = self.lists_reaching(account);
-        let (mut found, may_submit) = (Vec::new(), self.has_feature(account, Feature::Submission));
+        let mut found = Vec::new();
+        let may_submit = self.has_feature(account, Feature::Submission);
         let mut add = |domain: Option<DomainId>, local: &LocalPart, kind: ArrivingKind| {
             let Some(entry) = domain.and_then(|id| self.domains.get(&id)) else { return };
             let address = Address { local: local.clone(), domain: entry.record.name.clone() };

@@ -34,7 +34,8 @@ fn nodes(referrers: Option<&BTreeSet<Referrer>>) -> impl Iterator<Item = Node> {
 impl Directory {
     /// Examines the pending writes of a command.
     pub(crate) fn name_changes(&self, writes: &[Write]) -> NameChanges {
-        let (mut found, mut deleted) = (NameChanges::default(), BTreeSet::new());
+        let mut found = NameChanges::default();
+        let mut deleted = BTreeSet::new();
         for write in writes {
             match write {
                 Write::Put(Record::Account(_, account)) => self.account_written(account, &mut found),
@@ -89,7 +90,8 @@ impl Directory {
 
     fn account_written(&self, account: &Account, found: &mut NameChanges) {
         let old = self.peek_account(account.id);
-        let (before, after) = (old.as_ref().map(local_names).unwrap_or_default(), local_names(account));
+        let before = old.as_ref().map(local_names).unwrap_or_default();
+        let after = local_names(account);
         found
             .names
             .extend(before.symmetric_difference(&after).map(|name| (name.clone(), FormerName::default())));

@@ -128,7 +128,8 @@ impl Directory {
 
     /// Formats a list without duplicates, and without a successor that it has in its own right.
     pub fn destination_names(&self, list: &[Destination]) -> Vec<String> {
-        let (own, mut seen) = (listed_in_own_right(list), BTreeSet::new());
+        let own = listed_in_own_right(list);
+        let mut seen = BTreeSet::new();
         let shown = list.iter().filter(|to| !matches!(to, Destination::Successor(id, _) if own.contains(id)));
         shown.map(|to| self.destination_name(to)).filter(|name| seen.insert(name.clone())).collect()
     }

@@ -91,7 +91,8 @@ impl Directory {
         former: FormerName,
         rows: &mut impl Rows,
     ) -> Result<(), Error> {
-        let (domain, owner) = (name.0, former.owner);
+        let domain = name.0;
+        let owner = former.owner;
         let forgotten = if self.holder(domain, &name.1) == LocalPartEntry::default() {
             self.put(Record::FormerName(name, former), rows)?;
             let max = if owner.is_some() { FORMER_DISPOSABLES_MAX } else { FORMER_NAMES_MAX };
@@ -139,7 +140,8 @@ impl Directory {
     /// [`OwnerRefusal::ImpersonalName`] if an owner without the permission chooses a name that neither
     /// begins nor ends with one of its own.
     pub fn check_chosen_name(&self, actor: Actor, id: AccountId, local: &LocalPart) -> Result<(), Refusal> {
-        let ((account, entry), chosen) = (self.need_mailbox(id)?, local.folded());
+        let (account, entry) = self.need_mailbox(id)?;
+        let chosen = local.folded();
         let is_part = |own: &AccountAddress| {
             let own = own.local.folded();
             chosen.strip_prefix(own.as_str()).is_some_and(|rest| rest.starts_with(SEPARATORS))

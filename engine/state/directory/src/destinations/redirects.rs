@@ -30,7 +30,8 @@ fn addresses(script: &str) -> Vec<Address> {
     let code: String = script.lines().filter(|line| !line.trim_start().starts_with('#')).collect();
     let code = code.replace(r"\\", "").replace(r#"\""#, "");
     let pairs = code.split('"').zip(code.split('"').skip(1));
-    let (mut found, mut last_option) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut last_option = None;
     for (place, (before, text)) in pairs.enumerate() {
         let before = before.trim_start().to_ascii_lowercase();
         // The `notify` of draft-martin-sieve-notify-01 lists its recipients after `:options`.
@@ -97,8 +98,10 @@ impl Draft<'_> {
     /// Records the redirects of the scripts that can run after the pending writes. They are bound
     /// afterwards, like any text that names an address of the own customer.
     pub(crate) fn track_redirects(&mut self, change: &Change) {
-        let (directory, Some(id)) = (self.directory, account_of(change)) else { return };
-        let (mut rules, mut library) = (None, None);
+        let directory = self.directory;
+        let Some(id) = account_of(change) else { return };
+        let mut rules = None;
+        let mut library = None;
         for write in &self.writes {
             match write {
                 Write::Put(Record::UserRules(of, new)) if *of == id => rules = Some(Some(new)),

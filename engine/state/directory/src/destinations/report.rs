@@ -143,7 +143,8 @@ impl Directory {
         let aliases = entry.aliases.iter().filter_map(|id| self.peek_alias(*id));
         let aliases = aliases
             .map(|alias| (Node::Alias(alias.id), alias.destinations.len(), self.dead_in_alias(&alias)));
-        let (mut found, mut examined) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut examined = 0;
         for (node, count, dead) in aliases.chain(accounts) {
             if !dead.is_empty() {
                 found.extend(self.domain_and_address(node).map(|(_, address)| address));

@@ -41,7 +41,8 @@ impl Draft<'_> {
                     .rows
                     .extend(rows.iter().map(|(period, owner)| (identity_key(*period, *owner), None)));
                 erasure.members.keys().for_each(|owner| self.remove(RecordName::Tombstone(*owner)));
-                (erasure.cleared_ms, erasure.cleared_groups) = (Some(self.time_ms), BTreeSet::new());
+                erasure.cleared_ms = Some(self.time_ms);
+                erasure.cleared_groups = BTreeSet::new();
             }
             (ErasureStep::NodeWiped(node), _) if erasure.cleared_ms.is_some() => {
                 erasure.wiped_nodes.insert(*node);
@@ -62,7 +63,8 @@ impl Draft<'_> {
             Owner::Domain(_) => return Err(Refusal::NotAllowed),
         };
         self.audit.domain = self.directory.identity(subject).and_then(|identity| identity.domain);
-        (self.audit.object, self.audit.fields) = (Erasure::id_of(subject), Vec::new());
+        self.audit.object = Erasure::id_of(subject);
+        self.audit.fields = Vec::new();
         let erasure = Erasure {
             subject,
             members: [(subject, created_ms)].into(),

@@ -42,7 +42,8 @@ impl Identities {
     /// # Errors
     /// If the store fails or a row cannot be decoded.
     pub fn read(rows: &dyn RowSource, is_wanted: impl Fn(&Identity) -> bool) -> Result<Identities, Error> {
-        let (mut owners, mut found) = (BTreeSet::new(), Vec::new());
+        let mut owners = BTreeSet::new();
+        let mut found = Vec::new();
         scan_identities(rows, &mut |period, value| {
             let identity: Identity = decode("the names of a deleted object", value)?;
             if is_wanted(&identity) || owners.contains(&identity.owner) {

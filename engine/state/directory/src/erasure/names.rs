@@ -65,7 +65,8 @@ impl ErasedNames {
         let domains = all.addresses.iter().filter_map(|name| Domain::parse(name).ok()).filter(is_free);
         let domains: BTreeSet<Domain> = domains.collect();
         all.addresses.retain(|name| {
-            let (directory, Ok(address)) = (view.read(), Address::parse(name)) else { return false };
+            let directory = view.read();
+            let Ok(address) = Address::parse(name) else { return false };
             let is_held = directory.account_at(&address).is_some() || directory.alias_at(&address).is_some();
             !is_held && !domains.contains(&address.domain)
         });
@@ -150,7 +151,9 @@ impl ErasedNames {
         pass: RedactionPass,
         cursor: &mut Vec<u8>,
     ) -> Result<Vec<AuditEntry>, Error> {
-        let (all, mut changed, mut bytes) = (audit_range(0, None), Vec::new(), 0);
+        let all = audit_range(0, None);
+        let mut changed = Vec::new();
+        let mut bytes = 0;
         rows.scan(all.start.max(cursor.clone())..all.end, false, &mut |key, value| {
             let old = read_audit(value)?;
             let is_own = self.is_in_domain(&old) || self.is_object(&old);
@@ -175,7 +178,8 @@ impl ErasedNames {
             entry.origin = Origin::Internal;
         }
         if is_own {
-            (entry.object, entry.fields) = (ERASED.to_owned(), Vec::new());
+            entry.object = ERASED.to_owned();
+            entry.fields = Vec::new();
         }
         let values =
             entry.fields.iter_mut().flat_map(|field| field.before.iter_mut().chain(&mut field.after));

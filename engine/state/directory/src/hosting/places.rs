@@ -144,7 +144,8 @@ impl Directory {
 
     /// Describes the place of an account for a report.
     pub(crate) fn describe(&self, account: AccountId, place: &Place) -> String {
-        let (name, holder) = (self.label_of(Owner::Account(account)), self.label_of(place.holder()));
+        let name = self.label_of(Owner::Account(account));
+        let holder = self.label_of(place.holder());
         match place {
             Place::Alias { alias, .. } => format!("the alias {}@{holder} for {name}", alias.local),
             Place::CatchAll { .. } => format!("the catch-all of {holder} for {name}"),

@@ -97,7 +97,8 @@ impl<'a> Draft<'a> {
         domain: &HostedDomain,
         next_number: Option<u32>,
     ) -> Result<(), Refusal> {
-        let (directory, id) = (self.directory, domain.id);
+        let directory = self.directory;
+        let id = domain.id;
         require(directory.domain(id).is_none() && directory.deleted_domain(id).is_none())?;
         // Domains are loaded in the order of their IDs, and a subdomain needs its parent.
         require(id.0 < self.counters.domain && domain.parent.is_none_or(|parent| parent < id))?;
@@ -133,7 +134,8 @@ impl<'a> Draft<'a> {
         };
         let mut prefix: Prefix = directory.prefixes.get(&home.prefix).ok_or(Refusal::InvalidPrefix)?.clone();
         for staged in all {
-            let (mut account, id) = (staged.account.clone(), staged.account.id);
+            let mut account = staged.account.clone();
+            let id = staged.account.id;
             require(
                 id.0 < self.counters.account && !directory.is_kept(id) && account.domain == Some(domain),
             )?;

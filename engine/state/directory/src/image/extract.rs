@@ -71,14 +71,15 @@ impl Directory {
     pub fn extract(&self, owner: Owner) -> Vec<(Vec<u8>, Vec<u8>)> {
         let customer = self.customer_of_owner(owner);
         let Some(customer) = customer.and_then(|id| self.customer(id)) else { return Vec::new() };
-        let (domains, accounts) =
-            (self.domains_within(owner), BTreeSet::from_iter(self.accounts_within(owner)));
+        let domains = self.domains_within(owner);
+        let accounts = BTreeSet::from_iter(self.accounts_within(owner));
         let mut owners = BTreeSet::from([Owner::Customer(customer.id)]);
         owners.extend(
             domains.iter().copied().map(Owner::Domain).chain(accounts.iter().copied().map(Owner::Account)),
         );
 
-        let (named, mut rows) = (Named::default(), BTreeMap::from([Record::Counters(self.counters).row()]));
+        let named = Named::default();
+        let mut rows = BTreeMap::from([Record::Counters(self.counters).row()]);
         for mut record in owners.iter().flat_map(|owner| self.image_records(*owner)) {
             // The master user may open the accounts of other customers.
             if let Record::OldServer(_, server) = &mut record {

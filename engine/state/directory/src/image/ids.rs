@@ -112,7 +112,8 @@ impl<'a> Ids<'a> {
     /// Searches the IDs that an owner may have had here, in any customer. `test` also gets the creation
     /// time, which it must compare.
     fn find<T>(&self, owner: Owner, test: impl Fn(&Directory, Owner, u64) -> Option<T>) -> Option<T> {
-        let (provenance, now) = (self.provenance(owner)?, self.now.read());
+        let provenance = self.provenance(owner)?;
+        let now = self.now.read();
         let copies = now.owners_by_provenance.get(&provenance).into_iter().flatten().rev();
         copies.chain([&owner]).find_map(|live| test(&now, *live, provenance.created_ms))
     }
@@ -165,7 +166,8 @@ impl<'a> Ids<'a> {
 
     /// The live alias that is one of the backup.
     pub(super) fn same_alias(&self, id: AliasId) -> Option<AliasId> {
-        let (old, now) = (self.old.alias(id)?, self.now.read());
+        let old = self.old.alias(id)?;
+        let now = self.now.read();
         let live = now.alias(now.holder(self.domain(old.domain)?, &old.local.folded()).alias?)?;
         ((self.is_own && live.id == id) || live.created_ms == old.created_ms).then_some(live.id)
     }
@@ -207,7 +209,8 @@ impl IdMap for Ids<'_> {
 
     /// A customer that has only taken the same name from its domain or from an image may be a stranger.
     fn customer(&self, id: CustomerId) -> Option<CustomerId> {
-        let (old, now) = (self.old.customer(id)?, self.now.read());
+        let old = self.old.customer(id)?;
+        let now = self.now.read();
         let returning = self.returning.get(&Owner::Customer(id)).copied().map(CustomerId);
         if self.request.is_import {
             let is_subject = self.old.customer_of_owner(self.request.owner) == Some(id);

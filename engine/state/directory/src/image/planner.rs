@@ -79,7 +79,9 @@ impl Directory {
     /// # Errors
     /// If the owner itself cannot return, or the plan of an existing customer has no room.
     pub fn plan_restore(&self, now: &View, request: RestoreRequest) -> Result<RestorePlan, RestoreError> {
-        let (ids, plan, asked) = (Ids::new(self, now, request), RestorePlan::default(), Usage::default());
+        let ids = Ids::new(self, now, request);
+        let plan = RestorePlan::default();
+        let asked = Usage::default();
         let mut planner = Planner { old: self, now, request, ids, plan, asked };
         let customer = match request.owner {
             Owner::Customer(id) => planner.select_customer(id),
@@ -179,7 +181,8 @@ impl Planner<'_> {
     }
 
     fn select_domain(&mut self, id: DomainId) -> Result<Option<CustomerId>, RestoreError> {
-        let (old, owner) = (self.old, Owner::Domain(id));
+        let old = self.old;
+        let owner = Owner::Domain(id);
         let domain = old.domain(id).filter(|domain| domain.id == id).ok_or_else(incomplete)?;
         if self.find_domain(domain)?.is_none() {
             self.check_not_erased(owner)?;
@@ -244,7 +247,9 @@ impl Planner<'_> {
     }
 
     fn select_account(&mut self, id: AccountId) -> Result<(), RestoreError> {
-        let (old, owner, same) = (self.old, Owner::Account(id), self.ids.same_account(id));
+        let old = self.old;
+        let owner = Owner::Account(id);
+        let same = self.ids.same_account(id);
         if same.is_none_or(|live| self.now.read().account(live).is_none()) {
             let account = old.account(id).filter(|account| account.id == id).ok_or_else(incomplete)?;
             let name = old.label_of(owner);
@@ -265,7 +270,8 @@ impl Planner<'_> {
 
     /// Whether an account of the backup can have one of its addresses again.
     pub(super) fn is_free_for(&self, account: &Account, local: &LocalPart) -> bool {
-        let (now, Some(home)) = (self.now.read(), account.domain) else { return false };
+        let now = self.now.read();
+        let Some(home) = account.domain else { return false };
         let is_free = |entry| now.is_free(entry, local) || now.stand_in(account.id, entry, local).is_some();
         self.old.holder(home, &local.folded()).account == Some(account.id)
             && self.ids.domain(home).and_then(|id| now.domains.get(&id)).is_none_or(is_free)

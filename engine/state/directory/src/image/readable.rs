@@ -75,7 +75,8 @@ impl Directory {
         let owners =
             [self.customer_of_owner(own).map(Owner::Customer), account.domain.map(Owner::Domain), Some(own)];
         let describe = |record: Record| {
-            let (table, (_, mut value)) = (format!("directory/{}", record.table_name()), record.row());
+            let table = format!("directory/{}", record.table_name());
+            let (_, mut value) = record.row();
             let digest = match data_key.reseal(&DataKey::default(), &mut value) {
                 Ok(_) => hex::encode(digest(&SHA256, &value)),
                 Err(error) => error.to_string(),

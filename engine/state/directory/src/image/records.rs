@@ -27,7 +27,9 @@ const STEP_BYTES: usize = 64 * 1024;
 type Places = BTreeMap<AccountId, Vec<Reference>>;
 
 fn batches<T>(items: Vec<T>, size: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
-    let (mut all, mut batch, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut all = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0;
     for item in items {
         bytes += size(&item);
         batch.push(item);
@@ -55,7 +57,9 @@ fn disable(owner: Owner, records: &mut Vec<Record>) {
 
 impl Planner<'_> {
     pub(super) fn make_steps(&mut self) -> Result<(), RestoreError> {
-        let (old, mut domains, mut accounts) = (self.old, Vec::new(), BTreeSet::new());
+        let old = self.old;
+        let mut domains = Vec::new();
+        let mut accounts = BTreeSet::new();
         for owner in Vec::from_iter(self.ids.returning.keys().copied()) {
             match owner {
                 Owner::Customer(id) => self.customer(id).ok_or_else(incomplete)?,
@@ -76,7 +80,8 @@ impl Planner<'_> {
         for domain in domains {
             commits.push(InstallStep::CommitDomain(self.domain(domain)?));
         }
-        let (mut staged, mut singles) = (BTreeMap::<DomainId, Vec<StagedAccount>>::new(), Vec::new());
+        let mut staged = BTreeMap::<DomainId, Vec<StagedAccount>>::new();
+        let mut singles = Vec::new();
         for (turn, id) in accounts.into_iter().enumerate() {
             let one = self.account(id, turn, places.remove(&id)).ok_or_else(incomplete)?;
             let home = one.account.domain.ok_or_else(incomplete)?;
@@ -99,7 +104,8 @@ impl Planner<'_> {
 
     /// Runs `work` against the tombstone of an owner, and reports the differences.
     fn review<T>(&mut self, owner: Owner, work: impl FnOnce(&mut Review<'_>) -> T) -> T {
-        let (old, now) = (self.old, self.now.read());
+        let old = self.old;
+        let now = self.now.read();
         let mut review = Review::new(old, owner, Some(&*now));
         let result = work(&mut review);
         review.notes.into_iter().for_each(|note| self.leave_out(owner, note));
@@ -118,7 +124,8 @@ impl Planner<'_> {
     }
 
     fn customer(&mut self, id: CustomerId) -> Option<()> {
-        let (owner, now) = (Owner::Customer(id), self.now.read());
+        let owner = Owner::Customer(id);
+        let now = self.now.read();
         let records = self.review(owner, |review| review.records());
         let mut records = self.translate(owner, records).into_iter();
         let Record::Customer(_, mut customer) = records.next()? else { return None };
@@ -146,7 +153,8 @@ impl Planner<'_> {
         let old = self.old;
         let ids = old.domains.get(&domain).into_iter().flat_map(|entry| &entry.aliases);
         for (id, alias) in ids.filter_map(|id| Some((*id, old.peek_alias(*id)?))) {
-            let (name, place) = (alias.local.clone(), Place::Alias { alias, emptied: true });
+            let name = alias.local.clone();
+            let place = Place::Alias { alias, emptied: true };
             match old.disposable(id).map(|one| one.owner) {
                 Some(of) if !self.ids.returns(Owner::Account(of)) => {
                     self.leave_out(
@@ -162,12 +170,14 @@ impl Planner<'_> {
 
     /// The places of accounts in the records of owners that exist, with live IDs.
     fn places(&mut self, accounts: &BTreeSet<AccountId>) -> Places {
-        let (old, mut places) = (self.old, Places::new());
+        let old = self.old;
+        let mut places = Places::new();
         let waiting = accounts
             .iter()
             .flat_map(|id| old.detached.get(id).into_iter().flatten().map(|one| (*id, one.clone())));
         for (id, mut reference) in old.places_of(accounts).into_iter().chain(waiting) {
-            let (owner, what) = (Owner::Account(id), old.describe(id, &reference.place));
+            let owner = Owner::Account(id);
+            let what = old.describe(id, &reference.place);
             if self.ids.returns(reference.place.holder()) {
                 continue;
             }
@@ -198,7 +208,8 @@ impl Planner<'_> {
 
     /// Whether a catch-all is still vacant, and whether the holder of a grant is still in its domain.
     fn is_open(&self, place: &Place) -> Option<bool> {
-        let (ids, now) = (&self.ids, self.now.read());
+        let ids = &self.ids;
+        let now = self.now.read();
         Some(match *place {
             Place::CatchAll { domain, .. } => {
                 now.domain(ids.domain(domain)?).is_none_or(|one| one.catch_all.is_none())
@@ -213,7 +224,8 @@ impl Planner<'_> {
 
     /// Whether an alias of an existing domain is there, or returns because it went with its destinations.
     fn select_alias(&mut self, owner: Owner, alias: &Alias, emptied: &mut bool) -> bool {
-        let (old, now) = (self.old, self.now.read());
+        let old = self.old;
+        let now = self.now.read();
         let is_gone = |id| self.ids.same_account(id).is_none_or(|live| now.account(live).is_none());
         let listed = old.alias(alias.id).map(|whole| &whole.destinations).filter(|all| !all.is_empty());
         *emptied |= listed.is_some_and(|all| all.iter().all(|to| to.account().is_some_and(is_gone)));
@@ -238,7 +250,8 @@ impl Planner<'_> {
     /// The first of these that will be there: the last administrator, that of the backup, the customer's.
     /// An import, which cannot bring another domain along, falls back to the oldest account.
     fn administrator(&self, domain: &HostedDomain, last: AccountId) -> Result<AccountId, RestoreError> {
-        let (now, customer) = (self.now.read(), self.ids.customer(domain.customer));
+        let now = self.now.read();
+        let customer = self.ids.customer(domain.customer);
         let live = |id: AccountId| {
             let returns = self.ids.returns(Owner::Account(id));
             self.ids.account(id).filter(|live| returns || now.customer_of_account(*live) == customer)
@@ -289,7 +302,9 @@ impl Planner<'_> {
         if domain.catch_all.take_if(|to| !to.translate(&self.ids)).is_some() {
             self.problem(owner, "its catch-all leads to an account that does not exist here");
         }
-        let (id, mut names, mut records) = (domain.id, vec![domain.name.clone()], Vec::from_iter(all));
+        let id = domain.id;
+        let mut names = vec![domain.name.clone()];
+        let mut records = Vec::from_iter(all);
         records.retain_mut(|record| match record {
             Record::DomainAlias(name, _) if self.now.read().is_local_domain(name) || names.contains(name) => {
                 self.problem(owner, format!("its domain alias {name} now belongs to another domain"));
@@ -334,7 +349,9 @@ impl Planner<'_> {
         turn: usize,
         places: Option<Vec<Reference>>,
     ) -> Option<StagedAccount> {
-        let (old, owner, live) = (self.old.account(id)?, Owner::Account(id), self.ids.account(id)?);
+        let old = self.old.account(id)?;
+        let owner = Owner::Account(id);
+        let live = self.ids.account(id)?;
         let mut taken = BTreeSet::new();
         for local in old.addresses.iter().map(|address| &address.local) {
             if !self.is_free_for(old, local) {
@@ -395,7 +412,8 @@ impl Planner<'_> {
     fn select_login_names(&mut self, account: &Account, names: &mut Vec<String>) -> bool {
         names.retain(|name| {
             let is_taken = {
-                let (now, live) = (self.now.read(), self.ids.account(account.id));
+                let now = self.now.read();
+                let live = self.ids.account(account.id);
                 now.login(name).is_some() || now.holders_of_login_name(name).any(|id| Some(id) != live)
             };
             let why = if is_taken {
@@ -424,7 +442,8 @@ impl Planner<'_> {
             }
             // Only an operator of this cluster lets an account send as a stranger.
             Record::SendAs(id, grants) if self.request.is_import => {
-                let (old, customer) = (self.old, self.old.customer_of_account(*id));
+                let old = self.old;
+                let customer = self.old.customer_of_account(*id);
                 grants.retain(|pattern, grant| {
                     let domain = grant.domain.filter(|_| *pattern != crate::SenderPattern::Any);
                     let is_own = domain.is_some_and(|domain| old.customer_of_domain(domain) == customer);

@@ -127,7 +127,8 @@ pub(crate) fn alias(id: &AliasId, slot: &mut Option<Alias>, review: &mut Review<
 /// Keeps the latest limit on who may write to a list, and the right of its members only if that lasted.
 fn list_policy(list: Node, name: &str, policy: (&mut Writers, &mut bool), review: &mut Review<'_>) {
     let (writers, members_send_as) = policy;
-    let (before, what) = (*writers, format!("the senders to {name} were limited"));
+    let before = *writers;
+    let what = format!("the senders to {name} were limited");
     for limit in [Writers::Domain, Writers::Members, Writers::Listed] {
         if review.restricts(("writers", list, limit), before == limit, &what) && before != limit {
             *writers = limit;
@@ -350,7 +351,8 @@ pub(crate) fn acl(&owner: &AccountId, slot: &mut Option<AclRecord>, review: &mut
 
 fn choices(table: &str, all: &mut PermissionChoices, review: &mut Review<'_>) {
     for one in Permission::ALL {
-        let (choice, name) = (all.switches.get(&one).copied(), one.name());
+        let choice = all.switches.get(&one).copied();
+        let name = one.name();
         if review.restricts(
             (table, one),
             choice == Some(false),

@@ -16,8 +16,12 @@ pub(crate) fn account(account: &mut Account) -> bool {
 }
 
 pub(crate) fn credentials(all: &mut AccountCredentials) -> bool {
-    (all.second_factor, all.links) = (None, Vec::new());
-    all.passkeys.iter_mut().for_each(|one| (one.handle, one.credential) = ([0; 16], String::new()));
+    all.second_factor = None;
+    all.links = Vec::new();
+    all.passkeys.iter_mut().for_each(|one| {
+        one.handle = [0; 16];
+        one.credential = String::new();
+    });
     all.app_passwords.iter_mut().for_each(|one| one.digest = Digest([0; 32]));
     true
 }

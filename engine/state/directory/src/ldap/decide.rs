@@ -222,7 +222,8 @@ impl Draft<'_> {
         let mut prefix = directory.prefixes.get(&domain.prefix).ok_or(Refusal::InvalidPrefix)?.clone();
         let account = Account { addresses: Vec::new(), ..self.new_account(domain, &new, &mut prefix)? };
         self.check_growth(user.domain, Usage::default(), Usage::of_account(&account))?;
-        let (id, username) = (account.id, account.username.clone());
+        let id = account.id;
+        let username = account.username.clone();
         self.audit.object = username.to_string();
         self.put(prefix);
         self.put_ldap_account(customer, account, &[], user)?;
@@ -236,7 +237,8 @@ impl Draft<'_> {
         id: AccountId,
         user: &LdapUser,
     ) -> Result<(), Refusal> {
-        let (directory, account) = (self.directory, self.edit(id)?);
+        let directory = self.directory;
+        let account = self.edit(id)?;
         if !is_allowed || directory.is_ldap_account(id) {
             return Err(OUTDATED);
         }
@@ -260,7 +262,8 @@ impl Draft<'_> {
         supplied: &[String],
         user: &LdapUser,
     ) -> Result<(), Refusal> {
-        let (directory, id) = (self.directory, account.id);
+        let directory = self.directory;
+        let id = account.id;
         let entry = directory.need_domain(user.domain)?;
         if account.domain != Some(user.domain) || user.locals.is_empty() {
             return Err(OUTDATED);
@@ -291,7 +294,8 @@ impl Draft<'_> {
         self.put(account);
         let names = user.locals.iter().map(LocalPart::folded).collect();
         self.put(Record::LdapLink(id, LdapLink { customer, id: user.id, has_left: false, names }));
-        let (mut rules, mut had_bcc) = (self.user_rules(id), false);
+        let mut rules = self.user_rules(id);
+        let mut had_bcc = false;
         for local in dropped {
             had_bcc |= rules.bcc.remove(&local.folded()).is_some();
             if is_default_name(local) && directory.holder_in(entry, local).alias.is_none() {
@@ -313,7 +317,8 @@ impl Draft<'_> {
         domain: DomainId,
         local: &LocalPart,
     ) -> Result<(), Refusal> {
-        let (directory, link) = (self.directory, self.need_link(customer, id)?);
+        let directory = self.directory;
+        let link = self.need_link(customer, id)?;
         self.move_account(id, domain, local)?;
         let left = self.writes.iter().filter_map(|write| {
             let Write::Put(Record::Alias(alias, new)) = write else { return None };
@@ -329,7 +334,8 @@ impl Draft<'_> {
 
     /// The second factor stays, so that the account is no weaker when it returns.
     fn leave(&mut self, customer: CustomerId, id: AccountId) -> Result<(), Refusal> {
-        let (link, account) = (self.need_link(customer, id)?, self.edit(id)?);
+        let link = self.need_link(customer, id)?;
+        let account = self.edit(id)?;
         if let Some(mut credentials) = self.directory.credentials(id).cloned() {
             self.audit.changed("app-passwords", Some(credentials.app_passwords.len()), Some(0));
             self.audit.changed("passkeys", Some(credentials.passkeys.len()), Some(0));
@@ -350,7 +356,8 @@ impl Draft<'_> {
         kind: LdapAliasKind,
         members: &[AccountId],
     ) -> Result<(), Refusal> {
-        let (directory, id) = (self.directory, alias.id);
+        let directory = self.directory;
+        let id = alias.id;
         if members.len() > MEMBERS_MAX {
             return Err(Refusal::TooManyTargets);
         }

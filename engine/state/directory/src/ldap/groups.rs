@@ -26,7 +26,9 @@ fn flatten(
     accounts: &[Option<Member>],
     budget: &mut usize,
 ) -> Option<BTreeSet<Member>> {
-    let (mut found, mut visited, mut waiting) = (BTreeSet::new(), HashSet::from([start]), vec![start]);
+    let mut found = BTreeSet::new();
+    let mut visited = HashSet::from([start]);
+    let mut waiting = vec![start];
     while let Some(group) = waiting.pop().and_then(|index| groups.get(index)) {
         *budget = budget.checked_sub(1 + group.users.len() + group.groups.len())?;
         found.extend(group.users.iter().filter_map(|user| *accounts.get(*user)?));
@@ -46,13 +48,16 @@ impl<'a> Planner<'a> {
         view: &View,
         accounts: &[Option<Member>],
     ) -> (Vec<(AliasId, String)>, usize) {
-        let (listing, mut kept, mut budget) = (self.listing, HashSet::new(), MEMBERSHIPS_MAX);
+        let listing = self.listing;
+        let mut kept = HashSet::new();
+        let mut budget = MEMBERSHIPS_MAX;
         for (address, member) in std::mem::take(&mut self.elsewhere) {
             self.alias(&view.read(), &address, LdapAliasKind::Address, &BTreeSet::from([member]), &mut kept);
         }
         let groups = listing.groups.as_deref().unwrap_or_default();
         for (index, group) in groups.iter().enumerate().filter(|(_, group)| !group.addresses.is_empty()) {
-            let (members, mut names) = (flatten(groups, index, accounts, &mut budget), HashSet::new());
+            let members = flatten(groups, index, accounts, &mut budget);
+            let mut names = HashSet::new();
             if let Some(first) = group.addresses.get(ADDRESSES_MAX) {
                 self.skip(first, LdapSkip::TooManyAddresses);
             }
@@ -124,7 +129,8 @@ impl<'a> Planner<'a> {
         members: &BTreeSet<Member>,
         kept: &mut HashSet<AliasId>,
     ) {
-        let (name, text) = (address.name(), address.text);
+        let name = address.name();
+        let text = address.text;
         let holder = directory.holder(name.0, &name.1);
         let existing = |member: &Member| if let Member::Existing(id) = member { Some(*id) } else { None };
         let ids: Vec<AccountId> = members.iter().filter_map(existing).collect();

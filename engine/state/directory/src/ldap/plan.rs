@@ -178,7 +178,8 @@ pub(super) fn item(action: LdapAction, name: &str, mut detail: String) -> LdapIt
 impl<'a> Planner<'a> {
     fn new(view: &View, listing: &'a LdapListing, customer: CustomerId, revision: u64) -> Planner<'a> {
         let linked: Vec<(LdapId, AccountId)> = view.read().linked_accounts(customer).collect();
-        let (mut unseen, mut replaced) = (HashMap::with_capacity(linked.len()), Vec::new());
+        let mut unseen = HashMap::with_capacity(linked.len());
+        let mut replaced = Vec::new();
         for (id, account) in linked {
             let known = unseen.entry(id).or_insert(account);
             if *known != account && view.read().is_ldap_account(account) {
@@ -356,7 +357,9 @@ impl<'a> Planner<'a> {
         addresses: Vec<Own<'a>>,
     ) -> (LdapUser, Vec<Own<'a>>) {
         let domain = addresses.first().map_or(DomainId(0), |primary| primary.domain);
-        let (mut locals, mut elsewhere, mut names) = (Vec::new(), Vec::new(), Vec::new());
+        let mut locals = Vec::new();
+        let mut elsewhere = Vec::new();
+        let mut names = Vec::new();
         for one in addresses {
             let name = one.name();
             if names.contains(&name) {
@@ -423,8 +426,8 @@ impl<'a> Planner<'a> {
     }
 
     fn move_user(&mut self, directory: &Directory, id: AccountId, to: &Own<'_>, detail: String) {
-        let (change, step) =
-            (item(LdapAction::Move, to.text, detail), LdapStep::Move(id, to.domain, to.local.clone()));
+        let change = item(LdapAction::Move, to.text, detail);
+        let step = LdapStep::Move(id, to.domain, to.local.clone());
         let own_alias = directory.holder(to.domain, &to.local.folded()).alias.filter(|alias| {
             directory.ldap_aliases.get(alias) == Some(&LdapAliasKind::Address)
                 && directory

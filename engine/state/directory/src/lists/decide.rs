@@ -83,7 +83,8 @@ impl Draft<'_> {
     fn put_senders(&mut self, list: Node, holder: Owner, given: &[AllowedSender]) -> Result<(), Refusal> {
         let directory = self.directory;
         if given.len() > ALLOWED_SENDERS_MAX {
-            let (field, max) = ("allowed senders".to_owned(), ALLOWED_SENDERS_MAX as u64);
+            let field = "allowed senders".to_owned();
+            let max = ALLOWED_SENDERS_MAX as u64;
             return Err(Refusal::TooMany { field, max });
         }
         let customer = directory.customer_of_node(list);

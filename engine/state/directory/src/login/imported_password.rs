@@ -179,7 +179,8 @@ impl<'a> Imported<'a> {
         let fields: Vec<&str> = data.split(['$', ',']).collect();
         match *fields.as_slice() {
             ["", "1", salt, rounds, key] if scheme == "PBKDF2" && key.len() == 40 => {
-                let (algorithm, rounds) = (pbkdf2::PBKDF2_HMAC_SHA1, at_most(rounds, ROUNDS_MAX)?);
+                let algorithm = pbkdf2::PBKDF2_HMAC_SHA1;
+                let rounds = at_most(rounds, ROUNDS_MAX)?;
                 Ok(Imported::Pbkdf2 { algorithm, salt: salt.into(), rounds, key: hex(key)? })
             }
             [rounds, salt, stored_key, _] if scheme != "PBKDF2" => Ok(Imported::Scram {

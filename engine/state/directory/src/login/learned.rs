@@ -38,7 +38,8 @@ impl Directory {
     pub fn proxies_logins(&self, server_name: Option<&str>) -> bool {
         let mut migrating = self.migrating_domains().peekable();
         let customer = server_name.filter(|_| migrating.peek().is_some()).and_then(|name| {
-            let ((_, domain), host) = (self.closest_hosted(name)?, Domain::parse(name).ok()?);
+            let (_, domain) = self.closest_hosted(name)?;
+            let host = Domain::parse(name).ok()?;
             self.customer_of_domain(domain).filter(|_| self.own_hosts(domain).contains(&&host))
         });
         migrating.any(|id| customer.is_none() || self.customer_of_domain(id) == customer)

@@ -58,7 +58,8 @@ impl Directory {
 
 impl Draft<'_> {
     pub(crate) fn add_login_name(&mut self, account: &Account, name: &str) -> Result<Reply, Refusal> {
-        let (directory, id) = (self.directory, account.id);
+        let directory = self.directory;
+        let id = account.id;
         directory.need_mailbox(id)?;
         let has_bad_character = name.chars().any(|c| c.is_control() || c.is_whitespace());
         if !(1..=NAME_MAX_BYTES).contains(&name.len()) || has_bad_character {

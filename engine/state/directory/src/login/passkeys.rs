@@ -92,7 +92,8 @@ impl Draft<'_> {
     pub(crate) fn record_passkey_use(&mut self, account: AccountId, id: u32, credential: &str) {
         let Some(mut all) = self.directory.credentials(account).cloned() else { return };
         let Some(key) = all.passkeys.iter_mut().find(|key| key.id == id) else { return };
-        (key.credential, key.used_ms) = (credential.to_owned(), self.time_ms);
+        key.credential = credential.to_owned();
+        key.used_ms = self.time_ms;
         self.put(Record::Credentials(account, all));
     }
 }

@@ -356,7 +356,8 @@ impl Hasher {
         let Parameters { memory_kib, passes, .. } = self.parameters;
         let memory_kib = (memory_kib.saturating_mul(passes) / REDUCTION).min(memory_kib);
         let params = Params::new(memory_kib.max(Params::MIN_M_COST), 1, 1, None).ok()?;
-        let (mut memory, mut hash) = (vec![Block::new(); params.block_count()], [0; 32]);
+        let mut memory = vec![Block::new(); params.block_count()];
+        let mut hash = [0; 32];
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let result =
             argon2.hash_password_into_with_memory(secret, b"credential cache", &mut hash, &mut memory);

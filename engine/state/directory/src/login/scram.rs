@@ -82,7 +82,8 @@ impl Directory {
 
     /// The verifiers of the secrets that an account has now.
     pub fn scram_verifiers(&self, id: AccountId) -> impl Iterator<Item = &(ScramSecret, ScramKeys)> {
-        let (account, credentials) = (self.account(id).map(|account| &**account), self.credentials(id));
+        let account = self.account(id).map(|account| &**account);
+        let credentials = self.credentials(id);
         let stored = self.scram.get(&id).into_iter().flatten();
         stored.filter(move |(secret, _)| secret.is_of(account, credentials))
     }

@@ -89,7 +89,8 @@ impl Draft<'_> {
 
     /// Retires the addresses and login names of the accounts that the command deletes.
     pub(crate) fn retire_logins(&mut self) {
-        let (directory, mut names) = (self.directory, Vec::new());
+        let directory = self.directory;
+        let mut names = Vec::new();
         for write in &self.writes {
             let account = match write {
                 Write::Remove(RecordName::Domain(_)) => return,
@@ -120,7 +121,8 @@ impl Draft<'_> {
     }
 
     fn named_by_customer(&self, account: &Account) -> Option<Record> {
-        let (directory, id) = (self.directory, account.id);
+        let directory = self.directory;
+        let id = account.id;
         let domain = directory.domain(account.domain?).filter(|domain| domain.state != DomainState::Live)?;
         let mut row = directory.migration_in(domain, id).cloned().unwrap_or_default();
         row.phase = directory.migration_phase(account);
@@ -140,7 +142,8 @@ impl Draft<'_> {
     /// Ends a last collection that waits only for an account that the command deletes. The domain keeps
     /// migrating, because whoever deletes an account may lack the right to make it live.
     pub(crate) fn end_idle_finishing(&mut self) {
-        let (directory, mut awaited) = (self.directory, None);
+        let directory = self.directory;
+        let mut awaited = None;
         for write in &self.writes {
             match write {
                 Write::Remove(RecordName::Domain(_)) => return,

@@ -241,7 +241,8 @@ impl Directory {
     /// host is kept, because a pass recognizes its mail by the login name.
     pub fn old_login(&self, account: &Account) -> String {
         let imported = || {
-            let (job, server) = (self.imap_import(account.id)?, self.old_server(account.domain?)?);
+            let job = self.imap_import(account.id)?;
+            let server = self.old_server(account.domain?)?;
             let source = &job.source;
             // A delegate can begin an import under any name, which a master user would then open.
             let is_proven = source.port == server.imap.port && job.progress.done > 0;

@@ -24,7 +24,9 @@ impl Directory {
     /// # Errors
     /// If a row cannot be written.
     pub fn stop_moves(mut self, rows: &mut impl crate::Rows) -> Result<Vec<(String, String)>, crate::Error> {
-        let (mut records, mut notes, mut stopped) = (Vec::new(), Vec::new(), Vec::new());
+        let mut records = Vec::new();
+        let mut notes = Vec::new();
+        let mut stopped = Vec::new();
         for domain in self.all_domains().filter(|domain| domain.state != DomainState::Live) {
             let phases = self.migration_phases(domain);
             let unmoved = phases.filter(|(_, phase, _)| *phase != MigrationPhase::Moved).count();

@@ -36,18 +36,24 @@ impl AccountMigration {
 
     fn advance(&mut self, step: &MoveStep) -> Result<(), MigrationRefusal> {
         match (step, self.phase) {
-            (MoveStep::Claim, Queued) => (self.phase, self.run) = (Copying, self.run.saturating_add(1)),
+            (MoveStep::Claim, Queued) => {
+                self.phase = Copying;
+                self.run = self.run.saturating_add(1);
+            }
             (MoveStep::Claim, Copying | Switching | Moved) => self.run = self.run.saturating_add(1),
             (MoveStep::Wait, Copying) => self.phase = Queued,
             (MoveStep::Report(progress), Copying | Switching) => self.progress = progress.clone(),
             (MoveStep::Switch, Copying) => self.phase = Switching,
             (MoveStep::Resume, Switching) => self.phase = Copying,
             (MoveStep::Moved(progress), Switching) => {
-                (self.phase, self.copied, self.progress) = (Moved, true, totals(progress));
+                self.phase = Moved;
+                self.copied = true;
+                self.progress = totals(progress);
             }
             (MoveStep::Fail { progress, differences }, Queued | Copying | Switching) => {
-                (self.phase, self.progress, self.differences) =
-                    (Failed, progress.clone(), differences.clone());
+                self.phase = Failed;
+                self.progress = progress.clone();
+                self.differences = differences.clone();
             }
             (MoveStep::Collected { finishing_ms, added, error }, Moved) => {
                 self.progress.added = self.progress.added.saturating_add(*added);
@@ -65,7 +71,8 @@ impl Draft<'_> {
     pub(super) fn change_move(&mut self, id: AccountId, change: &MoveChange) -> Result<(), Refusal> {
         let directory = self.directory;
         let (account, entry) = directory.need_mailbox(id)?;
-        let (domain, phase) = (&*entry.record, directory.migration_phase(account));
+        let domain = &*entry.record;
+        let phase = directory.migration_phase(account);
         let mut row =
             AccountMigration { phase, ..directory.account_migration(id).cloned().unwrap_or_default() };
         let is_migrating = domain.state == DomainState::Migrating;
@@ -87,7 +94,8 @@ impl Draft<'_> {
                 let login = self.take_old_login(account, domain, &row, login.as_ref(), password.as_ref())?;
                 if matches!(phase, Unmoved | Failed) {
                     row.restart(Queued, self.time_ms);
-                    (row.login, row.batch) = (Some(login), *batch);
+                    row.login = Some(login);
+                    row.batch = *batch;
                 }
             }
             MoveChange::Cancel if is_migrating => {
@@ -121,7 +129,8 @@ impl Draft<'_> {
         login: Option<&String>,
         password: Option<&Sealed>,
     ) -> Result<String, Refusal> {
-        let (directory, id) = (self.directory, account.id);
+        let directory = self.directory;
+        let id = account.id;
         self.need_old_server_right(domain.id)?;
         let server = directory.old_server(domain.id).ok_or(MigrationRefusal::NoOldServer)?;
         let login = login.cloned().unwrap_or_else(|| directory.old_login(account));

@@ -237,7 +237,8 @@ impl Directory {
 
     /// The provider and the binding by which an account can log in now.
     fn openid_login(&self, id: AccountId) -> Option<(&Arc<OpenIdProvider>, &OpenIdBinding)> {
-        let (binding, account) = (self.openid_binding(id)?, self.account(id)?);
+        let binding = self.openid_binding(id)?;
+        let account = self.account(id)?;
         let provider = self.openid_provider_of(account)?;
         let is_valid = binding.issuer == provider.settings.issuer
             && binding.of_server == provider.customer.is_none()

@@ -156,7 +156,8 @@ impl Directory {
 impl Draft<'_> {
     /// Records the restrictions that an operator imposes or lifts, and refuses that anybody else lifts one.
     pub(crate) fn track_restrictions(&mut self, command: &Command) -> Result<(), Refusal> {
-        let (directory, lifted) = (self.directory, self.lifted());
+        let directory = self.directory;
+        let lifted = self.lifted();
         if !self.by_operator {
             return if lifted.is_empty() && !self.evades(&command.change) { Ok(()) } else { Err(IMPOSED) };
         }
@@ -215,7 +216,8 @@ impl Draft<'_> {
 
     /// The recorded restrictions that the pending writes end.
     fn lifted(&self) -> Vec<(Owner, Restriction)> {
-        let (directory, mut lifted) = (self.directory, Vec::new());
+        let directory = self.directory;
+        let mut lifted = Vec::new();
         if directory.restrictions.is_empty() {
             return lifted;
         }
@@ -309,10 +311,11 @@ impl Draft<'_> {
         switches: &[(Permission, Option<bool>)],
         aliases: Option<Option<u32>>,
     ) -> Result<(), Refusal> {
-        let (directory, owner) = (self.directory, owner_of(scope));
+        let directory = self.directory;
+        let owner = owner_of(scope);
         if !self.by_operator {
-            let (ceiling, inherited) =
-                (directory.permission_ceiling(scope), directory.inherited_permissions(scope));
+            let ceiling = directory.permission_ceiling(scope);
+            let inherited = directory.inherited_permissions(scope);
             let exceeds = switches
                 .iter()
                 .any(|(one, given)| given.unwrap_or(one.is_in(inherited)) && !one.is_in(ceiling))

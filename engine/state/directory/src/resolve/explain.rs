@@ -99,7 +99,9 @@ impl Directory {
         {
             let domain = self.account(id).and_then(|account| account.domain);
             walk.update(step, |step| {
-                (step.outcome, step.account, step.domain) = (RouteOutcome::Mailbox, Some(id), domain)
+                step.outcome = RouteOutcome::Mailbox;
+                step.account = Some(id);
+                step.domain = domain;
             });
         }
         (walk.steps, walk.truncated)
@@ -210,7 +212,10 @@ impl<'a> Explanation<'a> {
             Node::Alias(id) => (None, self.overlay.alias(id)),
         };
         let domain = account.and_then(|account| account.domain).or(alias.map(|alias| alias.domain));
-        self.update(step, |step| (step.account, step.domain) = (account.map(|account| account.id), domain));
+        self.update(step, |step| {
+            step.account = account.map(|account| account.id);
+            step.domain = domain;
+        });
         let of_group = account.map(|account| self.overlay.directory.writers_of(account));
         let writers = alias.map(|alias| alias.options.writers).or(of_group).unwrap_or_default();
         self.update(step, |step| step.writers = writers);

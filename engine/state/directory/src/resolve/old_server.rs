@@ -36,7 +36,8 @@ impl Overlay<'_> {
 
     /// The vertex at which the expansion of `written` has ended while an account was unmoved.
     fn resume(&self, id: AccountId, written: &Address) -> Found {
-        let (found, Some(account)) = (self.find(written), self.account(id)) else { return Found::Nobody };
+        let found = self.find(written);
+        let Some(account) = self.account(id) else { return Found::Nobody };
         if matches!(found, Found::Node(Node::Account(named), _) if named == id) {
             return found;
         }

@@ -129,7 +129,8 @@ impl Directory {
 impl Draft<'_> {
     /// Refuses pending writes that take a reseller beyond its allowance, whoever makes them.
     pub(super) fn check_allowances(&self, change: &Change) -> Result<(), Refusal> {
-        let (directory, mut pending) = (self.directory, Pending::default());
+        let directory = self.directory;
+        let mut pending = Pending::default();
         for write in &self.writes {
             match write {
                 Write::Put(Record::Customer(id, new)) => pending.customers.extend([(*id, new)]),
@@ -157,7 +158,8 @@ impl Draft<'_> {
         let customer_of = |id: DomainId| {
             directory.customer_of_domain(id).or_else(|| Some(directory.deleted_domain(id)?.domain.customer))
         };
-        let (mut seen, mut all) = (BTreeSet::new(), BTreeMap::<CustomerId, Usage>::new());
+        let mut seen = BTreeSet::new();
+        let mut all = BTreeMap::<CustomerId, Usage>::new();
         for write in &self.writes {
             let (customer, usage) = match write {
                 Write::Put(Record::Domain(id, new)) if directory.domain(*id).is_none() => {
@@ -189,7 +191,8 @@ fn check(directory: &Directory, reseller: AccountId, pending: &Pending<'_>) -> R
         if needed <= had && limit == old_limit {
             continue;
         }
-        let (reseller, total) = (directory.need_account(reseller)?.username.to_string(), name.to_owned());
+        let reseller = directory.need_account(reseller)?.username.to_string();
+        let total = name.to_owned();
         let shown = |amount: u64| if name == STORAGE { size(amount) } else { amount.to_string() };
         let refusal = match needed {
             UNLIMITED => RoleRefusal::Unlimited { reseller, total },

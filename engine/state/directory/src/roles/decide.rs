@@ -25,7 +25,8 @@ impl Draft<'_> {
                 return Ok(Reply::Account { id, username: username.clone() });
             }
             RoleChange::SetAllowance { reseller, allowance } => {
-                (self.audit.object, self.audit.account) = (self.reseller_name(*reseller)?, Some(*reseller));
+                self.audit.object = self.reseller_name(*reseller)?;
+                self.audit.account = Some(*reseller);
                 self.put_allowance(*reseller, allowance)?;
             }
             RoleChange::Assign { customer, reseller } => self.assign(*customer, *reseller)?,
@@ -39,7 +40,8 @@ impl Draft<'_> {
     }
 
     fn put_allowance(&mut self, id: AccountId, new: &Allowance) -> Result<(), Refusal> {
-        let (directory, old) = (self.directory, self.directory.allowance(id));
+        let directory = self.directory;
+        let old = self.directory.allowance(id);
         if new.plans.iter().any(|plan| directory.plan(*plan).is_none()) {
             return Err(Refusal::UnknownPlan);
         }

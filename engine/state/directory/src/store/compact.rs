@@ -262,7 +262,8 @@ mod tests {
 
     #[test]
     fn trimming_bounds_the_decoded_records_and_loses_none() {
-        let (mut table, count) = (Packed::<String>::default(), DECODED_MAX as u64 * 2);
+        let mut table = Packed::<String>::default();
+        let count = DECODED_MAX as u64 * 2;
         (0..count).for_each(|id| table.set(id, &row(&id.to_string())));
         assert!(!table.has_excess());
         assert_eq!(table.values().count() as u64, count);
@@ -275,7 +276,8 @@ mod tests {
     proptest! {
         #[test]
         fn a_table_behaves_like_a_map(steps in proptest::collection::vec((0..70_u64, proptest::option::of(".{0,9}")), 0..200)) {
-            let (mut table, mut map) = (Packed::<String>::default(), BTreeMap::new());
+            let mut table = Packed::<String>::default();
+            let mut map = BTreeMap::new();
             for (id, text) in steps {
                 let previous = table.peek(id);
                 table.set(id, &text.as_deref().map(row).unwrap_or_default());

@@ -154,7 +154,8 @@ fn the_journal_names_changed_records_until_the_directory_is_replaced() {
     let touched: Vec<_> = bench.directory.touched_since(position).unwrap().collect();
     assert_eq!(touched, [crate::Touched::Account(account)]);
 
-    let (view, loaded) = (crate::View::new(bench.reloaded()), bench.reloaded());
+    let view = crate::View::new(bench.reloaded());
+    let loaded = bench.reloaded();
     let position = view.read().journal_position();
     assert_eq!(view.read().touched_since(position).unwrap().count(), 0);
     view.replace(loaded);

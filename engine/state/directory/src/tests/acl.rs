@@ -33,8 +33,10 @@ fn owners(bench: &Bench, user: AccountId) -> Vec<AccountId> {
 #[test]
 fn rights_add_up_inside_the_customer_only() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let (domain, admin) = bench.domain("example.org");
+    let (_, stranger) = bench.domain("example.net");
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.done(set(ann, Grantee::Account(bob), "rs"));
     assert_eq!((owners(&bench, bob), owners(&bench, admin)), (vec![ann], vec![]));
     bench.done(set(ann, Grantee::Anyone, "l"));
@@ -57,7 +59,8 @@ fn rights_add_up_inside_the_customer_only() {
 fn grants_rest_with_either_account_and_pass_to_no_successor() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.done(set(ann, Grantee::Account(bob), "l"));
     for account in [ann, bob] {
         for (disabled, expected) in [(true, ""), (false, "l")] {
@@ -83,7 +86,8 @@ fn grants_rest_with_either_account_and_pass_to_no_successor() {
 #[test]
 fn granting_needs_the_right_a_or_an_administrator() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (_, stranger) = bench.domain("example.net");
     let [ann, bob, carl, delegate] = ["ann", "bob", "carl", "dora"].map(|name| bench.account(domain, name));
     let delegation = Some(Delegation { rights: [Right::Accounts].into(), locked_closed: false });
     bench.done(Change::Permissions(PermissionsChange::SetDelegate { domain, account: delegate, delegation }));
@@ -125,7 +129,8 @@ fn children_inherit_up_to_the_limit() {
 fn a_purge_follows_the_declared_references() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.done(set(ann, Grantee::Account(bob), "rs"));
     bench.done(set(ann, Grantee::Anyone, "l"));
     bench.done(Change::Hosting(HostingChange::DeleteAccount(bob)));
@@ -140,7 +145,8 @@ fn the_whole_mailbox_covers_every_folder_and_no_collection() {
     let mut bench = Bench::new();
     let (domain, ann) = bench.domain("example.org");
     let (_, bob) = bench.sibling(domain, "example.com");
-    let (calendar, book) = (Shared::calendar("work"), Shared::address_book("work"));
+    let calendar = Shared::calendar("work");
+    let book = Shared::address_book("work");
     bench.done(set_on(ann, calendar.clone(), Grantee::Account(bob), "ri"));
     bench.done(set_on(ann, Shared::Mail, Grantee::Anyone, "lrs"));
     // Bob is a colleague, but `anyone` is only the owner's domain.
@@ -193,9 +199,11 @@ fn posting_on_the_whole_mailbox_sends_as_the_owner_unless_it_is_held() {
 #[test]
 fn grants_follow_a_move_within_the_customer_and_end_with_a_move_to_another() {
     let mut bench = Bench::new();
-    let ((domain, admin), (foreign, _)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (foreign, _) = bench.domain("example.net");
     let (sibling, neighbour) = bench.sibling(domain, "example.com");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.done(set(ann, Grantee::Account(bob), "lr"));
     bench.done(set(ann, Grantee::Anyone, "l"));
     bench.done(set(bob, Grantee::Account(ann), "lr"));

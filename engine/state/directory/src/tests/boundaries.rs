@@ -15,7 +15,12 @@ fn edit_counters(bench: &mut Bench, edit: impl FnOnce(&mut Counters)) {
 /// A directory with the IDs that the commands of the fixtures name.
 fn prepare(case: &mut Case) -> Bench {
     let mut bench = Bench::new();
-    edit_counters(&mut bench, |next| (next.plan, next.domain, next.account, next.alias) = (300, 3, 257, 300));
+    edit_counters(&mut bench, |next| {
+        next.plan = 300;
+        next.domain = 3;
+        next.account = 257;
+        next.alias = 300;
+    });
     edit_counters(&mut bench, |next| next.customer = 300);
     bench.plan("largest", Some(u64::MAX), Some(u32::MAX), Some(u32::MAX), Some(u32::MAX));
     let (domain, _) = bench.domain("example.org");

@@ -8,7 +8,9 @@ use estafette_raft::NodeId;
 const HOST: &str = "mta-sts.example.org";
 
 fn certificate(imported: bool) -> StoredCertificate {
-    let (chain, key, issuer) = ("c".to_owned(), crate::tests::signing::secret("secret"), "i".to_owned());
+    let chain = "c".to_owned();
+    let key = crate::tests::signing::secret("secret");
+    let issuer = "i".to_owned();
     StoredCertificate { chain, key, issuer, not_before_ms: 1, not_after_ms: 300, imported, next_key: None }
 }
 

@@ -11,7 +11,8 @@ type Step = (u8, [u8; 4]);
 
 fn change(bench: &Bench, (kind, [a, b, c, d]): Step) -> Option<Change> {
     let directory = &bench.directory;
-    let (account, shard) = (AccountId(u64::from(a % 3) + 1), ShardId(u32::from(b % 6) + 1));
+    let account = AccountId(u64::from(a % 3) + 1);
+    let shard = ShardId(u32::from(b % 6) + 1);
     let node = u64::from(a % 6) + 1;
     let shard_move = directory.shard_moves().nth(usize::from(a % 2)).copied();
     Some(match kind {
@@ -84,7 +85,8 @@ proptest! {
         if founded {
             bench.done(Change::InitCluster(founding()));
         }
-        let (mut keys, mut last_shard) = (BTreeMap::new(), 2);
+        let mut keys = BTreeMap::new();
+        let mut last_shard = 2;
         for step in steps {
             let Some(change) = change(&bench, step) else { continue };
             let Ok(reply) = bench.ask(change.clone()) else { continue };

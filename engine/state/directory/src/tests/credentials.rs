@@ -120,7 +120,9 @@ fn any_new_operator_ends_the_setup_link() {
     let mut bench = Bench::new();
     let name = |name| Username::parse(name).unwrap();
     let set_up = |username| {
-        let (digest, real_name, password_hash) = (digest(1), String::new(), hash());
+        let digest = digest(1);
+        let real_name = String::new();
+        let password_hash = hash();
         Change::Credential(CredentialChange::UseSetupLink { digest, username, real_name, password_hash })
     };
     let create_link = || Change::Credential(CredentialChange::CreateSetupLink(digest(1)));

@@ -80,7 +80,8 @@ fn only_one_administrator_is_free() {
 #[test]
 fn a_customer_is_suspended_as_a_whole_and_ends_with_its_last_domain() {
     let mut bench = Bench::new();
-    let ((first, admin), (other, _)) = (bench.domain("x.test"), bench.domain("other.test"));
+    let (first, admin) = bench.domain("x.test");
+    let (other, _) = bench.domain("other.test");
     let second = add_domain(&mut bench, "y.test", PlanSource::Customer(FIRST), admin);
     assert_eq!(bench.directory.administered_domains(admin), [first, second].into());
     bench.done(update(CustomerFields { suspended: Some(true), ..Default::default() }));
@@ -105,7 +106,9 @@ fn restrictions_survive_an_undo_and_a_move() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("x.test");
     let sub = add_domain(&mut bench, "a.x.test", PlanSource::Subdomain { of: domain }, admin);
-    let (account, admin, operator) = (bench.account(domain, "ann"), Actor::Account(admin), Actor::Console);
+    let account = bench.account(domain, "ann");
+    let admin = Actor::Account(admin);
+    let operator = Actor::Console;
     let bounce = AliasOptions { bounce: true, ..Default::default() };
     let alias = bench.alias_with(sub, "closed", &[], bounce).unwrap();
     let forward =
@@ -142,8 +145,10 @@ fn restrictions_survive_an_undo_and_a_move() {
 fn no_permission_exceeds_the_choice_of_the_operator() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("x.test");
-    let (ann, admin) = (bench.account(domain, "ann"), Actor::Account(admin));
-    let (all, own) = (PermissionScope::Domain(domain), PermissionScope::Account(ann));
+    let ann = bench.account(domain, "ann");
+    let admin = Actor::Account(admin);
+    let all = PermissionScope::Domain(domain);
+    let own = PermissionScope::Account(ann);
     let permit = |scope, given| {
         let switches = vec![(Permission::ForwardOutside, given)];
         Change::Permissions(PermissionsChange::ChangePermissions { scope, switches, aliases: None })

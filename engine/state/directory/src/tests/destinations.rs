@@ -34,7 +34,8 @@ fn shown(bench: &Bench, alias: AliasId) -> Vec<String> {
 #[test]
 fn every_reference_follows_a_rename_and_ends_with_its_account() {
     let (mut bench, domain, [ann, bob, _]) = company();
-    let (old, digest) = (address("ann@x.test"), Digest([1; 32]));
+    let old = address("ann@x.test");
+    let digest = Digest([1; 32]);
     let info = bench.alias(domain, "info", &[to("Ann+In@x.test")]).unwrap();
     bench.done(Change::SetSendAs {
         account: bob,

@@ -203,7 +203,8 @@ fn records() -> Vec<Record> {
 }
 
 fn records_of_cluster() -> Vec<Record> {
-    let (key_hash, secret_hash) = ([7; 32], [9; 32]);
+    let key_hash = [7; 32];
+    let secret_hash = [9; 32];
     let node = |state| ClusterNode {
         id: NodeId(300),
         address: "n.example:7400".into(),
@@ -339,7 +340,8 @@ fn signing() -> Vec<Record> {
 
 fn changes_of_signing() -> Vec<Change> {
     use crate::{DkimChange, SrsChange};
-    let (key, selector) = (|| signing::key("s", crate::DkimAlgorithm::Rsa), || "s".to_owned());
+    let key = || signing::key("s", crate::DkimAlgorithm::Rsa);
+    let selector = || "s".to_owned();
     let dkim = [
         DkimChange::Initialize(key()),
         DkimChange::Add { key: key(), activate: true },
@@ -555,8 +557,11 @@ fn changes_of_accounts() -> Vec<Change> {
 }
 
 fn changes_of_cluster() -> Vec<Change> {
-    let (key_hash, secret_hash, node) = ([7; 32], [9; 32], NodeId(300));
-    let (address, zone) = (|| "n.example:7400".to_owned(), || "east".to_owned());
+    let key_hash = [7; 32];
+    let secret_hash = [9; 32];
+    let node = NodeId(300);
+    let address = || "n.example:7400".to_owned();
+    let zone = || "east".to_owned();
     let new = NewCluster {
         id: [5; 16],
         authority_certificate: vec![1, 2],
@@ -637,7 +642,8 @@ fn filter_change() -> FilterChange {
 }
 
 fn changes_of_manager() -> Vec<Change> {
-    let (account, domain) = (AccountId(258), DomainId(3));
+    let account = AccountId(258);
+    let domain = DomainId(3);
     vec![
         Change::Hosting(crate::HostingChange::RestoreDomain { domain, plan: Some(PlanId(300)) }),
         Change::Credential(crate::CredentialChange::RecordUse(vec![(account, 300)])),

@@ -42,7 +42,8 @@ impl Bench {
 fn a_restore_brings_back_every_place_of_an_account() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("x.test");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     let only = vec![Destination::Account(ann)];
     let info = bench.alias(domain, "info", &only).unwrap();
     bench.done(Change::SetCatchAll { domain, to: Some(CatchAll::Alias(info)) });
@@ -117,7 +118,8 @@ fn a_restore_needs_its_names_and_room_in_the_plan() {
 #[test]
 fn a_domain_comes_back_whole_and_is_purged_when_due() {
     let mut bench = Bench::new();
-    let ((domain, admin), (other, _)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (domain, admin) = bench.domain("x.test");
+    let (other, _) = bench.domain("y.test");
     bench.done(Change::AddDomainAlias { domain, name: name("z.test") });
     bench.alias(other, "partner", &[Destination::Account(admin)]).unwrap();
     bench.done(Change::SetSieve { account: admin, rules: Some("keep;".into()) });
@@ -145,8 +147,10 @@ fn a_domain_comes_back_whole_and_is_purged_when_due() {
 #[test]
 fn administrators_undo_only_deletions_of_their_own_side() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("x.test"), bench.domain("y.test"));
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let (domain, admin) = bench.domain("x.test");
+    let (_, stranger) = bench.domain("y.test");
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.host(DeleteAccount(bob)).unwrap();
     let mut run = |actor, change| bench.run(Actor::Account(actor), Change::Hosting(change)).is_ok();
     assert!(!run(stranger, DeleteAccount(ann)) && run(admin, DeleteAccount(ann)));
@@ -194,7 +198,8 @@ fn a_restore_in_slices_writes_the_same_rows() {
     let members = (0..140).map(|number| bench.account(large, &format!("user{number}")));
     let members: Vec<_> = members.step_by(10).chain([admin]).map(Destination::Account).collect();
     bench.alias(other, "all", &members).unwrap();
-    let (view, mut rows) = (crate::View::new(bench.reloaded()), bench.rows.clone());
+    let view = crate::View::new(bench.reloaded());
+    let mut rows = bench.rows.clone();
     for change in [DeleteDomain(large), RestoreDomain { domain: large, plan: None }] {
         bench.host(change.clone()).unwrap();
         let command =
@@ -210,7 +215,8 @@ fn a_restore_in_slices_writes_the_same_rows() {
 #[test]
 fn an_alias_defers_its_mail_while_the_domain_of_one_destination_changes() {
     let mut bench = Bench::new();
-    let ((changing, there), (other, here)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (changing, there) = bench.domain("x.test");
+    let (other, here) = bench.domain("y.test");
     for (name, destination) in [("a", to("admin@x.test")), ("b", Destination::Account(there))] {
         bench.alias(other, name, &[destination, Destination::Account(here)]).unwrap();
     }

@@ -45,7 +45,8 @@ impl Bench {
     }
 
     fn share(&mut self, account: AccountId, with: AccountId, rights: Rights) {
-        let (grantee, edit) = (Grantee::Account(with), RightsEdit::Replace(rights));
+        let grantee = Grantee::Account(with);
+        let edit = RightsEdit::Replace(rights);
         let on = vec![crate::Shared::Mailbox(MailboxId(1))];
         let change = AclChange::Edit { on, name: "INBOX".into(), grantee, edit };
         self.done(Change::Owner { account, change: OwnerChange::Acl(change) });
@@ -93,7 +94,8 @@ fn site() -> (Bench, [DomainId; 2], [AccountId; 2]) {
 fn purged_accounts_return_equal_in_any_order() {
     for order in [[0, 1, 0, 1], [0, 1, 1, 0], [1, 0, 0, 1], [1, 0, 1, 0]] {
         let (mut bench, _, ids) = site();
-        let (backup, before) = (bench.reloaded(), bench.images());
+        let backup = bench.reloaded();
+        let before = bench.images();
         order[..2].iter().for_each(|one| bench.done(Change::DeleteAccount { account: ids[*one] }));
         order[2..].iter().for_each(|one| drop(bench.bring_back(&backup, Owner::Account(ids[*one]), false)));
         assert_eq!(bench.images(), before, "{order:?}");
@@ -105,7 +107,8 @@ fn purged_accounts_return_equal_in_any_order() {
 fn a_customer_returns_equal_after_an_interruption_at_any_step() {
     for done in 0..10 {
         let (mut bench, domains, [ann, _]) = site();
-        let (backup, before) = (bench.reloaded(), bench.images());
+        let backup = bench.reloaded();
+        let before = bench.images();
         domains.into_iter().for_each(|domain| bench.done(Change::DeleteDomain { domain }));
         let plan = bench.planned(&backup, CUSTOMER, false);
         assert_eq!((plan.steps.len(), Vec::from_iter(plan.left_out)), (9, Vec::new()));
@@ -152,7 +155,8 @@ fn an_import_touches_nobody_who_has_the_same_ids() {
         let strangers = ["cy", "di", "ed"].map(|name| bench.account(home, name));
         let before = bench.images();
         bench.bring_back(&image, owner, true);
-        let (now, after) = (&bench.directory, bench.images());
+        let now = &bench.directory;
+        let after = bench.images();
         assert!(before.iter().all(|record| after.contains(record)));
         assert!(now.places_of(&strangers.into()).is_empty());
         let new = now.login("ann@x.test").unwrap().account;
@@ -183,7 +187,8 @@ fn a_large_domain_goes_in_bounded_commands() {
         let account = bench.account(domain, &format!("user{number}"));
         bench.done(Change::SetSieve { account, rules: Some("keep;".repeat(2_000)) });
     }
-    let (backup, before) = (bench.reloaded(), bench.images());
+    let backup = bench.reloaded();
+    let before = bench.images();
     bench.done(Change::DeleteDomain { domain });
     let steps = bench.bring_back(&backup, Owner::Domain(domain), false).steps;
     assert!(steps.iter().all(|step| estafette_record::encode(step).len() < 100_000));
@@ -196,7 +201,8 @@ fn a_large_domain_goes_in_bounded_commands() {
 #[test]
 fn an_erasure_stops_a_restore_that_is_already_planned() {
     let (mut bench, _, [ann, _]) = site();
-    let (backup, owner) = (bench.reloaded(), Owner::Account(ann));
+    let backup = bench.reloaded();
+    let owner = Owner::Account(ann);
     bench.done(Change::DeleteAccount { account: ann });
     let steps = bench.planned(&backup, owner, false).steps;
     bench.done(Change::Erasure(owner, crate::ErasureStep::Begin(backup.account(ann).unwrap().created_ms)));

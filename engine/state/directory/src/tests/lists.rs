@@ -45,7 +45,8 @@ fn reached(bench: &Bench, to: &str, poster: Poster<'_>) -> Option<Vec<AccountId>
 #[test]
 fn every_route_to_a_list_judges_the_original_sender() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (domain, admin) = bench.domain("x.test");
+    let (_, stranger) = bench.domain("y.test");
     let [ann, bob, carl] = ["ann", "bob", "carl"].map(|name| bench.account(domain, name));
     let staff = bench.alias_with(domain, "staff", &[to("ann@x.test")], limited(Writers::Domain)).unwrap();
     bench.alias(domain, "info", &[to("staff@x.test"), to("bob@x.test")]).unwrap();
@@ -90,7 +91,8 @@ fn members_include_nested_and_outside_ones() {
     bench.done(Change::List(ListChange::Group(team, policy, None)));
     assert_eq!(reached(&bench, "team@x.test", by(admin)), Some(vec![team]), "it is not a group yet");
     bench.services(team, |services| services.group = true).unwrap();
-    let (pat, kim) = (address("pat@far.test"), address("kim@far.test"));
+    let pat = address("pat@far.test");
+    let kim = address("kim@far.test");
     let admitted = [by(ann), proven(&pat), by(admin), proven(&kim)];
     assert_eq!(admitted.map(|one| reached(&bench, "team@x.test", one).is_some()), [true, true, false, false]);
 }
@@ -98,7 +100,8 @@ fn members_include_nested_and_outside_ones() {
 #[test]
 fn an_allowed_sender_follows_its_account_and_not_its_name() {
     let mut bench = Bench::new();
-    let ((domain, _), (foreign, stranger)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (domain, _) = bench.domain("x.test");
+    let (foreign, stranger) = bench.domain("y.test");
     let [ann, bob] = ["ann", "bob"].map(|name| bench.account(domain, name));
     let news = bench.alias_with(domain, "news", &[to("bob@x.test")], limited(Writers::Listed)).unwrap();
     let allow = |senders| Change::List(ListChange::AliasSenders(news, senders));
@@ -130,7 +133,8 @@ fn an_allowed_sender_follows_its_account_and_not_its_name() {
 #[test]
 fn only_the_direct_members_of_the_customer_send_from_a_list() {
     let mut bench = Bench::new();
-    let ((domain, _), (_, stranger)) = (bench.domain("x.test"), bench.domain("y.test"));
+    let (domain, _) = bench.domain("x.test");
+    let (_, stranger) = bench.domain("y.test");
     let [ann, bob, carl, team] = ["ann", "bob", "carl", "team"].map(|name| bench.account(domain, name));
     bench.done(join(team, carl));
     bench.services(team, |services| services.group = true).unwrap();
@@ -189,10 +193,13 @@ fn a_delegate_gives_no_sender_through_a_membership() {
 #[test]
 fn no_new_address_looks_like_a_pattern() {
     let mut bench = Bench::new();
-    let ((domain, _), (other, _)) = (bench.domain("x.test"), bench.domain("y.test"));
-    let (account, local) = (bench.account(domain, "ann"), local("shop-*"));
+    let (domain, _) = bench.domain("x.test");
+    let (other, _) = bench.domain("y.test");
+    let account = bench.account(domain, "ann");
+    let local = local("shop-*");
     let fields = crate::DisposableFields { note: String::new(), expires_ms: None, enabled: true };
-    let (destinations, options) = (vec![to("ann@x.test")], AliasOptions::default());
+    let destinations = vec![to("ann@x.test")];
+    let options = AliasOptions::default();
     for change in [
         Change::CreateAlias(NewAlias { domain, local: local.clone(), destinations, options }),
         Change::CreateAccount { domain, account: new_account("shop-*") },

@@ -12,8 +12,10 @@ fn job(account: AccountId, change: ImapImportChange) -> Change {
 }
 
 fn start(account: AccountId, security: ImapSecurity, by_operator: bool) -> Change {
-    let (host, login) = ("old.example".into(), "ann".into());
-    let (pop3, folders) = (None, crate::FolderRules::default());
+    let host = "old.example".into();
+    let login = "ann".into();
+    let pop3 = None;
+    let folders = crate::FolderRules::default();
     let source = ImapSource { host, port: 993, security, login, master: None, by_operator, pop3, folders };
     let password = SealedPassword { key_id: [7; 32], ciphertext: vec![1] };
     job(account, ImapImportChange::Start { source, password, deletions: true })
@@ -26,7 +28,8 @@ fn end(account: AccountId, run: u64) -> Change {
 #[test]
 fn administrators_import_only_into_their_domains_and_through_the_guard() {
     let mut bench = Bench::new();
-    let ((domain, admin), (other, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (other, stranger) = bench.domain("example.net");
     let ann = bench.account(domain, "ann");
     let password_hash = PasswordHash::new("#a#$argon2id$x");
     for (actor, change) in [
@@ -115,7 +118,8 @@ fn costly_hashes_are_refused_before_any_work() {
 #[test]
 fn old_addresses_stay_in_service_and_take_nothing_from_others() {
     let mut bench = Bench::new();
-    let ((domain, admin), (other, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (other, stranger) = bench.domain("example.net");
     let ann = bench.account(domain, "ann");
     bench.account(other, "taken");
     let inbox = bench.targets("ann@example.org");

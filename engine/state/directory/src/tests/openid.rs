@@ -33,8 +33,10 @@ fn is_required(bench: &Bench, account: AccountId) -> bool {
 #[test]
 fn a_customers_provider_reaches_neither_strangers_nor_staff() {
     let mut bench = Bench::new();
-    let ((ours, admin), (theirs, _)) = (bench.domain("example.org"), bench.domain("example.net"));
-    let (customer, ann) = (bench.directory.customer_of_domain(ours), bench.account(ours, "ann"));
+    let (ours, admin) = bench.domain("example.org");
+    let (theirs, _) = bench.domain("example.net");
+    let customer = bench.directory.customer_of_domain(ours);
+    let ann = bench.account(ours, "ann");
     bench.account(theirs, "bob");
     for owner in [None, bench.directory.customer_of_domain(theirs)] {
         let refused = bench.run(Actor::Account(admin), set(owner, settings("https://id.test")));
@@ -60,7 +62,8 @@ fn a_customers_provider_reaches_neither_strangers_nor_staff() {
 fn a_requirement_locks_out_neither_its_author_nor_an_operator() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
-    let (customer, root) = (bench.directory.customer_of_domain(domain), bench.account(domain, "root"));
+    let customer = bench.directory.customer_of_domain(domain);
+    let root = bench.account(domain, "root");
     promote(&mut bench, root, Role::Operator);
     let required = OpenIdSettings { required: true, ..settings("https://id.test") };
     bench.done(set(customer, settings("https://id.test")));
@@ -100,7 +103,8 @@ fn the_secret_and_the_sessions_end_with_the_issuer() {
 fn a_promotion_removes_a_binding_that_an_address_has_made() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     bench.done(set(bench.directory.customer_of_domain(domain), settings("https://id.test")));
     for (account, subject, by_address) in [(ann, "1", true), (bob, "2", false)] {
         bench.done(bind(&bench, account, subject, by_address));

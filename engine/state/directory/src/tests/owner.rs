@@ -60,7 +60,8 @@ fn a_disposable_alias_takes_no_reserved_or_existing_name_and_counts_in_the_plan(
     let plan = bench.plan("small", None, None, None, Some(1));
     let created = bench.ask(Change::CreateDomain(new_domain("x.example", PlanSource::Plan(plan))));
     let Ok(Reply::Domain { id: domain, .. }) = created else { panic!("{created:?}") };
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     let alias = disposable(&mut bench, bob, "shop");
     for (name, code) in [
         ("bob", "name-taken"),
@@ -94,7 +95,8 @@ fn an_alias_that_an_administrator_redirects_leaves_its_owner() {
 fn a_paused_forward_keeps_its_list_and_mail_always_has_a_recipient() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("x.example");
-    let (account, actor) = (bench.account(domain, "ann"), Actor::Account(admin));
+    let account = bench.account(domain, "ann");
+    let actor = Actor::Account(admin);
     let forward = |address| Forwarding { to: vec![to(address)], keep_copy: false };
     let set = |address| Change::SetForwarding { account, forwarding: Some(forward(address)) };
     let pause = || change(account, OwnerChange::PauseForwarding(forward("a@y.example")));

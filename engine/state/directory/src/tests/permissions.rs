@@ -306,7 +306,8 @@ fn the_audit_index_pages_across_periods_and_expires() {
         bench.done(password(stranger));
     }
     let days = |bench: &Bench, query: AuditQuery| {
-        let (mut query, mut days) = (AuditQuery { limit: 1, ..query }, Vec::new());
+        let mut query = AuditQuery { limit: 1, ..query };
+        let mut days = Vec::new();
         for _ in 0..20 {
             let page = crate::audit(&bench.rows, &query).unwrap();
             days.extend(page.entries.iter().map(|entry| entry.time_ms / DAY_MS));
@@ -390,7 +391,8 @@ fn closing_an_account_revokes_the_password_and_the_forward_of_a_delegate() {
         |list: &[&str]| Forwarding { to: list.iter().map(|one| to(one)).collect(), keep_copy: true };
     let set = |account, list: &[&str]| Change::SetForwarding { account, forwarding: Some(forward(list)) };
     let new_password = |account| Change::SetPassword { account, password_hash: Some(hash()) };
-    let (own, added) = ("own@example.net", "added@example.net");
+    let own = "own@example.net";
+    let added = "added@example.net";
     let protocols = [AppProtocol::Imap].into();
     let app = CredentialEdit::CreateAppPassword { name: "n".into(), protocols, digest: Digest([2; 32]) };
     for (actor, change) in [

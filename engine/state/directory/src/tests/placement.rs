@@ -164,7 +164,8 @@ fn how_many_shards() {
 fn a_node_is_added_before_another_is_removed() {
     let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     let steps = |present: &[u64], wanted: &[u64]| {
-        let (mut present, wanted) = (ids(present), ids(wanted));
+        let mut present = ids(present);
+        let wanted = ids(wanted);
         let mut steps = Vec::new();
         while let Some(step) = next_step(&present, &wanted) {
             match step {
@@ -176,7 +177,8 @@ fn a_node_is_added_before_another_is_removed() {
         assert_eq!(present.iter().collect::<BTreeSet<_>>(), wanted.iter().collect());
         steps
     };
-    let (add, remove) = (|id| Step::Add(NodeId(id)), |id| Step::Remove(NodeId(id)));
+    let add = |id| Step::Add(NodeId(id));
+    let remove = |id| Step::Remove(NodeId(id));
     assert_eq!(steps(&[1, 2, 3], &[3, 2, 1]), []);
     assert_eq!(steps(&[1], &[1, 2, 3]), [add(2), add(3)]);
     assert_eq!(steps(&[1, 2, 3], &[2, 4, 5]), [add(4), remove(1), add(5), remove(3)]);

@@ -81,7 +81,8 @@ fn brand(customer: Option<estafette_types::CustomerId>, change: BrandingChange) 
 #[test]
 fn a_customer_inherits_each_field_and_changes_only_its_own() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (_, stranger) = bench.domain("example.net");
     let customer = bench.directory.customer_of_domain(domain);
     let named = |name: &str| BrandingChange { name: Some(Some(name.into())), ..BrandingChange::default() };
     let logo = Some(Some(ImageFile { bytes: vec![0xff, 0xd8, 0xff] }));

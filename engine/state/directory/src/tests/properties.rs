@@ -32,7 +32,9 @@ fn destination(directory: &Directory, [a, b]: [u8; 2]) -> Destination {
 }
 
 fn alias_options([a, b, c]: [u8; 3]) -> AliasOptions {
-    let (deliver_locally, bounce, everyone) = (a & 64 != 0, b & 192 == 192, c & 192 == 192);
+    let deliver_locally = a & 64 != 0;
+    let bounce = b & 192 == 192;
+    let everyone = c & 192 == 192;
     AliasOptions { deliver_locally, bounce, everyone, ..AliasOptions::default() }
 }
 
@@ -180,7 +182,8 @@ fn has_loop(directory: &Directory) -> bool {
     let edges: BTreeMap<Referrer, Vec<Referrer>> =
         all.iter().map(|node| (*node, next(directory, *node))).collect();
     all.iter().any(|start| {
-        let (mut seen, mut open) = (BTreeSet::new(), edges[start].clone());
+        let mut seen = BTreeSet::new();
+        let mut open = edges[start].clone();
         while let Some(node) = open.pop() {
             if seen.insert(node) {
                 open.extend(&edges[&node]);

@@ -28,7 +28,8 @@ fn expect<const N: usize>(bench: &mut Bench, steps: [(Actor, Change, &str); N]) 
 }
 
 fn create(bench: &mut Bench, name: &str, allowance: Option<Allowance>) -> AccountId {
-    let (username, real_name) = (Username::parse(name).unwrap(), String::new());
+    let username = Username::parse(name).unwrap();
+    let real_name = String::new();
     match bench.ask(Change::Role(RoleChange::CreateAccount {
         username,
         real_name,
@@ -85,7 +86,8 @@ fn role(account: AccountId, role: Role) -> Change {
 #[test]
 fn no_command_exceeds_the_allowance() {
     let (mut bench, id, customer, _) = start();
-    let (reseller, direct) = (Actor::Account(id), bench.domain("direct.test").0);
+    let reseller = Actor::Account(id);
+    let direct = bench.domain("direct.test").0;
     let direct = bench.directory.customer_of_domain(direct).unwrap();
     let extras =
         |count| update(customer, CustomerFields { extra_mailboxes: Some(count), ..Default::default() });
@@ -156,10 +158,12 @@ fn a_suspension_ends_only_by_its_author_or_an_operator() {
 #[test]
 fn a_reseller_reaches_nothing_of_others() {
     let (mut bench, id, customer, own) = start();
-    let (reseller, (foreign, stranger)) = (Actor::Account(id), bench.domain("shop.foreign.test"));
-    let (rival, support) =
-        (create(&mut bench, "rival", Some(allowance(50))), create(&mut bench, "desk", None));
-    let (ann, boss) = (bench.account(own, "ann"), bench.account(own, "boss"));
+    let reseller = Actor::Account(id);
+    let (foreign, stranger) = bench.domain("shop.foreign.test");
+    let rival = create(&mut bench, "rival", Some(allowance(50)));
+    let support = create(&mut bench, "desk", None);
+    let ann = bench.account(own, "ann");
+    let boss = bench.account(own, "boss");
     bench.done(role(boss, Role::Operator));
     let Ok(Reply::Domain { id: second, .. }) = bench.run(reseller, domain("second.test", SMALL)) else {
         panic!()
@@ -252,7 +256,8 @@ fn an_unproven_domain_is_outside_for_other_customers() {
     // A later change must not bind the grant to the claimed domain.
     bench.done(grant("bob@elsewhere.test"));
     let allowed = |bench: &Bench| {
-        let (all, to) = (&bench.directory, address("Bob@bank.test"));
+        let all = &bench.directory;
+        let to = address("Bob@bank.test");
         let are_active = all.send_as_grants(bob).all(|(_, is_active)| is_active);
         [all.may_send_as(bob, &to), are_active, all.may_recover_through(all.account(bob).unwrap(), &to)]
     };
@@ -266,8 +271,8 @@ fn an_unproven_domain_is_outside_for_other_customers() {
 #[test]
 fn an_administrator_knows_only_its_own_plan() {
     let (mut bench, reseller, _, own) = start();
-    let (resold, direct) =
-        (bench.directory.domain(own).unwrap().administrator, bench.domain("direct.test").1);
+    let resold = bench.directory.domain(own).unwrap().administrator;
+    let direct = bench.domain("direct.test").1;
     let support = create(&mut bench, "desk", None);
     let known = |actor| [UNLIMITED, SMALL].map(|plan| bench.directory.knows_plan(actor, plan));
     assert_eq!(

@@ -28,7 +28,8 @@ fn bench() -> (Bench, AccountId, AccountId) {
     let (domain, administrator) = bench.domain("example.org");
     let zoe = bench.account(domain, "zoe");
     bench.done(set_password(zoe));
-    let (name, protocols) = ("phone".into(), [AppProtocol::Imap].into());
+    let name = "phone".into();
+    let protocols = [AppProtocol::Imap].into();
     bench.done(Edit::CreateAppPassword { name, protocols, digest: Digest([9; 32]) }.of(zoe));
     for _ in 0..2 {
         bench.done(store_password(&bench, zoe));
@@ -79,7 +80,8 @@ fn a_late_scram_verifier_of_an_old_secret_is_ignored() {
 #[test]
 fn deleting_all_scram_verifiers_covers_accounts_that_can_be_restored() {
     let (mut bench, zoe, _) = bench();
-    let (delete, restore) = (HostingChange::DeleteAccount(zoe), HostingChange::RestoreAccount(zoe));
+    let delete = HostingChange::DeleteAccount(zoe);
+    let restore = HostingChange::RestoreAccount(zoe);
     assert!(bench.directory.login("zoe@example.org").is_some());
     bench.done(Change::Hosting(delete.clone()));
     // The verifiers are kept for a restore, but no login name leads to them.

@@ -33,7 +33,8 @@ fn an_administrator_can_only_lower_a_limit() {
 #[test]
 fn domain_settings_are_checked_and_only_operators_choose_the_pool() {
     let mut bench = Bench::new();
-    let ((domain, admin), (_, stranger)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, admin) = bench.domain("example.org");
+    let (_, stranger) = bench.domain("example.net");
     let change = |change| Change::ChangeDomainSending { domain, change };
     let pool =
         |name: &str| change(DomainSendingChange { pool: Some(Some(name.into())), ..Default::default() });
@@ -86,7 +87,8 @@ fn a_hold_keeps_its_first_reason_until_an_operator_releases_it() {
 fn a_confirmation_that_crosses_a_stricter_hold_is_refused() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
-    let (account, end) = (bench.account(domain, "jan"), crate::MailingEnd { slot_ms: 0, new_recipients: 0 });
+    let account = bench.account(domain, "jan");
+    let end = crate::MailingEnd { slot_ms: 0, new_recipients: 0 };
     for is_crossed in [false, true] {
         bench.done(Change::HoldMailing { account, reason: String::new() });
         if is_crossed {

@@ -20,7 +20,8 @@ fn link(bench: &mut Bench, account: AccountId, to: AccountId) {
 }
 
 fn token(id: u32) -> SignInChange {
-    let (name, scope) = ("a".to_owned(), TokenScope::default());
+    let name = "a".to_owned();
+    let scope = TokenScope::default();
     SignInChange::CreateToken(ApiToken { id, hash: [7; 32], name, scope, created_ms: 0, expires_ms: None })
 }
 
@@ -28,7 +29,8 @@ fn token(id: u32) -> SignInChange {
 fn a_link_ends_with_a_password_a_promotion_or_an_account() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
-    let (ann, bob) = (bench.account(domain, "ann"), bench.account(domain, "bob"));
+    let ann = bench.account(domain, "ann");
+    let bob = bench.account(domain, "bob");
     link(&mut bench, ann, bob);
     set_password(&mut bench, Actor::Account(ann), ann);
     assert!(bench.directory.link(ann, bob).is_some(), "the holder's own change keeps the link");
@@ -57,7 +59,8 @@ fn disabling_and_suspension_change_the_epochs_for_good() {
     let epochs = |bench: &Bench| bench.directory.session_epochs(bench.directory.account(ann).unwrap());
     let mut seen = vec![epochs(&bench)];
     for (is_domain, on) in [false, false, true, true].into_iter().flat_map(|of| [(of, true), (of, false)]) {
-        let (suspended, disabled) = (Some(on), Some(on));
+        let suspended = Some(on);
+        let disabled = Some(on);
         bench.done(match is_domain {
             true => Change::ChangeDomain { domain, change: DomainChange { suspended, ..Default::default() } },
             false => Change::ChangeAccount {

@@ -23,7 +23,8 @@ fn copied(targets: &crate::Targets) -> Vec<AccountId> {
 fn copies_of_an_address_come_after_all_else() {
     let mut bench = Bench::new();
     let (domain, admin) = bench.domain("example.org");
-    let (a, b) = (bench.account(domain, "a"), bench.account(domain, "b"));
+    let a = bench.account(domain, "a");
+    let b = bench.account(domain, "b");
     bench.done(Change::AddAddress { account: a, local: local("info") });
     bcc(&mut bench, a, "info", &[Destination::Account(b), to("x@example.net")]).unwrap();
     assert_eq!(bench.targets("a@example.org"), ["example0002"], "another address of the account");
@@ -60,7 +61,8 @@ fn copies_make_nobody_reachable() {
 fn deleting_an_account_removes_it_from_user_rules() {
     let mut bench = Bench::new();
     let (domain, _) = bench.domain("example.org");
-    let (a, b) = (bench.account(domain, "a"), bench.account(domain, "b"));
+    let a = bench.account(domain, "a");
+    let b = bench.account(domain, "b");
     bench.done(Change::AddAddress { account: a, local: local("info") });
     bcc(&mut bench, a, "a", &[Destination::Account(b)]).unwrap();
     bcc(&mut bench, a, "info", &[to("x@example.net")]).unwrap();

@@ -61,7 +61,8 @@ fn events_follow_from_the_writes() {
 #[test]
 fn a_move_between_customers_names_only_one_in_each_event() {
     let (mut bench, mut cursor) = with_webhook();
-    let ((from, _), (domain, _)) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (from, _) = bench.domain("example.org");
+    let (domain, _) = bench.domain("example.net");
     let account = bench.account(from, "ann");
     take(&bench, &mut cursor);
     bench.done(Change::MoveAccount { account, domain, local: local("ann") });

@@ -193,7 +193,8 @@ impl<'a> Changes<'a> {
             ("extra_mailboxes", old.extra_mailboxes != new.extra_mailboxes),
             ("pool", old.pool != new.pool),
         ];
-        let (full, available) = (Type::CustomerStorageFull, Type::CustomerStorageAvailable);
+        let full = Type::CustomerStorageFull;
+        let available = Type::CustomerStorageAvailable;
         let switches = [
             switched(old.suspended, new.suspended, Type::CustomerSuspended, Type::CustomerResumed),
             switched(old.storage_full, new.storage_full, full, available),

@@ -113,7 +113,8 @@ impl Draft<'_> {
         if let Some(url) = fields.url.as_ref().filter(|url| **url != webhook.url) {
             self.audit.changed("host", host(&webhook.url), host(url));
             webhook.url.clone_from(url);
-            (webhook.progress.failing_since_ms, webhook.progress.last_error) = (None, None);
+            webhook.progress.failing_since_ms = None;
+            webhook.progress.last_error = None;
         }
         check_text("url", &webhook.url, false)?;
         if let Some(description) = &fields.description {

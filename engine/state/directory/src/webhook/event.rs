@@ -145,7 +145,8 @@ pub fn events(
     limit: usize,
     is_wanted: &dyn Fn(&Event) -> bool,
 ) -> Result<EventPage, Error> {
-    let (mut page, mut seen) = (EventPage { next: from, ..EventPage::default() }, 0);
+    let mut page = EventPage { next: from, ..EventPage::default() };
+    let mut seen = 0;
     rows.scan(audit_key(from.time_ms, from.sequence)..audit_range(0, None).end, false, &mut |_, value| {
         let entry = read_audit(value)?;
         // A backup from a server whose clock was ahead has old entries with later times.

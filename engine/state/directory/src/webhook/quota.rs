@@ -101,7 +101,8 @@ impl Draft<'_> {
             self.put(Record::QuotaState(id, QuotaState { level, since_ms: self.time_ms }));
         }
         self.audit.object = account.username.to_string();
-        (self.audit.domain, self.audit.parent) = (account.domain, Some(directory.root_of(&entry.record)));
+        self.audit.domain = account.domain;
+        self.audit.parent = Some(directory.root_of(&entry.record));
         self.audit.set("used-bytes", used_bytes);
         let event = Changes::new(directory, &[]).about_account(level.event_type(), account);
         self.audit.events.push(Event { used_bytes: Some(used_bytes), ..event });

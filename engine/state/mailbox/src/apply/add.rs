@@ -261,7 +261,8 @@ impl Applier<'_> {
     fn add_one(&mut self, open: &mut Open, arriving: &MessageState) -> Result<Delivered, Abort> {
         let uids = self.add(open, std::slice::from_ref(arriving), Arrival::Added)?;
         let uid = uids.first().ok_or(Refusal::MailboxFull)?;
-        let (mailbox, uid_validity) = (open.at.mailbox, open.row.uid_validity);
+        let mailbox = open.at.mailbox;
+        let uid_validity = open.row.uid_validity;
         Ok(Delivered { mailbox, uid_validity, uid, email: arriving.email })
     }
 
@@ -278,7 +279,8 @@ impl Applier<'_> {
         let first = planted_uid(first);
         let next = first.value().checked_add(count).and_then(Uid::new).ok_or(Refusal::MailboxFull)?;
         let modseq = open.next_modseq();
-        let (mut added, save_date_ms) = (Vec::with_capacity(messages.len()), self.context.time_ms);
+        let mut added = Vec::with_capacity(messages.len());
+        let save_date_ms = self.context.time_ms;
         for (uid, message) in (first.value()..next.value()).filter_map(Uid::new).zip(messages) {
             let state =
                 MessageState { arrival: modseq, modseq, save_date_ms, ..self.with_room(*message, arrival)? };

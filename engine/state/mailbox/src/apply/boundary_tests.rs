@@ -22,7 +22,8 @@ fn run(tx: &mut Transaction, time_ms: u64, command: &Command) {
 }
 
 fn append(mailbox: MailboxId, count: usize) -> Action {
-    let (blob, flags) = (BlobHash([9; 32]), SystemFlags::DELETED.into());
+    let blob = BlobHash([9; 32]);
+    let flags = SystemFlags::DELETED.into();
     let message = NewMessage { flags, internal_date_ms: Some(1), size: 1, blob, links: vec![1].into() };
     Action::Append { mailbox, messages: vec![message; count], quota: None }
 }
@@ -30,7 +31,8 @@ fn append(mailbox: MailboxId, count: usize) -> Action {
 /// A command on all messages of a mailbox, which the fixture's small UIDs would miss.
 fn on_all(case: &mut Case) -> Action {
     let (from, to) = case.pick(&[(INBOX, OTHER), (OTHER, INBOX), (INBOX, INBOX)]);
-    let (uids, flags) = (UidSet::range(Uid::MIN, Uid::MAX), SystemFlags::SEEN.into());
+    let uids = UidSet::range(Uid::MIN, Uid::MAX);
+    let flags = SystemFlags::SEEN.into();
     match case.below(6) {
         0 => Action::Copy { from, to, uids, quota: None, require_all: false },
         1 => Action::Move { from, to, uids, require_all: false },
@@ -49,8 +51,8 @@ fn edit_inbox(tx: &mut Transaction, edit: impl FnOnce(&mut MailboxRow)) {
 /// Gives INBOX dense or sparse UIDs, and raises the counters of the account.
 fn prepare(case: &mut Case, tx: &mut Transaction) {
     run(tx, 0, &Command::new(AT.account, Action::Ensure));
-    let (last, gap): (u32, u32) =
-        (case.pick(&[3, 1 << 31, u32::MAX - 5, u32::MAX - 1]), case.pick(&[1, 2, 1 << 30]));
+    let last: u32 = case.pick(&[3, 1 << 31, u32::MAX - 5, u32::MAX - 1]);
+    let gap: u32 = case.pick(&[1, 2, 1 << 30]);
     for uid in [2 * gap, gap, 0].into_iter().filter_map(|before| Uid::new(last.saturating_sub(before))) {
         edit_inbox(tx, |row| row.uid_next = uid);
         run(tx, 0, &Command::new(AT.account, append(INBOX, 1)));
@@ -68,7 +70,8 @@ fn prepare(case: &mut Case, tx: &mut Transaction) {
             case.raise_u32(counter);
         }
     });
-    let (mut row, mut head) = (read::account(&*tx, AT).unwrap().unwrap(), Head::default());
+    let mut row = read::account(&*tx, AT).unwrap().unwrap();
+    let mut head = Head::default();
     for counter in [
         &mut row.bytes,
         &mut row.messages,

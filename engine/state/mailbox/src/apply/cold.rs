@@ -93,7 +93,8 @@ impl Applier<'_> {
     /// Makes a new email with the content of `old`, wherever that is kept.
     pub(super) fn duplicate_email(&mut self, old: EmailId) -> Result<MessageState, Abort> {
         let content = read::content(&*self.tx, self.at, old)?;
-        let (blob, is_cold) = (content.blob, content.cold.is_some());
+        let blob = content.blob;
+        let is_cold = content.cold.is_some();
         let state = self.new_email(content)?;
         if is_cold {
             let key = self.at.indexed(Kind::ColdSummary, old.0);

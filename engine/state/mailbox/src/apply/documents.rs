@@ -87,7 +87,8 @@ impl Applier<'_> {
 
     /// Reads as many documents of a collection as the history can hold, and then its properties.
     fn lost_with(&self, collection: &str) -> Result<Vec<(PastDocument, Vec<u8>)>, Abort> {
-        let (keys, mut lost) = (Keys(self.at, collection), Vec::new());
+        let keys = Keys(self.at, collection);
+        let mut lost = Vec::new();
         let row: Option<Collection> = read::row(&*self.tx, Kind::Collection, keys.own(), decode)?;
         let Some(Collection { properties, .. }) = row.filter(|_| !is_transient(collection)) else {
             return Ok(lost);
@@ -190,7 +191,8 @@ impl Applier<'_> {
         if read::row(&*self.tx, Kind::Document, &key, decode::<String>)?.is_some() {
             return Err(Refusal::Exists.into());
         }
-        let (size, modified_ms) = (content.len() as u64, self.context.time_ms);
+        let size = content.len() as u64;
+        let modified_ms = self.context.time_ms;
         let document = Document { size, change: row.change, modified_ms, ..document.clone() };
         self.put(keys.of(Space::Head, name.as_bytes()), encode(&document));
         self.put(key, encode(&name));

@@ -73,19 +73,23 @@ impl Applier<'_> {
             }
         }
         self.write_log()?;
-        let (after, must_purge) = (States::from(&self.account.log), self.purge_budget == 0);
+        let after = States::from(&self.account.log);
+        let must_purge = self.purge_budget == 0;
         Ok(Response::Edited(Box::new(Edited { before, after, outcomes, must_purge })))
     }
 
     fn attempt(&mut self, edit: impl FnOnce(&mut Self) -> Result<Outcome, Abort>) -> Result<Outcome, Abort> {
-        let (savepoint, account) = (self.tx.savepoint(), self.account);
-        let (changes, notifications) = (self.changes.len(), self.notifications.len());
+        let savepoint = self.tx.savepoint();
+        let account = self.account;
+        let changes = self.changes.len();
+        let notifications = self.notifications.len();
         let versions = self.versions.len();
         match edit(self) {
             Ok(outcome) => self.settle().map(|()| outcome),
             Err(Abort::Refused(refusal)) => {
                 self.tx.rollback_to(savepoint);
-                (self.account, self.pending) = (account, Pending::new(self.at));
+                self.account = account;
+                self.pending = Pending::new(self.at);
                 self.versions.truncate(versions);
                 self.changes.truncate(changes);
                 self.notifications.truncate(notifications);
@@ -142,7 +146,8 @@ impl Applier<'_> {
 
     /// Updates and destroys emails, all or none.
     fn edit_emails(&mut self, edits: &[Edit], quota: Option<u64>) -> Result<Outcome, Abort> {
-        let (plan, bytes_before) = (self.plan(edits)?, self.account.bytes);
+        let plan = self.plan(edits)?;
+        let bytes_before = self.account.bytes;
         for (mailbox, steps) in &plan {
             for (flags, uids) in steps.stored.values() {
                 self.store(*mailbox, &uids.iter().copied().collect(), FlagChange::Replace, flags, None)?;
@@ -162,8 +167,10 @@ impl Applier<'_> {
     }
 
     fn plan(&self, edits: &[Edit]) -> Result<BTreeMap<MailboxId, Steps>, Abort> {
-        let (mut reader, mut seen) = (EmailReader::new(self.at), BTreeSet::new());
-        let (mut plan, mut touched) = (BTreeMap::<MailboxId, Steps>::new(), 0);
+        let mut reader = EmailReader::new(self.at);
+        let mut seen = BTreeSet::new();
+        let mut plan = BTreeMap::<MailboxId, Steps>::new();
+        let mut touched = 0;
         for edit in edits {
             let Some(id) = edit.email() else { continue };
             // A second edit of an email depends on the first.
@@ -174,7 +181,8 @@ impl Applier<'_> {
             let reads = |mailbox: MailboxId| within.is_none_or(|all| all.contains(&mailbox));
             let Visible { state, mut flags, copies } =
                 reader.visible(&*self.tx, id, reads)?.ok_or(Refusal::NotFound)?;
-            let (present, mut wanted) = (|| copies.iter().map(|(mailbox, _)| *mailbox), BTreeSet::new());
+            let present = || copies.iter().map(|(mailbox, _)| *mailbox);
+            let mut wanted = BTreeSet::new();
             if let Edit::UpdateEmail { flags: patch, mailboxes, .. }
             | Edit::UpdateCopies { flags: patch, mailboxes, .. } = edit
             {
@@ -188,7 +196,8 @@ impl Applier<'_> {
             touched += copies.len() + wanted.len();
             for here in copies.chunk_by(|one, next| one.0 == next.0) {
                 let Some((mailbox, _)) = here.first() else { continue };
-                let (steps, uids) = (plan.entry(*mailbox).or_default(), here.iter().map(|(_, uid)| *uid));
+                let steps = plan.entry(*mailbox).or_default();
+                let uids = here.iter().map(|(_, uid)| *uid);
                 if wanted.contains(mailbox) {
                     // The union would carry flags into a mailbox in which the user may not set them.
                     let own = match edit {
@@ -216,7 +225,8 @@ impl Applier<'_> {
 
     /// Adds one copy each of distinct emails.
     fn add_copies(&mut self, mailbox: MailboxId, copies: &[(MessageState, Flags)]) -> Result<(), Abort> {
-        let (mut open, mut arriving) = (self.open(mailbox)?, Vec::with_capacity(copies.len()));
+        let mut open = self.open(mailbox)?;
+        let mut arriving = Vec::with_capacity(copies.len());
         if open.row.hidden {
             return Err(Refusal::NoMailbox.into());
         }

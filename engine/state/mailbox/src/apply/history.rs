@@ -56,7 +56,8 @@ impl Applier<'_> {
     /// Records what the command has overwritten, and drops the records that then exceed the limits.
     /// Dropped emails that find no room are erased.
     pub(super) fn record_history(&mut self) -> Result<(), Abort> {
-        let (versions, dropped) = (std::mem::take(&mut self.versions), std::mem::take(&mut self.dropped));
+        let versions = std::mem::take(&mut self.versions);
+        let dropped = std::mem::take(&mut self.dropped);
         let names = self.former_names();
         // Every dropped email has left a version.
         let Some(limits) = self.limits().filter(|_| !versions.is_empty() || !names.is_empty()) else {
@@ -90,7 +91,8 @@ impl Applier<'_> {
             return Ok(());
         }
         let before = Head::read(&*self.tx, self.at)?;
-        let (mut head, budget) = (before, DROPPED_MAX + lost.len() as u64);
+        let mut head = before;
+        let budget = DROPPED_MAX + lost.len() as u64;
         for (past, content) in lost {
             for (key, chunk) in past.chunks(self.at, head.next).zip(content.chunks(CHUNK_BYTES)) {
                 self.put(key, chunk.to_vec());
@@ -105,7 +107,8 @@ impl Applier<'_> {
 
     /// The mailboxes whose names were written, with the names that they had before the command.
     fn former_names(&self) -> Vec<(MailboxId, MailboxName)> {
-        let (mut names, mut named) = (Vec::new(), BTreeSet::new());
+        let mut names = Vec::new();
+        let mut named = BTreeSet::new();
         for change in &self.changes {
             if let Change::Name { name, old: Some(NameRow { mailbox: Some(mailbox), .. }), .. } = change
                 && !name.is_hidden()
@@ -123,7 +126,8 @@ impl Applier<'_> {
         limits: &Retention,
         dropped: &[(EmailId, LastCopy)],
     ) -> Result<(), Abort> {
-        let (mut deleted, deleted_ms) = (Pages::new(self.at.history()), self.context.time_ms);
+        let mut deleted = Pages::new(self.at.history());
+        let deleted_ms = self.context.time_ms;
         for part in dropped.chunks(ENTRY_EMAILS_MAX) {
             let mut emails = Vec::with_capacity(part.len());
             for &(email, last) in part {
@@ -133,7 +137,8 @@ impl Applier<'_> {
                     self.erase_email(email)?;
                     continue;
                 }
-                (head.messages, head.bytes) = (head.messages.saturating_add(1), bytes);
+                head.messages = head.messages.saturating_add(1);
+                head.bytes = bytes;
                 deleted.set(
                     self.tx,
                     email.0,
@@ -271,7 +276,9 @@ impl Applier<'_> {
 
     pub(super) fn history(&mut self, action: &HistoryAction) -> Result<Response, Abort> {
         let before = Head::read(&*self.tx, self.at)?;
-        let (mut head, now_ms, mut outcome) = (before, self.context.time_ms, HistoryOutcome::default());
+        let mut head = before;
+        let now_ms = self.context.time_ms;
+        let mut outcome = HistoryOutcome::default();
         match action {
             HistoryAction::Expire => {
                 let retention = self.retention;
@@ -326,8 +333,10 @@ impl Applier<'_> {
         }
         let mailbox = self.mailbox_or_create(name)?;
         let mut open = self.open(mailbox)?;
-        let (mut arriving, mut present, mut seen, mut bytes) =
-            (Vec::new(), Vec::new(), BTreeSet::new(), 0_u64);
+        let mut arriving = Vec::new();
+        let mut present = Vec::new();
+        let mut seen = BTreeSet::new();
+        let mut bytes = 0_u64;
         for (email, flags) in emails {
             let flags = Flags { system: flags.system.without(SystemFlags::DELETED), ..flags.clone() };
             let state = match resolve(&*self.tx, self.at, *email)? {

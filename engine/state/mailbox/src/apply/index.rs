@@ -78,7 +78,8 @@ impl Applier<'_> {
     pub(super) fn new_email(&mut self, content: EmailContent) -> Result<MessageState, Abort> {
         let email = self.account.next_email;
         self.account.next_email = EmailId(email.0.checked_add(1).ok_or(Refusal::MailboxFull)?);
-        let (mut links, mut joinable) = (Vec::new(), BTreeSet::new());
+        let mut links = Vec::new();
+        let mut joinable = BTreeSet::new();
         for link in content.links.iter() {
             let found = self.link(link)?;
             if let Some(LinkRow { thread, .. }) = found
@@ -152,7 +153,8 @@ impl Applier<'_> {
 
     /// Reports a new message.
     pub(super) fn copy_added(&mut self, open: &Open, &(uid, state): &Placed) -> Result<(), Abort> {
-        let (mailbox, flags) = (open.at.mailbox, EmailCopy::counted(state.flags));
+        let mailbox = open.at.mailbox;
+        let flags = EmailCopy::counted(state.flags);
         let copy = EmailCopy { mailbox, uid, flags, hidden: open.row.hidden };
         let (email, _) = self.email(state.email)?;
         email.is_updated |= copy.is_visible();
@@ -238,10 +240,12 @@ impl Applier<'_> {
 
     /// Returns the emails that have lost their last copy and that the history does not keep.
     fn settle_emails(&mut self, tally: &mut Tally) -> Result<Vec<EmailId>, Abort> {
-        let (mut erased, mut effect) = (Vec::new(), Effect::default());
+        let mut erased = Vec::new();
+        let mut effect = Effect::default();
         for (id, (Touched { row, is_updated }, last)) in std::mem::take(&mut self.pending.emails) {
             let before = self.pending.email_pages.get(&*self.tx, id.0)?;
-            let (thread, is_changed) = (row.thread(id), before != Some(&row));
+            let thread = row.thread(id);
+            let is_changed = before != Some(&row);
             effect.was.set(before);
             effect.set(&row, is_updated);
             self.count_email(tally, id, &effect)?;

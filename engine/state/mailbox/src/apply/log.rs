@@ -29,7 +29,8 @@ impl Applier<'_> {
         self.record_history()?;
         let mut changes = std::mem::take(&mut self.changes);
         changes.extend(std::mem::take(&mut self.has_cold_changes).then_some(Change::Cold));
-        let (mut head, now_ms) = (self.account.log, self.context.time_ms);
+        let mut head = self.account.log;
+        let now_ms = self.context.time_ms;
         if head.last == 0 {
             head.oldest_ms = now_ms;
         }
@@ -57,7 +58,8 @@ impl Applier<'_> {
 
     /// Rows are deleted one by one, because range deletions slow down every read until a compaction.
     fn trim_log(&mut self, rows_max: usize) -> Result<(), Abort> {
-        let (mut head, mut expired) = (self.account.log, Vec::new());
+        let mut head = self.account.log;
+        let mut expired = Vec::new();
         for row in read::log_rows(&*self.tx, self.at, head.floor)? {
             let row = row?;
             head.oldest_ms = row.time_ms;
@@ -79,7 +81,8 @@ impl Applier<'_> {
 
     /// Logs the names that have changed, and the effect on the mailboxes that JMAP shows.
     pub(super) fn settle_names(&mut self) -> Result<(), Abort> {
-        let (mut before, mut after) = (BTreeSet::<MailboxId>::new(), BTreeSet::new());
+        let mut before = BTreeSet::<MailboxId>::new();
+        let mut after = BTreeSet::new();
         // A name that turns from a mailbox into a placeholder, or back, gives its children a new parent.
         let mut parents = Vec::new();
         for (name, (old, was_subscribed)) in std::mem::take(&mut self.pending.names) {

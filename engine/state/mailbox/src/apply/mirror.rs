@@ -61,7 +61,8 @@ fn is_unique_id(text: &str) -> bool {
 
 impl Applier<'_> {
     pub(super) fn mirror(&mut self, mirror: &Mirror) -> Result<Response, Abort> {
-        let (key, step) = (mirror.folder, &mirror.step);
+        let key = mirror.folder;
+        let step = &mirror.step;
         let stored: Option<FolderRow> =
             read::row(&*self.tx, Kind::Mirror, folder_key(self.at, &key), decode)?;
         let row = match (step, stored) {
@@ -129,7 +130,8 @@ impl Applier<'_> {
     ) -> Result<Mirrored, Abort> {
         super::add::check_count(keys.len())?;
         for (old, new) in keys {
-            let (there, here) = (origin_key(self.at, from, old), origin_key(self.at, &pass.key, new));
+            let there = origin_key(self.at, from, old);
+            let here = origin_key(self.at, &pass.key, new);
             let Some(origin) = self.origin(&there)? else { continue };
             // A second copy keeps its key, which no pass names, so that it is swept.
             let here = if self.origin(&here)?.is_some() { origin_key(self.at, &pass.key, old) } else { here };
@@ -151,7 +153,8 @@ impl Applier<'_> {
         stored: Option<FolderRow>,
     ) -> Result<FolderRow, Abort> {
         let MirrorFolder { source, name, uid_validity, special_use, subscribed } = folder;
-        let (source, swept) = (Some(*source), MirrorKey::default());
+        let source = Some(*source);
+        let swept = MirrorKey::default();
         let pass = stored.as_ref().map_or(1, |row| row.pass.wrapping_add(1));
         if let Some(row) = &stored
             && let Some((name, _)) = self.name_of_mirrored(row.mailbox)?
@@ -181,8 +184,11 @@ impl Applier<'_> {
         if let Some(special_use) = special_use {
             self.take_special_use(name, *special_use)?;
         }
-        let (subscribed, uid_validity) = (*subscribed, *uid_validity);
-        let (accounted, local, source_next) = (Uid::MIN, Vec::new(), None);
+        let subscribed = *subscribed;
+        let uid_validity = *uid_validity;
+        let accounted = Uid::MIN;
+        let local = Vec::new();
+        let source_next = None;
         Ok(FolderRow {
             source,
             mailbox,
@@ -243,13 +249,17 @@ impl Applier<'_> {
             self.subscribe(name, row.subscribed)?;
             mailbox = self.adopt_uid_validity(name, mailbox, uid_validity)?;
         }
-        (row.mailbox, row.accounted, row.local, row.source_next) = (mailbox, Uid::MIN, Vec::new(), None);
+        row.mailbox = mailbox;
+        row.accounted = Uid::MIN;
+        row.local = Vec::new();
+        row.source_next = None;
         Ok(Mirrored { is_new: true, keeps_uids: row.keeps_uids(&self.open(mailbox)?), ..done })
     }
 
     fn set_unique_ids(&mut self, mailbox: MailboxId, ids: &[(Uid, String)]) -> Result<Mirrored, Abort> {
         super::add::check_count(ids.len())?;
-        let (mut open, mut done) = (self.open(mailbox)?, Mirrored::default());
+        let mut open = self.open(mailbox)?;
+        let mut done = Mirrored::default();
         for (uid, id) in ids.iter().filter(|(uid, id)| *uid < open.row.uid_next && is_unique_id(id)) {
             self.put(unique_id_key(open.at, *uid), encode(id));
             done.changed += 1;
@@ -336,7 +346,8 @@ impl Applier<'_> {
 
     fn compare(&mut self, pass: &Pass, messages: &[(MirrorKey, Flags)]) -> Result<Mirrored, Abort> {
         super::add::check_count(messages.len())?;
-        let (mailbox, mut done) = (pass.row.mailbox, Mirrored::default());
+        let mailbox = pass.row.mailbox;
+        let mut done = Mirrored::default();
         for (position, (key, flags)) in (0..).zip(messages) {
             let key = origin_key(self.at, &pass.key, key);
             let Some(OriginRow { email, flags: old, .. }) = self.origin(&key)? else {
@@ -344,7 +355,8 @@ impl Applier<'_> {
                 continue;
             };
             self.put(key, encode(&OriginRow { email, pass: pass.row.pass, flags: flags.clone() }));
-            let (added, removed) = (difference(flags, &old), difference(&old, flags));
+            let added = difference(flags, &old);
+            let removed = difference(&old, flags);
             if (added != Flags::default() || removed != Flags::default())
                 && let Some(uid) = uid_of_copy(&*self.tx, self.at, mailbox, email)?
             {
@@ -371,16 +383,19 @@ impl Applier<'_> {
     ) -> Result<Mirrored, Abort> {
         super::add::check_count(messages.len())?;
         let mut open = self.open(pass.row.mailbox)?;
-        let (keeps_uids, mut done) = (pass.row.keeps_uids(&open), Mirrored::default());
+        let keeps_uids = pass.row.keeps_uids(&open);
+        let mut done = Mirrored::default();
         // The messages that get consecutive UIDs from UIDNEXT on, and their size.
-        let (mut run, mut run_bytes): (Vec<MessageState>, u64) = (Vec::new(), 0);
+        let mut run: Vec<MessageState> = Vec::new();
+        let mut run_bytes: u64 = 0;
         for (position, MirrorMessage { key, uid, unique_id, message }) in (0..).zip(messages) {
             let key = origin_key(self.at, &pass.key, key);
             if self.origin(&key)?.is_some() {
                 continue;
             }
             let next = u32::try_from(run.len()).ok().and_then(|len| open.row.uid_next.0.checked_add(len));
-            let (next, wanted) = (Uid(next.ok_or(Refusal::MailboxFull)?), uid.filter(|_| keeps_uids));
+            let next = Uid(next.ok_or(Refusal::MailboxFull)?);
+            let wanted = uid.filter(|_| keeps_uids);
             if wanted.is_some_and(|uid| uid < next) {
                 done.pending.push(position);
                 continue;
@@ -390,7 +405,8 @@ impl Applier<'_> {
                 pass.row.accounted = with_room(Uid(uid.0.saturating_add(1)))?;
                 if uid > next {
                     self.add_run(&mut open, &mut run)?;
-                    (open.row.uid_next, run_bytes) = (uid, 0);
+                    open.row.uid_next = uid;
+                    run_bytes = 0;
                 }
             }
             run_bytes = run_bytes.saturating_add(message.size);
@@ -420,14 +436,16 @@ impl Applier<'_> {
 
     fn close_pass(&mut self, row: &mut FolderRow, uid_next: Uid) -> Result<Mirrored, Abort> {
         let mut open = self.open(row.mailbox)?;
-        let (at, mut done) = (open.at, Mirrored::default());
+        let at = open.at;
+        let mut done = Mirrored::default();
         row.source_next = Some(uid_next);
         let Some(last) = Uid::new(uid_next.value() - 1).filter(|_| row.keeps_uids(&open)) else {
             return Ok(done);
         };
         row.account_for(open.row.uid_next.value());
         if uid_next > open.row.uid_next {
-            (open.row.uid_next, row.accounted) = (with_room(uid_next)?, uid_next);
+            open.row.uid_next = with_room(uid_next)?;
+            row.accounted = uid_next;
             open.next_modseq();
             self.close(open);
         }
@@ -456,18 +474,21 @@ impl Applier<'_> {
 
     /// Expunges and forgets the messages that the pass has not named, or `all`.
     fn sweep(&mut self, pass: &mut Pass, all: bool) -> Result<Mirrored, Abort> {
-        let (mut gone, mut done) = (Vec::new(), Mirrored::default());
+        let mut gone = Vec::new();
+        let mut done = Mirrored::default();
         if all {
             pass.row.swept = MirrorKey::default();
         }
-        let (start, prefix) = (&pass.row.swept[..], origin_key(self.at, &pass.key, &[]));
+        let start = &pass.row.swept[..];
+        let prefix = origin_key(self.at, &pass.key, &[]);
         let range = origin_key(self.at, &pass.key, start)..after(prefix);
         for (count, row) in read::scan(&*self.tx, range)?.enumerate() {
             let row = row?;
             let origin = row.key.last_chunk().copied().zip(decode::<OriginRow>(&row.value));
             let (key, origin) = origin.ok_or_else(|| read::damaged(Kind::Mirror, &row.key))?;
             if count == COMMAND_MESSAGES_MAX {
-                (pass.row.swept, done.more) = (key, true);
+                pass.row.swept = key;
+                done.more = true;
                 break;
             }
             if all || origin.pass != pass.row.pass {

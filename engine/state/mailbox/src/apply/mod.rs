@@ -237,7 +237,8 @@ impl<'a> Applier<'a> {
             Action::Purge => self.purge_mailboxes(),
             // An account that has no rows yet moves with its default mailboxes.
             Action::Seal { of } => {
-                (self.account.state, self.account.last_shard_move) = (AccountState::Sealed, *of);
+                self.account.state = AccountState::Sealed;
+                self.account.last_shard_move = *of;
                 Ok(Response::Done)
             }
             Action::Install { .. } | Action::Unseal { .. } | Action::Adopt { .. } | Action::Clear { .. } => {
@@ -347,7 +348,8 @@ impl<'a> Applier<'a> {
         }
         let table = self.keyword_table(open)?;
         let known = table.all().len();
-        let (mut set, mut room) = (KeywordSet::default(), true);
+        let mut set = KeywordSet::default();
+        let mut room = true;
         for keyword in keywords {
             match table.add(keyword) {
                 Some(id) => set = set.with(KeywordSet::one(id)),
@@ -397,7 +399,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
         let mut tx = store.transaction();
-        let (blob, flags) = (BlobHash([9; 32]), Flags::default());
+        let blob = BlobHash([9; 32]);
+        let flags = Flags::default();
         let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default() };
         run(&mut tx, Action::Ensure).unwrap();
         run(&mut tx, Action::Append { mailbox: INBOX, messages: vec![message; 9], quota: None }).unwrap();
@@ -406,7 +409,9 @@ mod tests {
         let gone = uids(&[4]);
         let expunge = |uids: UidSet| Action::Expunge { mailbox: INBOX, uids, only_deleted: false };
         let commands = |uids: &UidSet| {
-            let (flags, uids, change) = (SystemFlags::SEEN.into(), uids.clone(), FlagChange::Add);
+            let flags = SystemFlags::SEEN.into();
+            let uids = uids.clone();
+            let change = FlagChange::Add;
             [
                 Action::Store { mailbox: INBOX, uids: uids.clone(), change, flags, unchanged_since: None },
                 Action::Copy {

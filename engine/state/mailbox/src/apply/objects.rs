@@ -119,7 +119,9 @@ impl Applier<'_> {
             }
             self.changes.push(Change::Annotation { mailbox, name });
         }
-        let (own, mut count, mut bytes) = (self.at.annotation(mailbox, ""), 0, 0);
+        let own = self.at.annotation(mailbox, "");
+        let mut count = 0;
+        let mut bytes = 0;
         for row in read::scan(&*self.tx, self.at.kind_range(Kind::Annotation))? {
             let row = row?;
             count += usize::from(row.key.starts_with(&own));

@@ -16,7 +16,8 @@ use estafette_types::{MailboxId, Uid};
 /// Releases the blobs of up to `limit` rows under one mailbox ID, and returns the number of these rows.
 /// If it reaches the limit, the rows are removed. Otherwise the caller removes them with the rest.
 fn release_blobs(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<usize, Abort> {
-    let (mut count, mut released) = (0, Vec::new());
+    let mut count = 0;
+    let mut released = Vec::new();
     for kind in Kind::with_blobs(at.mailbox) {
         let rows =
             read::scan(&*tx, at.kind_range(kind))?.take(limit - count).collect::<Result<Vec<_>, _>>()?;
@@ -36,7 +37,8 @@ fn release_blobs(tx: &mut Transaction, at: MailboxRef, limit: usize) -> Result<u
 impl Applier<'_> {
     /// Purges a deleted mailbox as far as the budget allows, and returns whether it is gone.
     pub(super) fn purge_mailbox(&mut self, mailbox: MailboxId) -> Result<bool, Abort> {
-        let (at, mut is_hidden) = (self.at.mailbox(mailbox), false);
+        let at = self.at.mailbox(mailbox);
+        let mut is_hidden = false;
         let removed: Vec<_> =
             states(&*self.tx, at, Uid::MIN..=Uid::MAX)?.take(self.purge_budget).collect::<Result<_, _>>()?;
         for message in &removed {

@@ -30,7 +30,8 @@ impl Effect {
     /// Records the state in which the command leaves the email. The caller sets the former state.
     pub(super) fn set(&mut self, row: &Copies, is_updated: bool) {
         self.is.set(Some(row));
-        (self.shared_thread, self.is_dropped) = (row.shared_thread, row.all.is_empty());
+        self.shared_thread = row.shared_thread;
+        self.is_dropped = row.all.is_empty();
         self.is_updated = is_updated;
     }
 }
@@ -94,7 +95,8 @@ impl Applier<'_> {
         effect: &Effect,
     ) -> Result<(), Abort> {
         let Effect { was, is, shared_thread, is_dropped, is_updated } = effect;
-        let (was_visible, is_visible) = (!was.mailboxes.is_empty(), !is.mailboxes.is_empty());
+        let was_visible = !was.mailboxes.is_empty();
+        let is_visible = !is.mailboxes.is_empty();
         let thread = shared_thread.unwrap_or(ThreadId(id.0));
         if shared_thread.is_none() {
             tally.count(None, was, is);
@@ -176,14 +178,17 @@ mod tests {
         let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
         let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
         let create = |mailbox| {
-            let (flags, blob, links) = (Flags::default(), BlobHash([9; 32]), vec![1_u64].into());
+            let flags = Flags::default();
+            let blob = BlobHash([9; 32]);
+            let links = vec![1_u64].into();
             let message = NewMessage { flags, internal_date_ms: None, size: 1, blob, links };
             Edit::CreateEmail { message, mailboxes: vec![MailboxId(mailbox)] }
         };
         // There is no mailbox 99 and no email 99.
         let mut edits = Vec::from([1, 99, 1, 99, 2, 1].map(create));
         edits.extend([1, 99, 3, 3].map(|id| Edit::DestroyEmail { id: EmailId(id) }));
-        let (mut tx, mut notifications) = (store.transaction(), Vec::new());
+        let mut tx = store.transaction();
+        let mut notifications = Vec::new();
         let mut applier = Applier::begin(context, at, None, &mut tx, &mut notifications).ok().unwrap();
         assert!(applier.execute(&Action::Edit { if_state: None, edits, quota: None }).is_ok());
         assert_eq!(ThreadRow::find(&*applier.tx, at.index(), 1).unwrap(), None);

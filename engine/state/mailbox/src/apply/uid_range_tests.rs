@@ -41,7 +41,8 @@ impl Shard {
     fn run(&self, action: Action) -> Response {
         let retention = Some(Retention { keep_ms: 1 << 20, max_bytes: 1 << 20, max_records: 1 << 20 });
         let command = Command { retention, ..Command::new(AT.account, action) };
-        let (context, mut tx) = (Context { shard: AT.shard, time_ms: NOW_MS }, self.store.transaction());
+        let context = Context { shard: AT.shard, time_ms: NOW_MS };
+        let mut tx = self.store.transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
         assert_eq!(check(&self.store.view(), AT.shard, &mut |_, _| {}).unwrap().problems, []);
@@ -66,7 +67,8 @@ fn all() -> UidSet {
 }
 
 fn message() -> NewMessage {
-    let (blob, flags) = (BlobHash([9; 32]), Flags::default());
+    let blob = BlobHash([9; 32]);
+    let flags = Flags::default();
     NewMessage { flags, internal_date_ms: None, size: 1, blob, links: Default::default() }
 }
 
@@ -76,7 +78,8 @@ fn append(mailbox: MailboxId, count: usize) -> Action {
 
 #[test]
 fn every_way_into_a_mailbox_takes_the_last_uid_or_is_refused() {
-    let (id, quota) = (DeliveryId { message: [5; 16], recipient: 0 }, None);
+    let id = DeliveryId { message: [5; 16], recipient: 0 };
+    let quota = None;
     let mailboxes = vec![(MailboxName::inbox(), vec![(EmailId(1), Flags::default())])];
     for action in [
         Action::Deliver { id, target: Target::Inbox, message: message(), quota },
@@ -101,10 +104,14 @@ fn every_way_into_a_mailbox_takes_the_last_uid_or_is_refused() {
 
 #[test]
 fn the_last_uids_are_read_changed_and_restored() {
-    let (shard, at) = (Shard::with_uids_left(600), AT.mailbox(INBOX));
-    let (store, maps, maildrops) = (&shard.store, UidMaps::new(1 << 20), Maildrops::new(1 << 20));
+    let shard = Shard::with_uids_left(600);
+    let at = AT.mailbox(INBOX);
+    let store = &shard.store;
+    let maps = UidMaps::new(1 << 20);
+    let maildrops = Maildrops::new(1 << 20);
     let assert_has = |uids: &UidSet| {
-        let (row, messages) = (shard.inbox(), read::messages(store, at, Uid::MIN..=Uid::MAX).unwrap());
+        let row = shard.inbox();
+        let messages = read::messages(store, at, Uid::MIN..=Uid::MAX).unwrap();
         assert_eq!(messages.map(|message| message.unwrap().uid).collect::<UidSet>(), *uids);
         assert_eq!(*maps.read(store, at, &row).unwrap(), *uids);
         assert_eq!(*maildrops.read(store, at, &row).unwrap().uids, *uids);
@@ -118,7 +125,8 @@ fn the_last_uids_are_read_changed_and_restored() {
     let gone: UidSet = shard.uids().iter().step_by(2).collect();
     let kept = shard.uids().difference(&gone);
     shard.run(Action::Expunge { mailbox: INBOX, uids: gone, only_deleted: false });
-    let (change, flags) = (FlagChange::Add, SystemFlags::SEEN.into());
+    let change = FlagChange::Add;
+    let flags = SystemFlags::SEEN.into();
     shard.run(Action::Store { mailbox: INBOX, uids: all(), change, flags, unchanged_since: None });
     shard.run(Action::ClaimRecent { mailbox: INBOX, through: Uid::MAX });
     assert_has(&kept);
@@ -127,7 +135,8 @@ fn the_last_uids_are_read_changed_and_restored() {
     for direction in [Direction::Forward, Direction::Backward] {
         assert_eq!(history.page(History::positions(INBOX), direction, 1000).unwrap().messages.len(), 300);
     }
-    let (before, mut tx) = (shard.inbox().uid_validity, store.transaction());
+    let before = shard.inbox().uid_validity;
+    let mut tx = store.transaction();
     reopen(&mut tx, AT, Reopening::new(NOW_MS, NOW_MS, false)).unwrap();
     store.apply(tx).unwrap();
     assert!(shard.inbox().uid_validity > before, "there is no room for a margin");
@@ -144,7 +153,8 @@ fn an_import_adopts_no_uid_that_leaves_no_room() {
             MirrorMessage { key: [2; 16], uid: Uid::new(value), unique_id: None, message: message() };
         step(MirrorStep::Add { messages: vec![message], quota: None })
     };
-    let (name, uid_validity) = (MailboxName::inbox(), Some(UidValidity(NonZeroU32::MAX)));
+    let name = MailboxName::inbox();
+    let uid_validity = Some(UidValidity(NonZeroU32::MAX));
     step(MirrorStep::Open(MirrorFolder {
         source: [9; 16],
         name,

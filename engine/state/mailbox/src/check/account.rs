@@ -155,7 +155,8 @@ impl AccountCheck {
     fn delivery(&self, key: &[u8], parsed: Parsed<'_>, value: &[u8], report: &mut Report) -> Option<()> {
         let (period, id) = parsed.tail.split_first_chunk::<4>()?;
         Delivered::decode(value).filter(|_| id.len() == 20)?;
-        let (period, newest) = (u32::from_be_bytes(*period), self.row.map_or(0, |row| row.delivery_period));
+        let period = u32::from_be_bytes(*period);
+        let newest = self.row.map_or(0, |row| row.delivery_period);
         if period != PERMANENT && (period > newest || period.saturating_add(1) < newest) {
             report.problem(key, "the delivery record is in an expired or future period");
         }
@@ -165,7 +166,8 @@ impl AccountCheck {
     fn request(&self, key: &[u8], parsed: Parsed<'_>, value: &[u8], report: &mut Report) -> Option<()> {
         let (period, id) = parsed.tail.split_first_chunk::<4>()?;
         Response::decode(value).ok().filter(|_| id.len() == 16)?;
-        let (period, newest) = (u32::from_be_bytes(*period), self.row.map_or(0, |row| row.request_period));
+        let period = u32::from_be_bytes(*period);
+        let newest = self.row.map_or(0, |row| row.request_period);
         if period > newest || period.saturating_add(1) < newest {
             report.problem(key, "the request record is in an expired or future period");
         }

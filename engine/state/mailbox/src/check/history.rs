@@ -44,7 +44,8 @@ impl HistoryCheck {
     }
 
     fn entry(&mut self, parsed: Parsed<'_>, entry: Entry) -> Option<()> {
-        let (at, (queue, count)) = (parsed.at.owner(), entry.record.place());
+        let at = parsed.at.owner();
+        let (queue, count) = entry.record.place();
         let sequence = u64::from_be_bytes(parsed.tail.strip_prefix(&[queue as u8])?.try_into().ok()?);
         self.counted.extent_mut(queue).records += count;
         let end = sequence.checked_add(count)?;

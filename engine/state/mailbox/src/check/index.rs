@@ -114,7 +114,8 @@ impl IndexCheck {
     }
 
     fn email(&mut self, email: EmailId, row: &Copies) -> Option<()> {
-        let (thread, is_shared) = (row.thread(email), row.shared_thread.is_some());
+        let thread = row.thread(email);
+        let is_shared = row.shared_thread.is_some();
         let mut is_valid = row.all.len() <= EMAIL_COPIES_MAX;
         for copy in &row.all {
             self.copies.found((email, copy.mailbox, copy.uid, copy.flags, thread), 1);

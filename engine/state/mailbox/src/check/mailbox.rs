@@ -62,7 +62,8 @@ impl MailboxCheck {
     ) -> Result<(), Error> {
         let read = match parsed.kind {
             Kind::Mailbox => MailboxRow::decode(value).map(|row| {
-                (self.row, self.blocks) = (Some(row), row.last_uids());
+                self.row = Some(row);
+                self.blocks = row.last_uids();
                 index.mailbox(self.at.mailbox, row);
             }),
             Kind::Keywords => KeywordTable::decode(value).map(|table| self.keywords = table.all().len()),
@@ -147,7 +148,8 @@ impl MailboxCheck {
     }
 
     fn expunged(&mut self, key: &[u8], parsed: Parsed<'_>, value: &[u8], report: &mut Report) -> Option<()> {
-        let (modseq, uids) = (parsed.modseq()?, decode_expunged(value)?);
+        let modseq = parsed.modseq()?;
+        let uids = decode_expunged(value)?;
         self.expunges += 1;
         self.last_expunged = modseq;
         if !uids.intersection(&self.blocks).is_empty() {

@@ -45,7 +45,8 @@ impl AccountView {
     /// which it ended, in ms since 1970.
     pub fn past_documents(&self, last: u64, limit: usize) -> Result<Vec<(u64, u64, PastDocument)>, Error> {
         let first = Head::read(self.rows(), self.at())?.documents.first.min(last);
-        let (range, mut found) = (Queue::Documents.range(self.at(), first, last), Vec::new());
+        let range = Queue::Documents.range(self.at(), first, last);
+        let mut found = Vec::new();
         for row in self.rows().scan(Family::Row, range, Direction::Backward)?.take(limit) {
             if let (id, Entry { time_ms, record: Record::Document(past) }) = Entry::of(&row?)? {
                 found.push((id, time_ms, past));

@@ -125,7 +125,9 @@ impl History {
     pub fn open(rows: View, at: AccountRef, source: Source) -> Result<History, Error> {
         let moment = if let Source::Moment(time_ms) = source { Some(time_ms) } else { None };
         let head = Head::read(&rows, at)?;
-        let (mut live, mut ordinary, mut mailboxes) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
+        let mut live = BTreeMap::new();
+        let mut ordinary = BTreeSet::new();
+        let mut mailboxes = BTreeMap::new();
         for read::Listed { name, mailbox, special_use, .. } in read::mailboxes(&rows, at)? {
             let Some((found, row)) = mailbox.filter(|(_, row)| !row.hidden) else { continue };
             if special_use != Some(SpecialUse::Trash) {
@@ -259,7 +261,8 @@ impl History {
         direction: Direction,
         pager: &mut Pager,
     ) -> Result<(), Error> {
-        let (at, uids) = (self.at.mailbox(mailbox), first.value().into()..=last.value().into());
+        let at = self.at.mailbox(mailbox);
+        let uids = first.value().into()..=last.value().into();
         let mut live = Lookahead::new(pages::scan::<MessageState, _>(&self.rows, at, uids, direction)?)?;
         let versions = Version::range(self.at, mailbox, page_of(first), page_of(last));
         let versions = self.rows.scan(Family::Row, versions, direction)?;

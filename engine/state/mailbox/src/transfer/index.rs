@@ -43,7 +43,8 @@ pub(super) struct IndexTransfer {
 impl IndexTransfer {
     pub(super) fn new<R: Read + ?Sized>(rows: &R, sides: Sides) -> Result<IndexTransfer, Error> {
         let last = |at| edge(rows, at, Direction::Backward).map(Option::unwrap_or_default);
-        let (sent, end) = (last(sides.to)?, last(sides.from)?);
+        let sent = last(sides.to)?;
+        let end = last(sides.from)?;
         let stage = match sent {
             0 => Stage::Compare(tail(sides.from, Kind::ColdState, 0)),
             _ => Stage::Log { is_compared: false },

@@ -95,7 +95,8 @@ impl Transfer {
         rows_max: usize,
         bytes_max: usize,
     ) -> Result<Batch, Error> {
-        let (mut batch, limits) = (Batch::default(), Limits { rows: rows_max, bytes: bytes_max });
+        let mut batch = Batch::default();
+        let limits = Limits { rows: rows_max, bytes: bytes_max };
         while let Some(mut section) = match self.section.take() {
             Some(section) => Some(section),
             None => self.next_section(rows)?,

@@ -35,7 +35,8 @@ impl AccountView {
         since: u64,
         max: usize,
     ) -> Result<Option<ChangeSet>, Error> {
-        let (head, state) = (&self.row.log, self.states().of(of));
+        let head = &self.row.log;
+        let state = self.states().of(of);
         let mut set = ChangeSet { state, ..ChangeSet::default() };
         if since >= state {
             return Ok((since <= head.last).then_some(set));

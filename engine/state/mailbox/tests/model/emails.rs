@@ -127,13 +127,15 @@ fn same_dates(view: &AccountView, mailboxes: &[MailboxId], emails: &[&Email]) {
 
 /// Compares the view with the reference, and returns its objects.
 pub(super) fn same_view(view: &AccountView) -> Objects {
-    let (emails, mut objects) = (reference(view), Objects::default());
+    let emails = reference(view);
+    let mut objects = Objects::default();
     let mut threads: BTreeMap<ThreadId, BTreeSet<(i64, EmailId)>> = BTreeMap::new();
     for email in emails.values() {
         threads.entry(email.thread).or_default().insert((email.received_ms, email.id));
     }
     for id in 0..=view.row().next_email.0 {
-        let (found, expected) = (view.email(EmailId(id)).unwrap(), emails.get(&EmailId(id)));
+        let found = view.email(EmailId(id)).unwrap();
+        let expected = emails.get(&EmailId(id));
         assert_eq!(found.as_ref().map(describe), expected.map(describe));
         assert_eq!(found.as_ref().map(|one| &one.copies), expected.map(|one| &one.copies));
         objects[2].extend(expected.map(|email| (id, describe(email))));
@@ -171,7 +173,8 @@ pub(super) fn same_view(view: &AccountView) -> Objects {
 /// Updates a client's old objects page by page, fetching only those that the changes name.
 pub(super) fn catch_up(view: &AccountView, (states, old): &(States, Objects), now: &Objects, max: usize) {
     for ((of, old), now) in TYPES.into_iter().zip(old).zip(now) {
-        let (mut state, mut known) = (states.of(of), old.clone());
+        let mut state = states.of(of);
+        let mut known = old.clone();
         loop {
             let set = view.changes(of, state, max).unwrap().unwrap();
             assert!(set.created.len() + set.updated.len() + set.destroyed.len() <= max);
@@ -240,7 +243,8 @@ fn same_edit(edit: &Edit, outcome: Outcome, before: &AccountView, after: &Accoun
             assert!(email.mailboxes().iter().eq(mailboxes.iter().collect::<BTreeSet<_>>()));
         }
         (Edit::UpdateEmail { id, flags, mailboxes }, _) => {
-            let (old, new) = (before.email(*id).unwrap().unwrap(), after.email(*id).unwrap().unwrap());
+            let old = before.email(*id).unwrap().unwrap();
+            let new = after.email(*id).unwrap().unwrap();
             let kept =
                 old.mailboxes().into_iter().filter(|one| !mailboxes.clear && !mailboxes.remove.contains(one));
             let wanted: BTreeSet<MailboxId> = kept.chain(mailboxes.add.clone()).collect();
@@ -266,8 +270,8 @@ fn run_singly(at: AccountRef, action: &Action) -> Option<Vec<Outcome>> {
         return None;
     };
     let single = |edit: &Edit| {
-        let (before, action) =
-            (open(at), Action::Edit { if_state: None, edits: vec![edit.clone()], quota: *quota });
+        let before = open(at);
+        let action = Action::Edit { if_state: None, edits: vec![edit.clone()], quota: *quota };
         let Response::Edited(edited) = run(at.shard, START_MS, at.account.0, &action) else { panic!() };
         assert_eq!((edited.before, edited.after), (before.states(), open(at).states()));
         same_edit(edit, edited.outcomes[0], &before, &open(at));

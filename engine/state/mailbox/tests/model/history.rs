@@ -33,7 +33,8 @@ fn describe(flags: &Flags, blob: BlobHash, size: u64, received_ms: i64) -> Strin
 }
 
 fn present(at: AccountRef) -> State {
-    let (view, mut state) = (store().view(), State::new());
+    let view = store().view();
+    let mut state = State::new();
     for listed in read::mailboxes(&view, at).unwrap() {
         let Some((mailbox, _)) = listed.mailbox else { continue };
         let table = read::keywords(&view, mailbox).unwrap();
@@ -49,7 +50,8 @@ fn present(at: AccountRef) -> State {
 
 /// Reads all pages, and returns the messages in ascending order.
 pub(super) fn listed(history: &History, direction: Direction, limit: usize) -> Vec<PastMessage> {
-    let (mut positions, mut all) = (0..=u64::MAX, Vec::new());
+    let mut positions = 0..=u64::MAX;
+    let mut all = Vec::new();
     loop {
         let page = history.page(positions, direction, limit).unwrap();
         assert!(page.messages.len() <= limit);
@@ -96,8 +98,8 @@ impl Run {
     pub(super) fn apply(&mut self, action: Action) -> Response {
         let command = Command { retention: Some(self.retention), ..Command::new(self.at.account, action) };
         let command = Command::decode(&command.encode()).unwrap();
-        let (context, mut tx) =
-            (Context { shard: self.at.shard, time_ms: self.time_ms }, store().transaction());
+        let context = Context { shard: self.at.shard, time_ms: self.time_ms };
+        let mut tx = store().transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         store().apply(tx).unwrap();
         self.states.insert(self.time_ms, present(self.at));
@@ -112,7 +114,8 @@ impl Run {
     }
 
     fn restore(&mut self, time_ms: u64) {
-        let (at, source) = (self.at, Source::Moment(time_ms));
+        let at = self.at;
+        let source = Source::Moment(time_ms);
         let history = History::open(store().view(), at, source).unwrap();
         let messages = listed(&history, Direction::Forward, 100);
         for (id, past) in history.mailboxes() {
@@ -134,7 +137,8 @@ impl Run {
 
     /// Asserts that the check passes, and that the stored reference counts are those of the rows.
     pub(super) fn assert_consistent(&self) {
-        let (shard, mut counts) = (self.at.shard, [0_i64; 6]);
+        let shard = self.at.shard;
+        let mut counts = [0_i64; 6];
         let report =
             check(&store().view(), shard, &mut |hash, _| counts[usize::from(hash.0[0])] += 1).unwrap();
         assert_eq!(report.problems, []);
@@ -167,13 +171,15 @@ proptest! {
                     prop_assert!(!retention.is_exceeded(store(), at, run.time_ms).unwrap());
                 }
             }
-            let (time_ms, direction) = (run.moment(index), [Direction::Forward, Direction::Backward][number % 2]);
+            let time_ms = run.moment(index);
+            let direction = [Direction::Forward, Direction::Backward][number % 2];
             let expected = run.states.range(..=time_ms).next_back().map(|(_, state)| state.clone());
             prop_assert_eq!(past(at, time_ms, direction, 1 + number % 7), expected.unwrap_or_default());
         }
         run.assert_consistent();
         let deleted = History::open(store().view(), at, Source::DeletedSince(0)).unwrap();
-        let (deleted, usage) = (listed(&deleted, Direction::Backward, 3), HistoryUsage::of(store(), at).unwrap());
+        let deleted = listed(&deleted, Direction::Backward, 3);
+        let usage = HistoryUsage::of(store(), at).unwrap();
         prop_assert_eq!((deleted.len() as u64, deleted.iter().map(|one| one.size).sum()), (usage.messages, usage.bytes));
 
         // In the end, only the counters are left.

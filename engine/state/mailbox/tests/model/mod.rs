@@ -248,7 +248,8 @@ fn same_mailbox(view: &View, maps: &(UidMaps, Maildrops), at: MailboxRef, plain:
 
 /// Paging through changes returns each once, in order, and never splits a mod-sequence.
 fn same_changes(view: &View, at: MailboxRef, limit: usize, expected: &[(ModSeq, Uid)]) {
-    let (mut told, mut since) = (Vec::new(), ModSeq(0));
+    let mut told = Vec::new();
+    let mut since = ModSeq(0);
     loop {
         let read::Changes { changed, through } = read::changes_after(view, at, since, limit).unwrap();
         let moments: BTreeSet<ModSeq> = changed.iter().map(|one| one.0).collect();

@@ -57,7 +57,8 @@ fn actions(max: usize) -> impl Strategy<Value = Vec<Action>> {
 fn same_after_a_pass(from: AccountRef, shard: ShardId) {
     let to = AccountRef { shard, ..from };
     let batch = Transfer::new(from, to).next(&store().view(), usize::MAX, usize::MAX).unwrap();
-    let (mut tx, prefix) = (store().transaction(), estafette_mailbox::backup::account_range(to).start);
+    let mut tx = store().transaction();
+    let prefix = estafette_mailbox::backup::account_range(to).start;
     for row in batch.rows {
         let key = [&prefix[..], &row.tail].concat();
         match row.value {
@@ -74,13 +75,17 @@ proptest! {
 
     #[test]
     fn large_commands_agree_with_the_models(actions in actions(24), picks in vec(any::<Index>(), 4)) {
-        let (mut run, mut plain, maps) = (Run::new(), Account::default(), Default::default());
-        let (at, target) = (run.at, fresh_shard());
+        let mut run = Run::new();
+        let mut plain = Account::default();
+        let maps = Default::default();
+        let at = run.at;
+        let target = fresh_shard();
         plain.apply(run.time_ms, &Action::Ensure);
         let mut known = Default::default();
         for action in actions {
             run.time_ms += 10;
-            let (before, expected) = (open(at), plain.apply(run.time_ms, &action));
+            let before = open(at);
+            let expected = plain.apply(run.time_ms, &action);
             prop_assert_eq!(run.apply(action), expected);
             let view = open(at);
             same_account(view.rows(), &maps, at, &plain);

@@ -93,7 +93,8 @@ impl Account {
         }
         if !self.exists {
             self.exists = true;
-            (self.next_mailbox, self.next_email) = (1, 1);
+            self.next_mailbox = 1;
+            self.next_email = 1;
             for (name, special_use) in [
                 ("INBOX", None),
                 ("Drafts", Some(SpecialUse::Drafts)),
@@ -358,7 +359,8 @@ impl Account {
     ) -> Outcome {
         let mailbox = self.mailbox(id)?;
         let next = mailbox.modseq + 1;
-        let (mut changed, mut modified) = (Vec::new(), Vec::new());
+        let mut changed = Vec::new();
+        let mut modified = Vec::new();
         for uid in mailbox.pick(set) {
             let message = mailbox.messages.get_mut(&uid).unwrap();
             if since.is_some_and(|since| message.modseq > since.0) {
@@ -373,7 +375,9 @@ impl Account {
                 FlagChange::Replace => (flags.system, words(flags)),
             };
             if (system, &keywords) != (message.system, &message.keywords) {
-                (message.system, message.keywords, message.modseq) = (system, keywords, next);
+                message.system = system;
+                message.keywords = keywords;
+                message.modseq = next;
                 changed.push(uid);
             }
         }

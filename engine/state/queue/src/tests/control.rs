@@ -19,7 +19,8 @@ fn stored(store: &Store) -> Entry {
 /// Describes the index: the destination and the earliest due time of each lane.
 fn lanes(store: &Store) -> Vec<String> {
     checked(store);
-    let (mut found, mut after) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut after = None;
     while let Some((lane, first)) = read::next_lane(store, SHARD, after.as_ref()).unwrap() {
         assert_eq!(read::lane(store, SHARD, &lane, (0, EntryId([0; 16])), 1).unwrap(), [first]);
         found.push(match &lane.destination {
@@ -110,7 +111,8 @@ fn batch_reports_each_change() {
     let nested = Command::Batch(vec![Command::Remove { id: ID, bounce: false }.encode()]);
     let commands =
         [nested, recorded(0, State::Relayed), recorded(1, State::Passed), Command::Unhold { id: ID }];
-    let (mut tx, mut changes) = (store.transaction(), Vec::new());
+    let mut tx = store.transaction();
+    let mut changes = Vec::new();
     let context = Context { time_ms: 2000, index: 1, ordinal: 0, seed: [0; 16] };
     let batch = Command::batches(commands).remove(0).encode();
     let response = apply(SHARD, &context, &batch, &[], &mut tx, &mut changes).unwrap();
@@ -130,10 +132,12 @@ fn selection_filters_and_pages() {
     }
     run(&store, 1000, &Command::Hold { id: EntryId([3; 16]), reason: String::new() });
     let count = |filter: Filter| {
-        let (mut count, mut after) = (0, None);
+        let mut count = 0;
+        let mut after = None;
         for _ in 0..9 {
             let page = select(&store, SHARD, &filter, after, 2).unwrap();
-            (count, after) = (count + page.entries.len(), page.next);
+            count += page.entries.len();
+            after = page.next;
             if after.is_none() {
                 break;
             }
@@ -152,7 +156,8 @@ fn selection_filters_and_pages() {
 #[test]
 fn cancelling_the_forwards_of_an_account_spares_the_other_recipients() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, account) = (store(folder.path()), estafette_types::AccountId(7));
+    let store = store(folder.path());
+    let account = estafette_types::AccountId(7);
     let mut entry = entry(vec![recipient("a@one.example"), recipient("b@two.example")]);
     entry.control.forwarders.insert(0, crate::Forwarders { accounts: vec![account], ..Default::default() });
     run(&store, 1000, &Command::Enqueue { id: ID, entry: Box::new(entry) });

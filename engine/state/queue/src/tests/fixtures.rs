@@ -52,7 +52,8 @@ fn full() -> Entry {
 }
 
 fn script() -> Vec<Command> {
-    let (first, second) = (EntryId([1; 16]), EntryId([2; 16]));
+    let first = EntryId([1; 16]);
+    let second = EntryId([2; 16]);
     let bounce = Entry {
         reverse_path: ReversePath::Null,
         body_type: BodyType::BinaryMime,
@@ -65,7 +66,8 @@ fn script() -> Vec<Command> {
         AttemptResult { index: 0, state: State::Relayed, reply: 0 },
         AttemptResult { index: 1, state: State::Pending, reply: 1 },
     ];
-    let (fifth, domain) = (EntryId([5; 16]), address("a@example.com").domain);
+    let fifth = EntryId([5; 16]);
+    let domain = address("a@example.com").domain;
     let mut held = entry(vec![recipient("a@example.net"), recipient("b@example.com")]);
     held.control.hold = Some(Hold { reason: "new".into(), since_ms: 0 });
     held.control.generated = true;
@@ -178,7 +180,8 @@ fn responses() {
 #[test]
 fn no_command_fails_at_the_boundaries() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, script) = (store(folder.path()), script());
+    let store = store(folder.path());
+    let script = script();
     for mut case in estafette_fixture::boundaries::cases(100) {
         let mut tx = store.transaction();
         let counters = case.vary(&read::counters(&store, SHARD).unwrap());

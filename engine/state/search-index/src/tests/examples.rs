@@ -75,7 +75,8 @@ fn a_single_word_is_proven_in_its_own_field() {
     let view = fixture.view();
     let filter = EmailFilter::And(vec![body("crème café").for_jmap(), EmailFilter::Other(())]);
     let search = EmailSearch::new(fixture.source(), &mut Reader::open(&view), &filter).unwrap();
-    let (email, never_read) = (view.email(EmailId(2)).unwrap().unwrap(), || Err(Error::TooManyTerms));
+    let email = view.email(EmailId(2)).unwrap().unwrap();
+    let never_read = || Err(Error::TooManyTerms);
     for other in [false, true] {
         assert_eq!(search.matches(&email, &mut |(), _| Ok(other), &never_read).unwrap(), other);
     }
@@ -263,7 +264,8 @@ fn damage_to_any_row_is_bypassed_and_repaired() {
     let fixture = Fixture::new();
     fixture.add(&numbered(1..=3));
     fixture.settle(SMALL, NOW_MS);
-    let (search, mut noticed) = (Search::Text("word2x".to_owned()), 0);
+    let search = Search::Text("word2x".to_owned());
+    let mut noticed = 0;
     // The last row is a page of outlines, which belongs to no segment.
     for number in 0..fixture.index_rows().len() - 1 {
         let Row { key, value } = fixture.index_rows().swap_remove(number);
@@ -309,7 +311,8 @@ fn a_rebuild_replaces_one_segment_at_a_time() {
 
 #[test]
 fn an_index_that_is_ahead_of_the_rows_is_ignored() {
-    let (ahead, behind) = (Fixture::new(), Fixture::new());
+    let ahead = Fixture::new();
+    let behind = Fixture::new();
     ahead.add(&numbered(1..=3));
     behind.add(&numbered(1..=3));
     ahead.destroy(2);

@@ -144,7 +144,8 @@ impl Fixture {
     }
 
     fn apply(&self, action: Action, time_ms: u64) -> Response {
-        let (context, mut tx) = (Context { shard: AT.shard, time_ms }, self.store.transaction());
+        let context = Context { shard: AT.shard, time_ms };
+        let mut tx = self.store.transaction();
         let response = apply(&context, &Command::new(AT.account, action), &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
         response
@@ -245,8 +246,10 @@ impl Fixture {
     /// Compares searches and sort keys with a scan of the same snapshot, and returns the number of
     /// emails that the index ruled out.
     fn compare(&self, searches: &[Search]) -> usize {
-        let (view, mut ruled_out) = (self.view(), 0);
-        let (emails, mut index) = (emails(&view), Reader::open(&view));
+        let view = self.view();
+        let mut ruled_out = 0;
+        let emails = emails(&view);
+        let mut index = Reader::open(&view);
         for search in searches {
             let candidates = index.candidates(&search.filter());
             let listed = candidates.list(usize::MAX).unwrap();

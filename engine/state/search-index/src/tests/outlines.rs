@@ -43,9 +43,11 @@ fn an_outline_and_the_header_make_the_structure() {
         format!("{}\r\nx", "X-Long: header\r\n".repeat(5000)),
     ];
     let (fixture, all) = indexed(&messages);
-    let (mut outlines, structures) = (Outlines::new(&fixture.store, AT), Structures::default());
+    let mut outlines = Outlines::new(&fixture.store, AT);
+    let structures = Structures::default();
     for ((id, blob), message) in all.iter().zip(&messages) {
-        let (outline, parsed) = (outlines.get(*id, blob).unwrap(), Structure::of([message.as_bytes()]));
+        let outline = outlines.get(*id, blob).unwrap();
+        let parsed = Structure::of([message.as_bytes()]);
         assert_eq!(structures.decode_outline(blob, outline, true).unwrap().parts(), parsed.parts());
         assert!(structures.cached_outline(blob).is_some() && structures.cached(blob).is_none());
         assert_eq!(*structures.read_with(&fixture.store, blob, Some(outline)).unwrap().unwrap(), parsed);

@@ -107,7 +107,8 @@ fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
             self.0.store(true, Ordering::Relaxed);
         }
     }
-    let (stopped, (reviews, requested)) = (AtomicBool::new(false), std::sync::mpsc::channel());
+    let stopped = AtomicBool::new(false);
+    let (reviews, requested) = std::sync::mpsc::channel();
     std::thread::scope(|scope| {
         let (stopped, _stop) = (&stopped, Stop(&stopped));
         scope.spawn(move || {

@@ -5,7 +5,8 @@ use estafette_fixture as fixture;
 use estafette_storage::{Direction, Read};
 
 fn commands() -> Vec<Command> {
-    let (account, domain) = (AccountId(258), DomainId(3));
+    let account = AccountId(258);
+    let domain = DomainId(3);
     let add = |id, transition| Command::Comment {
         number: 1,
         comment: Comment { is_staff: true, ..comment(id, Some(transition)) },

@@ -133,7 +133,9 @@ fn long_lines_and_commands_are_thrown_away() {
     assert_eq!(show(&run(long(2000).as_bytes(), &[50, 120, 500], LIMITS)), "fatal LineTooLong");
     let literal = format!("a NOOP {}{{6+}}\r\nb NOOP {{3}}\r\nc NOOP\r\n", "x".repeat(200));
     assert_eq!(show(&all(literal.as_bytes())), r#"refused Some("a") LineTooLong | "c NOOP""#);
-    let (x, y, z) = ("x".repeat(90), "y".repeat(50), "z".repeat(80));
+    let x = "x".repeat(90);
+    let y = "y".repeat(50);
+    let z = "z".repeat(80);
     let many = format!("a X {{50+}}\r\n{y}{x} {{50+}}\r\n{y}{z}\r\n");
     assert!(matches!(&all(many.as_bytes())[..], [Framed::Frame(_)]));
     let more = many.replacen("zz\r\n", "zz {50+}\r\n", 1) + &y + "\r\nb NOOP\r\n";

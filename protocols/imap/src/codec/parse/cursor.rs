@@ -42,7 +42,9 @@ impl<'a> Cursor<'a> {
 
     fn next_line(&mut self) {
         if let Some((Piece::Line(line), rest)) = self.rest.split_first() {
-            (self.whole, self.line, self.rest) = (line, line, rest);
+            self.whole = line;
+            self.line = line;
+            self.rest = rest;
         }
     }
 

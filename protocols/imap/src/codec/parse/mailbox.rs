@@ -71,7 +71,8 @@ fn qresync(cursor: &mut Cursor<'_>) -> Parsed<QResync> {
     let uid_validity = UidValidity(cursor.nz_number()?);
     cursor.space()?;
     let mod_seq = cursor.mod_seq()?;
-    let (mut known_uids, mut seq_match) = (None, None);
+    let mut known_uids = None;
+    let mut seq_match = None;
     let mut more = cursor.eat(b' ');
     if more && cursor.peek() != Some(b'(') {
         known_uids = Some(known_set(cursor)?);

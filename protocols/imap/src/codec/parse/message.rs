@@ -157,11 +157,13 @@ pub(super) fn attribute(cursor: &mut Cursor<'_>) -> Parsed<FetchAttribute> {
         "BODYSTRUCTURE" => FetchAttribute::BodyStructure,
         "MODSEQ" => FetchAttribute::ModSeq,
         "BODY" | "BODY.PEEK" => {
-            let (section, peek) = (bracketed(cursor, section_spec)?, name.ends_with("PEEK"));
+            let section = bracketed(cursor, section_spec)?;
+            let peek = name.ends_with("PEEK");
             FetchAttribute::Section(SectionFetch { section, partial: partial(cursor)?, peek })
         }
         "BINARY" | "BINARY.PEEK" => {
-            let (part, peek) = (bracketed(cursor, binary_part)?, name.ends_with("PEEK"));
+            let part = bracketed(cursor, binary_part)?;
+            let peek = name.ends_with("PEEK");
             FetchAttribute::Binary(BinaryFetch { part, partial: partial(cursor)?, peek })
         }
         "BINARY.SIZE" => FetchAttribute::BinarySize(bracketed(cursor, binary_part)?),
@@ -379,6 +381,7 @@ fn append_text(cursor: &mut Cursor<'_>) -> Parsed<AppendPart> {
             return Err(Fault::Expected("a literal8 after UTF8"));
         }
     }
-    let (message, parts) = (literal.body.clone(), literal.parts);
+    let message = literal.body.clone();
+    let parts = literal.parts;
     Ok(AppendPart::Text(AppendText { message, parts, utf8, binary: literal.literal8 && !utf8 }))
 }

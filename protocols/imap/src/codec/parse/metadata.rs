@@ -11,7 +11,8 @@ const OPTIONS_MAX: usize = 10;
 /// The grammar puts the options before the mailbox, and the examples of the RFC after it. Clients
 /// follow both.
 pub(super) fn get(cursor: &mut Cursor<'_>) -> Parsed<GetMetadata> {
-    let (mut max_size, mut depth) = (None, 0);
+    let mut max_size = None;
+    let mut depth = 0;
     cursor.space()?;
     if cursor.peek() == Some(b'(') {
         (max_size, depth) = options(cursor)?;
@@ -31,7 +32,8 @@ pub(super) fn get(cursor: &mut Cursor<'_>) -> Parsed<GetMetadata> {
 }
 
 fn options(cursor: &mut Cursor<'_>) -> Parsed<(Option<u64>, usize)> {
-    let (mut max_size, mut depth) = (None, 0);
+    let mut max_size = None;
+    let mut depth = 0;
     cursor.list(OPTIONS_MAX, "options", true, |cursor| {
         if cursor.eat_word("MAXSIZE") {
             max_size = Some(cursor.number64()?);

@@ -58,7 +58,8 @@ pub(super) fn notify(cursor: &mut Cursor<'_>) -> Parsed<Option<Box<NotifySet>>> 
 /// `[SP "IN" SP "(" filter-mailboxes *(SP filter-mailboxes) ")"]`, and then the arguments of SEARCH.
 /// No scope option is defined, so none is accepted.
 pub(super) fn multi_search(cursor: &mut Cursor<'_>) -> Parsed<Box<MultiSearch>> {
-    let (mut selected, mut filters) = (true, Vec::new());
+    let mut selected = true;
+    let mut filters = Vec::new();
     if cursor.eat_text(" IN") {
         selected = false;
         cursor.space()?;
@@ -112,11 +113,13 @@ fn selected_events(cursor: &mut Cursor<'_>, delayed: bool) -> Parsed<Option<Sele
 /// `SP ("NONE" / "(" event *(SP event) ")")`, with the FETCH items of `MessageNew`.
 fn events(cursor: &mut Cursor<'_>) -> Parsed<(Events, Vec<FetchAttribute>)> {
     cursor.space()?;
-    let (mut events, mut attributes) = (Events::NONE, Vec::new());
+    let mut events = Events::NONE;
+    let mut attributes = Vec::new();
     if cursor.eat_text("NONE") {
         return Ok((events, attributes));
     }
-    let (mut new, mut expunge) = (false, false);
+    let mut new = false;
+    let mut expunge = false;
     cursor.list(EVENTS_MAX, "events", false, |cursor| {
         events = events.with(match cursor.atom("an event")?.to_ascii_uppercase().as_str() {
             "MESSAGENEW" => {

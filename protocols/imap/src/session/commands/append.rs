@@ -60,7 +60,9 @@ fn request(
     if let ([NewMessage { flags, date, parts, binary }], None) = (messages.as_mut_slice(), replaces)
         && let [NewPart::Text { spool_handle, body, .. }] = parts.as_mut_slice()
     {
-        let (flags, spool_handle, body) = (std::mem::take(flags), spool_handle.take(), std::mem::take(body));
+        let flags = std::mem::take(flags);
+        let spool_handle = spool_handle.take();
+        let body = std::mem::take(body);
         let request = Request::Append { name, flags, date: *date, spool_handle, body, binary: *binary };
         return Next::Request(request, pending);
     }

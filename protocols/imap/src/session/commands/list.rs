@@ -39,7 +39,8 @@ pub(super) fn send_normalized_name(
 /// Sends `* LIST (…) "/" name ("OLDNAME" (old))` to IMAP4rev2 clients (RFC 9051 §6.3.9.7).
 pub(super) fn send_old_name(core: &mut Core, mailbox: Mailbox, what: &[MailboxAttribute], old: &Mailbox) {
     if core.enabled.rev2 {
-        let (attributes, old_name) = (what.to_vec(), Some(old.clone()));
+        let attributes = what.to_vec();
+        let old_name = Some(old.clone());
         core.encoder.list(&ListEntry { attributes, mailbox, child_info: false, old_name });
     }
 }

@@ -35,7 +35,8 @@ pub(super) fn verify(
         )
         .of(tag);
     }
-    let (authorization, user) = (authorization.to_owned(), user.to_owned());
+    let authorization = authorization.to_owned();
+    let user = user.to_owned();
     ask(tag, Request::Authenticate { mechanism, authorization, user, password })
 }
 

@@ -49,7 +49,8 @@ impl Reading {
             below
                 .any(|rest| rest.is_empty() || (rest.starts_with('/') && rest.matches('/').count() <= *depth))
         };
-        let (mut found, mut longest) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut longest = None;
         for (name, value) in stored.iter().filter(|(name, _)| is_wanted(name)) {
             let size = value.len() as u64;
             if max_size.is_some_and(|max| size > max) {

@@ -82,7 +82,8 @@ fn required_state(body: &CommandBody) -> RequiredState {
 /// Begins a command.
 pub(super) fn start(core: &mut Core, command: Command) -> Next {
     let Command { tag, body } = command;
-    let (logged_in, selected) = (core.account.is_some(), core.view.is_some());
+    let logged_in = core.account.is_some();
+    let selected = core.view.is_some();
     let wrong = match required_state(&body) {
         RequiredState::NotAuthenticated if logged_in => Some("Already logged in"),
         RequiredState::Authenticated | RequiredState::Selected if !logged_in => Some("Not authenticated"),

@@ -81,7 +81,8 @@ impl Searching {
     }
 
     fn add_targets(&mut self, core: &mut Core, mailboxes: Vec<MailboxInfo>) {
-        let (mut is_listed, mut omits_shared) = (false, false);
+        let mut is_listed = false;
+        let mut omits_shared = false;
         for info in mailboxes.into_iter().filter(|info| info.id.is_some() && !info.no_select) {
             let is_selected = core.view.as_ref().is_some_and(|view| view.is(&info));
             let is_covered = self.scope.events(info.name.as_str(), info.subscribed) != Events::NONE;

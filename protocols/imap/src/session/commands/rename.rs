@@ -18,7 +18,8 @@ pub(crate) struct Renaming {
 }
 
 pub(super) fn start(tag: Tag, given_from: Mailbox, given_to: Mailbox) -> Next {
-    let (from, to) = (given_from.normalized(), given_to.normalized());
+    let from = given_from.normalized();
+    let to = given_to.normalized();
     let into_itself = !from.is_inbox() && below(&to, &from).is_some();
     if to.is_inbox() {
         return Outcome::no(Some(Code::AlreadyExists), "Mailbox already exists").of(tag);

@@ -40,7 +40,9 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
         view.saved = UidSet::new();
     }
     let modseq_scope = modseq_scope(search.returns, modseq);
-    let (mailbox, among, criterion) = (view.id, view.uids().clone(), Box::new(criterion));
+    let mailbox = view.id;
+    let among = view.uids().clone();
+    let criterion = Box::new(criterion);
     let searching = Searching { tag, by_uid, returns: search.returns, modseq };
     Next::Request(Request::Search { mailbox, among, criterion, modseq_scope }, Pending::Search(searching))
 }

@@ -89,7 +89,8 @@ fn send(core: &mut Core, selected: &Selected, given: Mailbox) {
     }
     if rev2 {
         let attributes = Vec::new();
-        let (mailbox, old_name) = (selected.name.clone(), (given != selected.name).then_some(given));
+        let mailbox = selected.name.clone();
+        let old_name = (given != selected.name).then_some(given);
         let child_info = false;
         encoder.list(&ListEntry { attributes, mailbox, child_info, old_name });
     }

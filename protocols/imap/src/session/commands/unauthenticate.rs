@@ -17,7 +17,9 @@ pub(super) fn start(core: &Core, tag: Tag) -> Next {
 pub(super) fn on_response(core: &mut Core, tag: &Tag, response: &Response) -> Next {
     // The command must not fail while the connection stays open (RFC 8437 §3).
     let Response::Done = response else { return Next::Bye("Cannot reset the session") };
-    (core.account, core.view, core.enabled) = (None, None, Enabled::default());
+    core.account = None;
+    core.view = None;
+    core.enabled = Enabled::default();
     core.notify = None;
     let code = Code::Capability(capability::names(core));
     core.encoder.tagged(tag, Condition::Ok, Some(&code), "UNAUTHENTICATE completed");

@@ -49,16 +49,21 @@ pub(super) fn base_subject(mut text: &str) -> (&str, bool) {
     loop {
         text = text.trim_ascii();
         // Tags are removed, but a subject that has only tags keeps the last one.
-        let (mut last_tag, mut untagged) = (text, text);
+        let mut last_tag = text;
+        let mut untagged = text;
         while let Some(rest) = after_tag(untagged) {
-            (last_tag, untagged) = (untagged, rest);
+            last_tag = untagged;
+            untagged = rest;
         }
         let base = if untagged.is_empty() { last_tag } else { untagged };
         let shorter = (text.strip_suffix("(FWD)"))
             .or_else(|| after_prefix(untagged))
             .or_else(|| base.strip_prefix("[FWD:")?.strip_suffix(']'));
         match shorter {
-            Some(shorter) => (text, is_reply) = (shorter, true),
+            Some(shorter) => {
+                text = shorter;
+                is_reply = true;
+            }
             None => return (base, is_reply),
         }
     }

@@ -371,7 +371,9 @@ impl Backend {
 
     fn fetch(&mut self, mailbox: MailboxId, uids: &UidSet, items: FetchItems, budget: u64) -> Response {
         let folder = self.folders.values().find(|folder| folder.id == mailbox.0).unwrap();
-        let (mut messages, mut through, mut bytes) = (Vec::new(), uids.first().unwrap(), 0);
+        let mut messages = Vec::new();
+        let mut through = uids.first().unwrap();
+        let mut bytes = 0;
         for of in uids.iter() {
             if let Some(mail) = folder.mails.get(&of.value())
                 && items.changed_since.is_none_or(|since| mail.modseq > since)
@@ -429,7 +431,9 @@ impl Backend {
     ) -> Response {
         let folder = self.by_id(mailbox);
         let next = ModSeq(folder.modseq + 1);
-        let (mut messages, mut modified, mut own_modseq) = (Vec::new(), UidSet::new(), None);
+        let mut messages = Vec::new();
+        let mut modified = UidSet::new();
+        let mut own_modseq = None;
         for of in uids.iter() {
             let Some(mail) = folder.mails.get_mut(&of.value()) else { continue };
             if unchanged_since.is_some_and(|since| mail.modseq > since) {
@@ -470,7 +474,8 @@ impl Backend {
         if require_all && !uids.difference(&self.by_id(mailbox).uids()).is_empty() {
             return Response::Failed(Failure::ExpungeIssued);
         }
-        let (mut source, mut target) = (UidSet::new(), UidSet::new());
+        let mut source = UidSet::new();
+        let mut target = UidSet::new();
         for of in uids.iter() {
             let Some(mail) = self.by_id(mailbox).mails.get(&of.value()).cloned() else { continue };
             let into = self.folder(to);

@@ -74,7 +74,8 @@ impl Client {
 
     /// Runs one event, and then all resulting actions.
     pub(in crate::session) fn step(&mut self, step: impl FnOnce(&mut Session, Now, &mut Actions<Request>)) {
-        let (mut out, now) = (Vec::new(), self.now());
+        let mut out = Vec::new();
+        let now = self.now();
         step(&mut self.session, now, &mut out);
         self.perform(out);
         loop {

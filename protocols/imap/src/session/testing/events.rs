@@ -45,7 +45,8 @@ impl Backend {
                 [&old, new].map(|state| state.mailboxes.iter().find(|info| info.name == *name));
             let [old_id, id] = [before, now].map(|info| info.and_then(|info| info.id));
             let [was, is] = [before, now].map(|info| info.is_some_and(|info| info.subscribed));
-            let (mailbox_changed, subscription_changed) = (old_id != id, was != is);
+            let mailbox_changed = old_id != id;
+            let subscription_changed = was != is;
             if mailbox_changed || subscription_changed {
                 let name = name.clone();
                 changes.names.push(NameChange {

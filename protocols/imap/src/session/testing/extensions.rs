@@ -118,7 +118,8 @@ impl Backend {
         if !self.folders.contains_key(name) {
             return Response::Failed(Failure::NonExistent);
         }
-        let (mut composed, mut total_bytes) = (Vec::new(), 0);
+        let mut composed = Vec::new();
+        let mut total_bytes = 0;
         for NewMessage { flags, date, parts, .. } in messages {
             let mut content = Vec::new();
             for part in parts {

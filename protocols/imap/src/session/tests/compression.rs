@@ -74,7 +74,9 @@ fn inflating_waits_for_a_client_that_does_not_read() {
     use estafette_machine::{Now, SessionMachine};
     let mut client = Compressing::new(Client::new(&world(&[])));
     let mut input = client.packed(&"a CAPABILITY\r\n".repeat(5000)).as_slice().into();
-    let (mut out, mut rounds, mut answered) = (Vec::new(), 0, 0);
+    let mut out = Vec::new();
+    let mut rounds = 0;
+    let mut answered = 0;
     while answered < 5000 {
         client.client.session.received(Now::default(), &mut input, &mut out);
         client.client.session.drained(Now::default(), &mut out);

@@ -42,7 +42,8 @@ fn unauthenticate_does_not_forgive_failed_logins() {
 
 #[test]
 fn neither_end_of_a_proxied_session_offers_unauthenticate() {
-    let (mut front, mut out) = (Session::new(Arc::new(config())), Vec::new());
+    let mut front = Session::new(Arc::new(config()));
+    let mut out = Vec::new();
     front.received(Now::default(), &mut "a LOGIN user secret\r\n".into(), &mut out);
     front.handed_over(
         Now::default(),

@@ -14,7 +14,8 @@ const OVERFLOW: &str =
 /// Two sessions with three messages in the selected INBOX. The first one has sent NOTIFY.
 fn sessions(groups: &str) -> (Client, Client) {
     let world = world(&[TEXT; 3]);
-    let (mut client, other) = (Client::selected(&world, "INBOX"), Client::selected(&world, "INBOX"));
+    let mut client = Client::selected(&world, "INBOX");
+    let other = Client::selected(&world, "INBOX");
     assert_eq!(client.run(&format!("a NOTIFY SET {groups}")), "a OK NOTIFY completed\r\n");
     (client, other)
 }
@@ -57,7 +58,8 @@ fn the_selected_mailbox_is_reported_between_commands() {
 #[test]
 fn uidonly_applies_to_events_and_to_esearch() {
     let world = world(&[TEXT]);
-    let (mut client, mut other) = (Client::new(&world), Client::selected(&world, "INBOX"));
+    let mut client = Client::new(&world);
+    let mut other = Client::selected(&world, "INBOX");
     let notify = "NOTIFY SET (selected (MessageNew (FLAGS) MessageExpunge))";
     run_all(&mut client, &["ENABLE UIDONLY", "SELECT INBOX", notify, "ESEARCH UID 1"]);
     assert!(client.run("a ESEARCH IN (personal) 1").starts_with("a BAD [UIDREQUIRED]"));
@@ -204,7 +206,8 @@ fn filters_choose_the_mailboxes() {
 /// Returns the events of commands that another session runs before the log is read again.
 fn list_events(groups: &str, commands: &[&str]) -> Vec<String> {
     let world = world(&[]);
-    let (mut client, mut other) = (Client::new(&world), Client::new(&world));
+    let mut client = Client::new(&world);
+    let mut other = Client::new(&world);
     run_all(
         &mut client,
         &["CREATE a", "CREATE a/x", "CREATE b", "SUBSCRIBE b", &format!("NOTIFY SET {groups}")],

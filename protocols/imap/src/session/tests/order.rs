@@ -122,7 +122,11 @@ fn threads_follow_references_and_then_subjects() {
 
 fn summary(number: u32, subject: &str, message_id: Option<u64>, references: &[u64]) -> Summary {
     let none = FirstAddress::default();
-    let (uid, sent, from, to, cc) = (uid(number), None, none, none, none);
+    let uid = uid(number);
+    let sent = None;
+    let from = none;
+    let to = none;
+    let cc = none;
     let keys =
         OrderKeys { uid, arrival: 0, sent, size_bytes: 1, subject, from, to, cc, message_id, references };
     Order::References.summarize(&keys)

@@ -143,7 +143,8 @@ fn a_disconnect_releases_the_spool() {
 fn later_literals_of_a_large_command_are_spooled_whole() {
     let world = world(&[]);
     let mut client = selected(&world);
-    let (large, small) = (text(2), "Subject: small\r\n\r\n");
+    let large = text(2);
+    let small = "Subject: small\r\n\r\n";
     let literal = |text: &str| format!("{{{}+}}\r\n{text}", text.len());
     let [one, two] = [&large[..], small].map(literal);
     let input = format!("a APPEND INBOX {two} CATENATE (TEXT {one} TEXT {two}) {two}\r\n");

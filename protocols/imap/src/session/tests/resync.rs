@@ -27,8 +27,8 @@ fn enabled(world: &Rc<RefCell<Backend>>) -> Client {
 #[test]
 fn select_reports_what_the_client_has_missed() {
     let mut client = enabled(&changed_world());
-    let (flagged, done) =
-        ("* 2 FETCH (UID 2 FLAGS (\\Flagged) MODSEQ (7))\r\n", "a OK [READ-WRITE] SELECT completed\r\n");
+    let flagged = "* 2 FETCH (UID 2 FLAGS (\\Flagged) MODSEQ (7))\r\n";
+    let done = "a OK [READ-WRITE] SELECT completed\r\n";
     for (known, expected) in [
         ("1001 6", format!("* VANISHED (EARLIER) 3,5\r\n{flagged}")),
         ("1001 6 1,3:4 (1,2 1,2)", "* VANISHED (EARLIER) 3\r\n".to_owned()),
@@ -79,7 +79,8 @@ fn uid_fetch_reports_vanished_messages_beyond_the_last_one() {
 #[test]
 fn vanished_replaces_expunge() {
     let world = changed_world();
-    let (mut client, mut idling) = (enabled(&world), enabled(&world));
+    let mut client = enabled(&world);
+    let mut idling = enabled(&world);
     client.run("a SELECT INBOX");
     idling.run("a SELECT INBOX");
     idling.run("i IDLE");
@@ -94,7 +95,8 @@ fn vanished_replaces_expunge() {
 #[test]
 fn a_deferred_expunge_holds_back_the_highest_mod_sequence() {
     let world = changed_world();
-    let (mut client, mut other) = (enabled(&world), Client::selected(&world, "INBOX"));
+    let mut client = enabled(&world);
+    let mut other = Client::selected(&world, "INBOX");
     client.run("a SELECT INBOX");
     for command in ["a STORE 1 +FLAGS (\\Deleted)", "a EXPUNGE", "a STORE 1 +FLAGS (\\Seen)"] {
         other.run(command);

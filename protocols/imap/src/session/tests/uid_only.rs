@@ -75,7 +75,8 @@ fn uid_commands_answer_with_uids() {
 #[test]
 fn changes_by_others_are_reported_by_uid() {
     let world = three_messages();
-    let (mut idling, mut other) = (selected(&world, ""), Client::selected(&world, "INBOX"));
+    let mut idling = selected(&world, "");
+    let mut other = Client::selected(&world, "INBOX");
     idling.run("i IDLE");
     other.run("a STORE 2 +FLAGS (\\Deleted)");
     assert_eq!(idling.notify(), "* 5 UIDFETCH (FLAGS (\\Deleted))\r\n");

@@ -112,14 +112,16 @@ impl Pair {
     fn keep_back(&mut self, mut mail: Outgoing) -> Outgoing {
         self.text = BytesMut::from(&mail.body.concat()[..]);
         let first = self.text.split_to(self.at_hand.min(self.text.len())).freeze();
-        (mail.body, mail.rest) = (vec![first], self.text.len() as u64);
+        mail.body = vec![first];
+        mail.rest = self.text.len() as u64;
         mail
     }
 
     fn run(mut self, step: usize) -> Pair {
         self.on_client(Event::Connected);
         self.on_server(|server, out| server.opened(now(), out));
-        let (mut client_has, mut server_has) = (BytesMut::new(), BytesMut::new());
+        let mut client_has = BytesMut::new();
+        let mut server_has = BytesMut::new();
         while !self.to_client.is_empty() || !self.to_server.is_empty() {
             let count = step.min(self.to_client.len());
             client_has.extend_from_slice(&self.to_client.split_to(count));

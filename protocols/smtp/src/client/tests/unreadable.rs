@@ -29,7 +29,8 @@ fn finished(actions: &[ClientAction]) -> Vec<Outcome> {
 fn failed_scan_defers_the_message() {
     for (body_type, smtputf8) in [(BodyType::EightBitMime, false), (BodyType::SevenBit, true)] {
         let (mut client, mut mail) = ready();
-        (mail.envelope.body_type, mail.envelope.smtputf8) = (body_type, smtputf8);
+        mail.envelope.body_type = body_type;
+        mail.envelope.smtputf8 = smtputf8;
         assert_eq!(client.step(Event::Mail(Box::new(mail))), [ClientAction::Scan]);
         let actions = client.step(Event::Scanned(None));
         let outcomes = finished(&actions);

@@ -114,7 +114,8 @@ fn counters_run_out() {
 /// Without a minimum rate, one byte before each timeout would hold a session for days.
 #[test]
 fn minimum_data_rate_is_enforced() {
-    let (data, rate) = (Times::default().data, Times::default().data_rate_min as usize);
+    let data = Times::default().data;
+    let rate = Times::default().data_rate_min as usize;
     let mut driver = Driver::new(config(Kind::Mx));
     driver.feed(format!("{START}DATA\r\n").as_bytes());
     assert_eq!(driver.armed.take(), Some(data));

@@ -93,7 +93,8 @@ fn full_disk_is_reported_after_the_data() {
     let driver = run(&small_parts(Kind::Lmtp), input.as_bytes(), 50_000);
     assert!(codes(&driver).ends_with("354 452 452"), "{}", codes(&driver));
     // In BDAT at the chunk in which it happens; what follows is out of place.
-    let (text, half) = (plain(&text), 4 * PART_BYTES);
+    let text = plain(&text);
+    let half = 4 * PART_BYTES;
     let (one, two) = text.split_at(half);
     let input = format!("{}BDAT {half}\r\n{one}BDAT {} LAST\r\n{two}RSET\r\n", begin("fills"), two.len());
     let driver = run(&small_parts(Kind::Mx), input.as_bytes(), 50_000);

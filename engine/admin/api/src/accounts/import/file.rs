@@ -107,7 +107,8 @@ impl FileImport {
             batch_messages: wire::batch::MESSAGES_MAX,
             batch_bytes: import::BATCH_BYTES,
         };
-        let (mut upload, mut failure) = (Upload { body, piece: Bytes::new() }, None);
+        let mut upload = Upload { body, piece: Bytes::new() };
+        let mut failure = None;
         let read = import::read_stream(&mut upload, naming, limits, &mut |event| {
             failure = self.handle(event).err();
             if failure.is_some() { Err(Stopped) } else { Ok(()) }
@@ -142,7 +143,9 @@ impl FileImport {
     }
 
     fn store(&mut self, batch: Batch) -> Result<(), ApiError> {
-        let (mail, name, mut all) = (&self.api.mail, self.special.target(&batch.mailbox), Vec::new());
+        let mail = &self.api.mail;
+        let name = self.special.target(&batch.mailbox);
+        let mut all = Vec::new();
         if !mail.accepts_mail() {
             return Err(ApiError::DiskFull);
         }

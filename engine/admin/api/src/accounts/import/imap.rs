@@ -105,7 +105,8 @@ fn source(input: &wire::NewImapImports, by_operator: bool) -> Result<ImapSource,
     let host = host_name("host", &input.host)?;
     let security = input.security;
     let port = if security == ImapSecurity::Tls { 993 } else { 143 };
-    let (port, master) = (input.port.unwrap_or(port), input.master.clone().filter(|name| !name.is_empty()));
+    let port = input.port.unwrap_or(port);
+    let master = input.master.clone().filter(|name| !name.is_empty());
     let pop3 = (input.pop3 || input.pop3_port.is_some() || input.pop3_security.is_some()).then(|| {
         let security = input.pop3_security.unwrap_or(security);
         (input.pop3_port.unwrap_or(if security == ImapSecurity::Tls { 995 } else { 110 }), security)
@@ -176,7 +177,9 @@ async fn start(
     if more {
         rows.truncate(TESTED_MAX);
     }
-    let (api, input, source) = (&api, &input, &source);
+    let api = &api;
+    let input = &input;
+    let source = &source;
     let results = futures_util::stream::iter(rows).map(|row| async move {
         let outcome = Box::pin(start_one((api, caller), input, source, &row)).await;
         let ([account, ..], messages) = (row, outcome.as_ref().ok().copied().flatten());

@@ -118,7 +118,8 @@ async fn add(
     QueryParams(query): QueryParams<wire::MirrorBatchQuery>,
     request: Request,
 ) -> Result<Json<wire::MirrorResult>, ApiError> {
-    let (account, pass) = (target(&api, &account)?, (key(&query.folder)?, query.pass));
+    let account = target(&api, &account)?;
+    let pass = (key(&query.folder)?, query.pass);
     let (body, _permit) =
         messages::body(&api, account, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
     let mut messages = Vec::new();

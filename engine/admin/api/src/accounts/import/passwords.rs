@@ -43,7 +43,8 @@ async fn set(
         _ => wire::PasswordImportOutcome::Set,
     };
     if outcome == wire::PasswordImportOutcome::Set && !input.dry_run {
-        let (hasher, imported) = (api.auth.hasher(), PasswordHash::imported(&input.hash)?);
+        let hasher = api.auth.hasher();
+        let imported = PasswordHash::imported(&input.hash)?;
         let hash =
             api.auth.hashes().run(api.peers.claimant(account.id), move || hasher.admit(imported)).await??;
         let change = Change::SetPassword { account: account.id, password_hash: Some(hash) };

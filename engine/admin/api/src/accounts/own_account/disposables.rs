@@ -47,7 +47,8 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 fn to_wire(directory: &Directory, id: AliasId) -> Option<wire::DisposableAlias> {
-    let (alias, record) = (directory.alias(id)?, directory.disposable(id)?);
+    let alias = directory.alias(id)?;
+    let record = directory.disposable(id)?;
     Some(wire::DisposableAlias {
         address: format!("{}@{}", alias.local, directory.domain(alias.domain)?.name),
         note: record.fields.note.clone(),
@@ -112,7 +113,8 @@ async fn create(
     if !is_random {
         // A reserved or taken name is reported as such, whatever the permissions are.
         let change = OwnerChange::CreateDisposable { local: local.clone(), fields: fields.clone() };
-        let (change, directory) = (Change::Owner { account, change }, api.directory());
+        let change = Change::Owner { account, change };
+        let directory = api.directory();
         directory.validate(&Command { actor: caller.actor, origin: caller.origin, change })?;
         directory.check_chosen_name(caller.actor, account, &local)?;
     }

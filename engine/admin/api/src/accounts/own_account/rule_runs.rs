@@ -79,7 +79,8 @@ impl Run {
         let skip = left.saturating_sub(MESSAGES_MAX);
         let part: Vec<Uid> = (skip + 1..=left).filter_map(|sequence| all.uid_at(sequence)).collect();
         let mut found = Found { mailbox, uids: UidSet::new(), result: wire::RuleRunResult::default() };
-        let (started, mut lowest) = (Instant::now(), part.first().copied());
+        let started = Instant::now();
+        let mut lowest = part.first().copied();
         for stored in read::messages_of(store, mailbox, &part)?.iter().rev() {
             yield_turn();
             match mail.prefetch(mailbox.owner(), [stored.row.blob]) {
@@ -154,13 +155,15 @@ async fn target(api: &Api, at: AccountRef, name: MailboxName) -> Result<MailboxI
 }
 
 async fn carry_out(api: &Api, actions: &Actions, from: MailboxRef, uids: UidSet) -> Result<(), ApiError> {
-    let (at, mut flags) = (from.owner(), Flags::default());
+    let at = from.owner();
+    let mut flags = Flags::default();
     let system = [actions.flag.then_some("\\Flagged"), actions.mark_read.then_some("\\Seen")];
     for name in system.into_iter().flatten().chain(actions.labels.iter().map(String::as_str)) {
         flags.add(name).map_err(|_| ApiError::Unexpected)?;
     }
     if flags != Flags::default() {
-        let (mailbox, change) = (from.mailbox, FlagChange::Add);
+        let mailbox = from.mailbox;
+        let change = FlagChange::Add;
         execute(api, at, Action::Store { mailbox, uids: uids.clone(), change, flags, unchanged_since: None })
             .await?;
     }

@@ -145,7 +145,8 @@ fn condition_to_wire(condition: Condition) -> wire::RuleCondition {
         Condition::Compare { field, comparison, value } => (field, comparison, value),
         Condition::Size { over, bytes } => {
             let comparison = if over { Wire::Over } else { Wire::Under };
-            let (header, value) = (String::new(), String::new());
+            let header = String::new();
+            let value = String::new();
             return wire::RuleCondition {
                 field: RuleField::Size,
                 header,

@@ -167,7 +167,8 @@ async fn show_client_settings(
     let directory = api.directory();
     let (domain, address) =
         account.domain.zip(directory.primary_address(&account)).ok_or(Refusal::NoMailbox)?;
-    let (address, ports) = (address.to_string(), api.public.ports());
+    let address = address.to_string();
+    let ports = api.public.ports();
     let hosts = api.public.client_hosts(&directory, Some(domain));
     let permitted = directory.permissions(account.id);
     let offered = [

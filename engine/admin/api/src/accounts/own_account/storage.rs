@@ -37,7 +37,8 @@ fn find_largest(mail: &Arc<MailStore>, at: AccountRef) -> Result<wire::LargestMe
     let mailboxes = read::mailboxes(store, at)?;
     // Sorted by descending size.
     let mut kept: Vec<(&MailboxName, read::Message)> = Vec::with_capacity(LARGEST_MAX + 1);
-    let (mut rows_left, mut complete) = (ROWS_MAX, true);
+    let mut rows_left = ROWS_MAX;
+    let mut complete = true;
     for listed in mailboxes.iter().filter(|listed| !listed.name.is_hidden()) {
         let Some((mailbox, row)) = &listed.mailbox else { continue };
         complete &= row.exists as usize <= rows_left;
@@ -91,7 +92,8 @@ async fn empty(
     };
     let is_emptied =
         |name: &MailboxName| only.as_ref().map_or(*name != MailboxName::files(), |only| only == name);
-    let (mut result, mut commands) = (wire::EmptiedMailboxes::default(), 0);
+    let mut result = wire::EmptiedMailboxes::default();
+    let mut commands = 0;
     for listed in read::mailboxes(api.mail.store(), at)? {
         let Some((mailbox, _)) = listed.mailbox.filter(|_| is_emptied(&listed.name)) else { continue };
         let mut rest = read::uids(api.mail.store(), mailbox)?;

@@ -77,7 +77,8 @@ async fn list(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     QueryParams(query): QueryParams<wire::AccountMigrationQuery>,
 ) -> Result<Json<wire::Page<wire::AccountMigration>>, ApiError> {
-    let (first, search) = (first_id(query.after.as_deref())?, query.search.to_lowercase());
+    let first = first_id(query.after.as_deref())?;
+    let search = query.search.to_lowercase();
     let is_wanted = |phase: MigrationPhase, row: Option<&AccountMigration>| {
         let has_problem =
             phase == MigrationPhase::Failed || row.is_some_and(|row| row.progress.error.is_some());
@@ -118,7 +119,8 @@ fn select(
     let count = input.count.map(|count| usize::try_from(count).unwrap_or(usize::MAX));
     let limit = match (input.accounts.len(), &input.csv, input.all, count) {
         (1..=ROWS_MAX, None, false, None) => {
-            let (login, password) = (input.login.unwrap_or_default(), input.password.unwrap_or_default());
+            let login = input.login.unwrap_or_default();
+            let password = input.password.unwrap_or_default();
             let rows = input.accounts.into_iter().map(|name| [name, login.clone(), password.clone()]);
             return Ok((rows.collect(), None));
         }
@@ -173,7 +175,9 @@ async fn start(
     }
     let (rows, next) = select(&api.directory(), &domain, input)?;
     let latest = api.directory().migration_phases(&domain).filter_map(|(_, _, row)| Some(row?.batch)).max();
-    let (api, domain, batch) = (&api, domain.id, latest.unwrap_or(0).saturating_add(1));
+    let api = &api;
+    let domain = domain.id;
+    let batch = latest.unwrap_or(0).saturating_add(1);
     let results = futures_util::stream::iter(rows).map(|row| async move {
         let outcome = Box::pin(queue(api, caller, domain, batch, &row)).await;
         let [account, ..] = row;

@@ -53,7 +53,8 @@ fn seal(api: &Api, password: &str) -> Result<Sealed, ApiError> {
 fn status(api: &Api, caller: Caller, domain: DomainId) -> Result<Json<wire::DomainMigration>, ApiError> {
     let directory = api.directory();
     let domain = directory.domain(domain).ok_or(Refusal::UnknownDomain)?;
-    let (mut counts, mut uncollected) = (BTreeMap::from(MigrationPhase::ALL.map(|phase| (phase, 0))), 0);
+    let mut counts = BTreeMap::from(MigrationPhase::ALL.map(|phase| (phase, 0)));
+    let mut uncollected = 0;
     for (_, phase, row) in directory.migration_phases(domain) {
         *counts.entry(phase).or_insert(0u64) += 1;
         uncollected += u64::from(row.is_some_and(|row| row.copied && row.progress.error.is_some()));
@@ -193,7 +194,8 @@ async fn set_server(
             api.for_domains.net.guard().check(address).map_err(|error| ApiError::field(field, error))?;
         }
     }
-    let (keeps_master, forgets_passwords) = (input.master.is_none(), input.forget_passwords);
+    let keeps_master = input.master.is_none();
+    let forgets_passwords = input.forget_passwords;
     server.master = match (input.master.flatten(), input.password) {
         (Some(name), password) => {
             Some(MasterUser { name, password: seal(&api, &password.unwrap_or_default())? })
@@ -243,7 +245,8 @@ async fn require_administrator(api: &Api, domain: &HostedDomain) -> Result<(), A
         primary.filter(|address| directory.yields_to_old_server(address))
     };
     let Some(address) = address else { return Ok(()) };
-    let (acceptor, path) = (api.notifier.acceptor(), ForwardPath::Address(address.clone()));
+    let acceptor = api.notifier.acceptor();
+    let path = ForwardPath::Address(address.clone());
     if !acceptor.verify(acceptor.resolve(&path, false), &path).await.is_relayed() {
         return Ok(());
     }

@@ -79,7 +79,8 @@ async fn check(
     name: &str,
     service: Option<OldService>,
 ) -> Option<wire::OldServerCheck> {
-    let (service, host) = (service?, if name == "smtp" { &server.smtp_host } else { &server.host });
+    let service = service?;
+    let host = if name == "smtp" { &server.smtp_host } else { &server.host };
     let outcome =
         tokio::time::timeout(PROBE_TIMEOUT, Box::pin(probe(api, server, name, host, service))).await;
     let error =
@@ -103,7 +104,8 @@ async fn check_dav(api: &MailApi, account: AccountId) -> Result<Option<wire::Old
     let Some(copy) = copy.map_err(|_| Refusal::Migration(MigrationRefusal::NoPassword))? else {
         return Ok(None);
     };
-    let (target, dav) = (copy.url.clone(), &api.dav);
+    let target = copy.url.clone();
+    let dav = &api.dav;
     let error = match dav.import(account, copy.into(), Mode::Test).await {
         Ok(done) => done.problems.first().map(|one| format!("{}: {}", one.what, one.reason)),
         Err(error) => Some(error.to_string()),

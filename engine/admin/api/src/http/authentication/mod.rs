@@ -255,7 +255,8 @@ async fn by_session(
         return Err(incomplete(state, StatusCode::UNAUTHORIZED));
     }
     api.sign_ins.touch(hash, &session, from);
-    let (recent, method) = (is_recent(api, &session), session.method);
+    let recent = is_recent(api, &session);
+    let method = session.method;
     if method == Method::Link {
         target.allow_link()?;
     } else if !recent && target.needs_recent_sign_in(&directory, session.account) {
@@ -277,7 +278,8 @@ async fn by_password(
         Target::Dav => api.auth.login_dav(&name, &password, from).await,
         Target::Operation(_) => api.auth.login_basic(&name, &password, from).await,
     };
-    let (account, directory) = (accepted(outcome)?, api.directory());
+    let account = accepted(outcome)?;
+    let directory = api.directory();
 
     if let estafette_auth::Proof::AppPassword(_) = proof {
         target.allow_app_password(&directory, account.id)?;

@@ -125,7 +125,8 @@ async fn set_password(
     remote: Remote,
     JsonBody(input): JsonBody<wire::PasswordByLink>,
 ) -> Result<Json<wire::Credentials>, ApiError> {
-    let (origin, (account, link)) = (origin(remote), find(&api.directory(), &input.token)?);
+    let origin = origin(remote);
+    let (account, link) = find(&api.directory(), &input.token)?;
     let sets_password = matches!(link.purpose, LinkPurpose::Reset | LinkPurpose::Invitation);
     let account = account.filter(|_| sets_password).ok_or_else(invalid_link)?;
     // The password is checked first, so that a weak one does not use up the code.

@@ -81,7 +81,8 @@ async fn add(
     headers: HeaderMap,
     JsonBody(input): JsonBody<wire::NewPasskey>,
 ) -> Result<Json<wire::Passkey>, ApiError> {
-    let (name, wire::PasskeyAnswer { state, credential }) = (input.name.trim(), &input.passkey);
+    let name = input.name.trim();
+    let wire::PasskeyAnswer { state, credential } = &input.passkey;
     let key = api.auth.finish_passkey_registration(origin(&headers), account, state, credential).await?;
     let key = Passkey { name: name.to_owned(), ..key };
     api.edit_credentials(caller, account, CredentialEdit::AddPasskey(key)).await?;

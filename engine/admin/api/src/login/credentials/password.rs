@@ -47,7 +47,8 @@ async fn set(
     headers: HeaderMap,
     JsonBody(input): JsonBody<wire::NewPassword>,
 ) -> Result<(HeaderMap, Json<wire::Credentials>), ApiError> {
-    let (id, is_own) = (account.id, caller.own() == Some(account.id));
+    let id = account.id;
+    let is_own = caller.own() == Some(account.id);
     let require_change = CredentialEdit::RequirePasswordChange(true);
     caller.require_permission(&api.directory(), &Change::SetPassword { account: id, password_hash: None })?;
     if input.must_change {

@@ -31,7 +31,8 @@ async fn new_secret(
     State(api): State<Api>,
     Authorized(account): Authorized<Arc<Account>>,
 ) -> Result<Json<wire::SecondFactorSecret>, ApiError> {
-    let (secret, login) = (totp::generate()?, login_name(&api.directory(), &account));
+    let secret = totp::generate()?;
+    let login = login_name(&api.directory(), &account);
     let directory = api.directory();
     let brand = directory.branding(directory.customer_of_account(account.id));
     let uri = totp::uri(&secret, brand.name.unwrap_or(api.public.hostname()), &login)

@@ -73,7 +73,8 @@ async fn run(
     let mut result = wire::TakenBack { password: generated, unreachable_nodes, ..wire::TakenBack::default() };
     match purge_outgoing(&api, id).await {
         Ok(purge) => {
-            (result.queued, result.scheduled) = (purge.entries, purge.scheduled);
+            result.queued = purge.entries;
+            result.scheduled = purge.scheduled;
             result.purged = purge.missing_shards.is_empty();
         }
         Err(error) => tracing::warn!(%error, account = id.0, "cannot purge the outgoing mail"),
@@ -88,7 +89,8 @@ async fn run(
     match audit::read(&api, query).await {
         Ok((mut entries, next)) => {
             entries.retain(|entry| REVIEWED_ACTIONS.contains(&entry.action.as_str()));
-            (result.recent_changes, result.more_changes) = (Some(entries), next.is_some());
+            result.recent_changes = Some(entries);
+            result.more_changes = next.is_some();
         }
         Err(error) => tracing::warn!(%error, account = id.0, "cannot read the recent changes"),
     }

@@ -49,7 +49,8 @@ impl Throttles {
     fn count(&self, subject: Subject, limit: u32, now_ms: u64) -> Result<(), ApiError> {
         let (window, counts) = &mut *self.0.lock();
         if *window != now_ms / WINDOW_MS {
-            (*window, *counts) = (now_ms / WINDOW_MS, HashMap::new());
+            *window = now_ms / WINDOW_MS;
+            *counts = HashMap::new();
         }
         if counts.len() >= CLIENTS_MAX
             && matches!(subject, Subject::Client(_))

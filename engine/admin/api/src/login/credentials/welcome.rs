@@ -107,7 +107,8 @@ impl Api {
         to: Address,
         link: Option<String>,
     ) -> Result<(), ApiError> {
-        let (domain, ports) = (self.link_domain(account), self.public.ports());
+        let domain = self.link_domain(account);
+        let ports = self.public.ports();
         let hosts = self.public.client_hosts(&self.directory(), domain);
         let services = [
             ("IMAP", &hosts.imap, ports.imaps, "SSL/TLS"),
@@ -252,7 +253,8 @@ impl Onboarding {
         caller: Caller,
         id: AccountId,
     ) -> Option<wire::OnboardingResult> {
-        let (wanted, account) = (self.wanted?, api.directory().account(id).cloned()?);
+        let wanted = self.wanted?;
+        let account = api.directory().account(id).cloned()?;
         let mut result = wire::OnboardingResult::default();
         let mut errors = Vec::new();
         errors.extend(api.preset_language(caller, id, wanted.language).await.err());

@@ -21,7 +21,8 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 fn to_wire(SignIn { attempt, first_ms, last_ms, count }: SignIn) -> wire::SignInEntry {
-    let (protocol, result) = (attempt.protocol, attempt.result);
+    let protocol = attempt.protocol;
+    let result = attempt.result;
     wire::SignInEntry { protocol, client: attempt.client.to_string(), result, first_ms, last_ms, count }
 }
 

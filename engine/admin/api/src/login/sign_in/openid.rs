@@ -72,7 +72,8 @@ fn check_origin(api: &Api, origin: &str, account: &Account) -> Result<(), ApiErr
     if is_safe {
         return Ok(());
     }
-    let (code, own) = ("oidc-foreign-host", api.public.hostname());
+    let code = "oidc-foreign-host";
+    let own = api.public.hostname();
     let message = format!("this account cannot use single sign-on under this host name; sign in at {own}");
     Err(Coded::new(StatusCode::FORBIDDEN, code, message).value("host", own.to_owned()).into())
 }

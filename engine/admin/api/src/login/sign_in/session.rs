@@ -102,7 +102,8 @@ pub(crate) fn method_name(method: Method) -> wire::SignInMethod {
 fn status(api: &Api, session: &WebSession) -> Result<wire::SignInStatus, ApiError> {
     let directory = &*api.directory();
     let find = |id| directory.account(id).ok_or_else(session_ended);
-    let (account, home) = (find(session.account)?, find(session.home)?);
+    let account = find(session.account)?;
+    let home = find(session.home)?;
     let is_known = session.stage != Stage::SecondFactor;
     let accounts = choices(directory, session).filter(|_| is_known).map(|account| wire::SessionAccount {
         username: account.username.to_string(),
@@ -140,7 +141,8 @@ async fn issue(
 
 /// Completes one step of a sign-in.
 async fn advance(api: &Api, browser: &Browser, session: WebSession, replaces: Option<TokenHash>) -> Signed {
-    let (client, is_complete) = (browser.client, session.stage == Stage::SignedIn);
+    let client = browser.client;
+    let is_complete = session.stage == Stage::SignedIn;
     let (headers, session) = issue(api, &browser.headers, WebSession { client, ..session }, replaces).await?;
     if is_complete {
         api.auth.record_sign_in(session.account, SignInProtocol::Web, client, SignInResult::Success);
@@ -208,7 +210,8 @@ fn admit(directory: &Directory, home: AccountId, proved: Proved<'_>) -> Result<M
 /// Makes the session for a credential that was verified.
 fn begin(api: &Api, browser: &Browser, home: AccountId, proved: Proved<'_>) -> Result<WebSession, ApiError> {
     let directory = api.directory();
-    let (method, shared) = (admit(&directory, home, proved)?, matches!(proved, Proved::Shared(_)));
+    let method = admit(&directory, home, proved)?;
+    let shared = matches!(proved, Proved::Shared(_));
     let (stage, verified) = match method {
         _ if shared => (Stage::Choice, Vec::new()),
         _ if !directory.has_second_factor(home) => (Stage::SignedIn, Vec::new()),
@@ -393,7 +396,8 @@ async fn prove<'a>(
     home: &'a Account,
     input: &wire::SessionConfirmation,
 ) -> Result<Proved<'a>, ApiError> {
-    let (name, client) = (home.username.as_str(), browser.client);
+    let name = home.username.as_str();
+    let client = browser.client;
     match (input.password.as_deref(), &input.passkey, input.code.as_deref()) {
         (Some(password), ..) if session.shared => drop(check_shared(api, name, password, client).await?),
         (Some(password), ..) => drop(check_password(api, name, password, client).await?),

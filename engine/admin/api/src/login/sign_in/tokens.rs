@@ -124,7 +124,8 @@ async fn create(
     let holder = api.directory().account(account).cloned().ok_or(Refusal::UnknownAccount)?;
     api.confirm_password(caller, &holder, input.current_password.as_deref()).await?;
     let (id, secret) = token::generate(account)?;
-    let (hash, name) = (*blake3::hash(secret.as_bytes()).as_bytes(), input.name.trim().to_owned());
+    let hash = *blake3::hash(secret.as_bytes()).as_bytes();
+    let name = input.name.trim().to_owned();
     let change = SignInChange::CreateToken(ApiToken {
         id,
         hash,

@@ -13,7 +13,8 @@ use estafette_types::Network;
 type Levels<'a> = [(PolicySource, &'a FilterPolicy)];
 
 pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
-    let (directory, unset) = (api.directory(), FilterPolicy::default());
+    let directory = api.directory();
+    let unset = FilterPolicy::default();
     let level = |scope| {
         let source = match scope {
             FilterScope::Cluster => PolicySource::Cluster,
@@ -29,8 +30,9 @@ pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
     let cluster = (scope != FilterScope::Cluster).then_some(FilterScope::Cluster);
     let all: Vec<_> =
         [Some(scope), domain.map(FilterScope::Domain), cluster].into_iter().flatten().map(level).collect();
-    let (own, above, settings) =
-        (level(scope).1, all.get(1..).unwrap_or_default(), api.group.spam_filter.settings());
+    let own = level(scope).1;
+    let above = all.get(1..).unwrap_or_default();
+    let settings = api.group.spam_filter.settings();
     wire::FilterPolicy {
         mode: own.mode,
         threshold: own.threshold_tenths.map(score),
@@ -113,7 +115,8 @@ fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy 
 /// Networks and attachment hashes are left out: they concern only the operator.
 fn entries(own: &FilterPolicy, above: &Levels<'_>) -> Vec<wire::InheritedEntry> {
     let is_sender = |entry: &&String| !entry.starts_with(FILE_ENTRY) && Network::parse(entry).is_err();
-    let (mut entries, mut is_ignored) = (Vec::new(), own.options.ignore_inherited_allowlists);
+    let mut entries = Vec::new();
+    let mut is_ignored = own.options.ignore_inherited_allowlists;
     for (source, policy) in above {
         for (list, allows) in [(&policy.allow, true), (&policy.deny, false)] {
             entries.extend(list.iter().filter(is_sender).map(|entry| wire::InheritedEntry {
@@ -137,7 +140,8 @@ fn checks(api: &MailApi, all: &Levels<'_>, above: &Levels<'_>) -> Vec<wire::Filt
     let scored = STAGES.iter().map(|stage| (stage.name, stage.description, stage.is_default_on));
     let check = |(name, description, is_default_on): (&str, &str, bool)| {
         let state = |levels: &Levels<'_>| nearest(levels, is_default_on, |one| one.stages.get(name).copied());
-        let ((enabled, source), (inherited_enabled, inherited_source)) = (state(all), state(above));
+        let (enabled, source) = state(all);
+        let (inherited_enabled, inherited_source) = state(above);
         wire::FilterCheck {
             name: name.to_owned(),
             description: description.to_owned(),

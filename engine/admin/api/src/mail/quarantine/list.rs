@@ -105,8 +105,8 @@ async fn page(
     accounts: &[(AccountId, u64)],
     query: &wire::QuarantineQuery,
 ) -> Result<wire::Page<wire::QuarantinedMessage>, ApiError> {
-    let (search, limit) =
-        (query.search.trim().to_lowercase(), query.limit.unwrap_or(LIMIT_MAX).clamp(1, LIMIT_MAX));
+    let search = query.search.trim().to_lowercase();
+    let limit = query.limit.unwrap_or(LIMIT_MAX).clamp(1, LIMIT_MAX);
     let mut last: Option<QuarantinePosition> = query.after.as_deref().map(decode_cursor).transpose()?;
     // One message beyond the page shows that another page follows.
     let batch = if search.is_empty() { limit + 1 } else { SEARCH_BATCH };

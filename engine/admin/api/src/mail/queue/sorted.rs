@@ -27,7 +27,8 @@ pub(super) async fn page(
         recipients_max: PAGE_RECIPIENTS_MAX / shards.len().max(1),
     };
     let responses = join_all(shards.iter().map(|shard| api.mail.queue_list(*shard, listing.clone()))).await;
-    let (mut pages, mut missing_shards) = (Vec::new(), Vec::new());
+    let mut pages = Vec::new();
+    let mut missing_shards = Vec::new();
     for (shard, response) in shards.into_iter().zip(responses) {
         match response {
             Ok(page) => pages.push(page),

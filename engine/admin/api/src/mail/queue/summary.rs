@@ -50,8 +50,10 @@ fn largest(groups: Groups) -> Vec<wire::QueueGroup> {
 /// Handles [`op::SummarizeQueue`].
 async fn show(State(api): State<Api>, caller: Caller) -> Result<Json<wire::QueueSummary>, ApiError> {
     let mut walk = Walk::new(&api, caller, &wire::QueueQuery::default())?;
-    let (mut destinations, mut senders) = (Groups::new(), Groups::new());
-    let (mut examined, mut recipients) = (0, 0);
+    let mut destinations = Groups::new();
+    let mut senders = Groups::new();
+    let mut examined = 0;
+    let mut recipients = 0;
     while recipients < RECIPIENTS_MAX
         && let Some((_, entries)) = walk.next().await?
     {

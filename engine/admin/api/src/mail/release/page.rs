@@ -146,7 +146,8 @@ impl Texts {
 
     pub(super) fn challenge(&self, look: &Look, challenge: &Challenge, was_wrong: bool) -> Response {
         let status = if was_wrong { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-        let (link, notice) = (&link_name(&challenge.id), self.challenge);
+        let link = &link_name(&challenge.id);
+        let notice = self.challenge;
         respond(status, |nonce| {
             ChallengePage {
                 texts: self,

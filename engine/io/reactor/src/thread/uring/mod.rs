@@ -93,8 +93,10 @@ impl Uring {
         let ring = Ring::open(connections)?;
         let commands = Group::provide(&ring, 0, COMMAND_BUFFERS, COMMAND_BYTES)?;
         let large = Group::provide(&ring, 1, LARGE_BUFFERS, BULK_BYTES)?;
-        let (sockets, accepts, adoptions, zero_copy_sends) =
-            (Slab::new(), Slab::new(), Slab::new(), Slab::new());
+        let sockets = Slab::new();
+        let accepts = Slab::new();
+        let adoptions = Slab::new();
+        let zero_copy_sends = Slab::new();
         let memory =
             ManuallyDrop::new(KernelMemory { commands, large, sockets, accepts, adoptions, zero_copy_sends });
         let mut uring = Uring {
@@ -182,7 +184,8 @@ impl Uring {
         while listener.waiting + listener.ready.len() < most && self.memory.slots_taken() < self.slots {
             let at = self.memory.accepts.insert(Box::new(Accept::new(key)));
             let Some(accept) = self.memory.accepts.get_mut(at) else { return Ok(()) };
-            let (address, length) = ((&raw mut accept.storage).cast(), &raw mut accept.length);
+            let address = (&raw mut accept.storage).cast();
+            let length = &raw mut accept.length;
             let entry = opcode::Accept::new(types::Fd(listener.fd.as_raw_fd()), address, length)
                 .file_index(Some(types::DestinationSlot::auto_target()))
                 .build()
@@ -235,9 +238,11 @@ impl Uring {
     pub(super) fn remove(&mut self, key: usize) {
         let Some(socket) = self.memory.sockets.get_mut(key) else { return };
         socket.closing = true;
-        (socket.reader, socket.writer) = (None, None);
+        socket.reader = None;
+        socket.writer = None;
         socket.inbox = bytes::BytesMut::new();
-        let (receiving, sending) = (socket.receiving, socket.outbox.sending);
+        let receiving = socket.receiving;
+        let sending = socket.outbox.sending;
         if receiving != Receiving::Not {
             self.cancel(Token::Recv(key));
         }
@@ -329,7 +334,8 @@ impl Uring {
 
     /// Handles a completion. Fails if the thread could no longer be woken through its eventfd.
     fn complete(&mut self, entry: &cqueue::Entry) -> io::Result<()> {
-        let (result, flags) = (entry.result(), entry.flags());
+        let result = entry.result();
+        let flags = entry.flags();
         match Token::decode(entry.user_data()) {
             Token::EventFd if cqueue::more(flags) => {}
             Token::EventFd => {

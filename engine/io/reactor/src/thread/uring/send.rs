@@ -216,7 +216,8 @@ impl Uring {
     /// nothing was sent, a notification follows when the kernel has released the buffers.
     pub(super) fn zero_copy_completed(&mut self, at: usize, result: i32, flags: u32) {
         let Some(copy) = self.memory.zero_copy_sends.get(at) else { return };
-        let (key, bytes) = (copy.socket, copy.bytes);
+        let key = copy.socket;
+        let bytes = copy.bytes;
         let is_notification = cqueue::notif(flags);
         let copied = is_notification && result.cast_unsigned() & COPIED != 0;
         if is_notification {

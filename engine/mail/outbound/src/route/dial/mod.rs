@@ -126,7 +126,8 @@ impl<'a> Dialer<'a> {
                 Host { name, addresses: Vec::new(), is_multihomed: false, tlsa: None, failed: None };
             if let Err(failed) = self.look_up(&mut host, transcript).await {
                 transcript.note(&failed.reply);
-                (host.addresses, host.failed) = (Vec::new(), Some(failed));
+                host.addresses = Vec::new();
+                host.failed = Some(failed);
             }
             if let Some(connection) = self.try_host(&mut host, true, transcript).await {
                 return Ok(connection);
@@ -171,14 +172,16 @@ impl<'a> Dialer<'a> {
                 host.addresses.push(address);
                 continue;
             }
-            (left, self.addresses_left) = (left - 1, self.addresses_left - 1);
+            left -= 1;
+            self.addresses_left -= 1;
             let failed = match self.session(host, address, transcript).await {
                 Ok(connection) => return Some(connection),
                 Err(failed) => failed,
             };
             if failed.cause.is_permanent() {
                 // The other addresses lead to the same server.
-                (host.addresses, host.failed) = (Vec::new(), Some(failed));
+                host.addresses = Vec::new();
+                host.failed = Some(failed);
                 break;
             }
             self.tried.addresses.push(address);
@@ -284,7 +287,8 @@ impl<'a> Dialer<'a> {
         let unroutable =
             |reason: String| Cause::Unroutable.with(4, 4, format!("Unable to route to {name}: {reason}"));
         let version = if self.route.is_relay() { IpVersion::Any } else { self.router.delivery().ip_version };
-        let (has_v4, has_v6) = (self.source.ipv4.is_some(), self.source.ipv6.is_some());
+        let has_v4 = self.source.ipv4.is_some();
+        let has_v6 = self.source.ipv6.is_some();
         addresses.iter_mut().for_each(|address| *address = address.to_canonical());
         addresses.retain(|address| match address {
             IpAddr::V4(_) => version != IpVersion::Ipv6 && (has_v4 || !has_v6),
@@ -303,7 +307,8 @@ impl<'a> Dialer<'a> {
             return Err(unroutable(error.to_string()));
         }
         addresses.sort_by_cached_key(|_| lookup::random());
-        let (mut fours, mut sixes) = (0_usize, 0_usize);
+        let mut fours = 0_usize;
+        let mut sixes = 0_usize;
         addresses.sort_by_cached_key(|address| {
             let rank = if address.is_ipv4() { &mut fours } else { &mut sixes };
             *rank += 1;
@@ -346,10 +351,12 @@ impl<'a> Dialer<'a> {
         if let (PolicyType::NoPolicyFound, super::sts_cache::Sts::Unavailable(cause)) =
             (policy.kind, &found.sts)
         {
-            (policy.kind, failure) = (PolicyType::Sts, Some(cause.clone()));
+            policy.kind = PolicyType::Sts;
+            failure = Some(cause.clone());
         }
         let (sending_ip, receiving_ip) = ends.unzip();
-        let (domain, mx_host) = (found.domain.clone(), host.to_owned());
+        let domain = found.domain.clone();
+        let mx_host = host.to_owned();
         observer.session(&TlsSession { domain, policy, mx_host, sending_ip, receiving_ip, failure });
     }
 

@@ -129,7 +129,8 @@ impl Dialer<'_> {
         transcript: &mut Transcript,
     ) -> Result<(Connection, Option<IpAddr>), Failed> {
         let guard = if self.route.is_trusted() { &Guard::unrestricted() } else { self.router.net.guard() };
-        let (name, source) = (host.name, self.source_for(address));
+        let name = host.name;
+        let source = self.source_for(address);
         let stream = guard.connect(address, source, self.connect_timeout()).await.map_err(|error| {
             self.router.unreachable.mark((address, source));
             let role = if self.route.is_relay() { "relay host " } else { "" };
@@ -213,7 +214,8 @@ impl Dialer<'_> {
 
     /// Makes the checks that need the reply to EHLO.
     async fn accept(&self, connection: Connection) -> Result<Connection, Failed> {
-        let (name, hostname) = (label(&connection), &self.router.table.routing.hostname);
+        let name = label(&connection);
+        let hostname = &self.router.table.routing.hostname;
         let failed = match self.route.as_direct() {
             Some(found) if connection.is_named(hostname) => Cause::Loop.with(
                 4,

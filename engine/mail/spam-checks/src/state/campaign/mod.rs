@@ -158,7 +158,8 @@ impl Count {
 
     /// Hands the copies whose trigger has fired to clawback.
     fn fire_triggers(&mut self, has_bad_origin: bool) {
-        let (is_complained_of, blamed) = (self.is_complained_of(), self.blamed());
+        let is_complained_of = self.is_complained_of();
+        let blamed = self.blamed();
         if !(has_bad_origin || is_complained_of) || self.copies.len() >= COPIES_MAX {
             return;
         }
@@ -326,7 +327,8 @@ impl CampaignTable {
 
     /// Records which domain sent a copy that a user reports. [`CampaignTable::marked`] counts it.
     pub(super) fn blame(&mut self, time_ms: u64, complaint: &Complaint, limits: &Limits) {
-        let (by, domain) = (Scope::Account(complaint.account).number(), DomainHash::of(&complaint.domain));
+        let by = Scope::Account(complaint.account).number();
+        let domain = DomainHash::of(&complaint.domain);
         for campaign in &complaint.campaigns {
             let Some(Kept { count, .. }) = self.kept.get_mut(campaign) else { continue };
             count.signals.add_report(time_ms, by, Some(domain));

@@ -38,7 +38,8 @@ impl CampaignTable {
         for campaign in std::mem::take(&mut self.changed) {
             let Some(Kept { place, count, stored }) = self.kept.get_mut(&campaign) else { continue };
             if *stored == Stored::NotYet && count.entries() <= MEMBER_ENTRIES_MAX && room > 0 {
-                (*stored, room) = (Stored::InCohort, room - 1);
+                *stored = Stored::InCohort;
+                room -= 1;
                 self.changed_cohorts.insert(time_ms);
                 continue;
             }
@@ -149,7 +150,8 @@ mod tests {
 
     #[test]
     fn a_cohort_shares_a_row_and_expires_together() {
-        let (mut state, mut rows) = (FilterState::default(), Table::default());
+        let mut state = FilterState::default();
+        let mut rows = Table::default();
         let mut counts = |time_ms, mails: std::ops::Range<u32>, max| {
             apply(&mut state, &mut rows, time_ms, mails.map(|mail| 3 * mail), max);
             (state.campaigns().len(), rows.0.len())
@@ -167,7 +169,8 @@ mod tests {
     /// A campaign that was merely updated at some time must not count as the cohort of that time.
     #[test]
     fn a_second_copy_keeps_no_others_out_of_their_cohort() {
-        let (mut state, mut rows) = (FilterState::default(), Table::default());
+        let mut state = FilterState::default();
+        let mut rows = Table::default();
         apply(&mut state, &mut rows, 1, [0], 100);
         apply(&mut state, &mut rows, 2, [0, 3, 6, 9], 100);
         assert_eq!(rows.0.len(), 4);
@@ -179,7 +182,10 @@ mod tests {
         fn a_reloaded_state_behaves_identically(
             batches in vec((0u64..5, vec(0u32..40, 0..12), 1u32..30), 1..25),
         ) {
-            let (mut state, mut rows, mut again, mut time_ms) = (FilterState::default(), Table::default(), Table::default(), 0);
+            let mut state = FilterState::default();
+            let mut rows = Table::default();
+            let mut again = Table::default();
+            let mut time_ms = 0;
             for (pause, mails, max) in batches {
                 time_ms += pause * 700;
                 apply(&mut state, &mut rows, time_ms, mails.clone(), max);

@@ -216,7 +216,8 @@ impl TrainingTable {
     /// Returns how many more imported messages of a class an account may supply. The arguments are
     /// those of [`Imported`].
     pub fn import_room(&self, account: u64, customer: u64, is_vouched: bool, is_spam: bool) -> usize {
-        let (source, empty) = (Source::imported(is_spam), Shares::default());
+        let source = Source::imported(is_spam);
+        let empty = Shares::default();
         let pool = self.sampled.get(&source).unwrap_or(&empty);
         let share = pool.share(customer, IMPORTED_MAX);
         let (of_account, of_customer) = match is_vouched {
@@ -317,7 +318,8 @@ impl TrainingTable {
             return;
         }
         self.next = self.next.saturating_add(1);
-        let (source, row) = (row.source, Row { number: self.next, ..row });
+        let source = row.source;
+        let row = Row { number: self.next, ..row };
         rows.put(key(Scope::Account(account), message), encode(&row));
         self.insert(account, message, &row);
         self.evict(account, source, rows);
@@ -404,7 +406,8 @@ impl TrainingTable {
             for (message, account) in Vec::from_iter(self.sampled.values().flat_map(Shares::entries)) {
                 self.forget(account, message, rows);
             }
-            (self.model, self.generation) = (Model::default(), Arc::default());
+            self.model = Model::default();
+            self.generation = Arc::default();
             self.store_next(rows);
             return false;
         };

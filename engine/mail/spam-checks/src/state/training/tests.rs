@@ -20,7 +20,8 @@ fn excerpt(text: &str) -> Excerpt {
 
 impl Bench {
     fn report(&mut self, account: u64, text: &str, is_spam: bool) {
-        let (by, message) = (Scope::Account(account), Checksum::of(text.as_bytes()));
+        let by = Scope::Account(account);
+        let message = Checksum::of(text.as_bytes());
         let (files, campaigns) = Default::default();
         let report = Feedback {
             by,
@@ -165,8 +166,10 @@ fn a_flood_displaces_only_its_own_customer() {
 fn imports_are_capped_by_account_and_customer() {
     let mut bench = Bench::default();
     for number in 0..720 {
-        let (account, text) = (number / 60, format!("junk {number}"));
-        let (message, excerpt) = (Checksum::of(text.as_bytes()), excerpt(&text));
+        let account = number / 60;
+        let text = format!("junk {number}");
+        let message = Checksum::of(text.as_bytes());
+        let excerpt = excerpt(&text);
         let sample = Imported { account, customer: 0, is_vouched: false, message, is_spam: true, excerpt };
         bench.table.add_imported(sample, &mut bench.rows);
     }

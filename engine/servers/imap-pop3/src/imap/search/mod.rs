@@ -143,7 +143,9 @@ fn narrow(
     criterion: Criterion,
 ) -> Result<(UidSet, Criterion), Error> {
     let budget = if among.len() <= FEW_CANDIDATES { FEW_CRITERIA_MAX } else { CRITERIA_MAX };
-    let (mut sets, mut candidates, mut left) = (Sets { snapshot, at, budget }, among, Vec::new());
+    let mut sets = Sets { snapshot, at, budget };
+    let mut candidates = among;
+    let mut left = Vec::new();
     for one in conjuncts(criterion) {
         let narrowed = if one.depth() == SearchDepth::Row { sets.select(&candidates, &one)? } else { None };
         match narrowed {
@@ -167,7 +169,9 @@ impl Sets<'_> {
     fn select(&mut self, among: &UidSet, criterion: &Criterion) -> Result<Option<UidSet>, Error> {
         let Some(budget) = self.budget.checked_sub(1) else { return Ok(None) };
         self.budget = budget;
-        let (snapshot, at, is_many) = (self.snapshot, self.at, among.len() > FEW_CANDIDATES);
+        let snapshot = self.snapshot;
+        let at = self.at;
+        let is_many = among.len() > FEW_CANDIDATES;
         Ok(Some(match criterion {
             Criterion::Anything | Criterion::ModSeqFrom(ModSeq(0)) => among.clone(),
             Criterion::Never => UidSet::new(),
@@ -181,7 +185,8 @@ impl Sets<'_> {
                 snapshot.select_by_flags(at, among, &|message| message.flags.has(wanted))?
             }
             Criterion::Keyword(keyword) => {
-                let (table, name) = (snapshot.keywords(at)?, Keyword::parse(keyword.as_str()).ok());
+                let table = snapshot.keywords(at)?;
+                let name = Keyword::parse(keyword.as_str()).ok();
                 match name.and_then(|name| table.id(&name)).map(KeywordSet::one) {
                     Some(wanted) => {
                         snapshot.select_by_flags(at, among, &|message| message.keywords.has(wanted))?
@@ -191,7 +196,8 @@ impl Sets<'_> {
             }
             Criterion::Not(one) => return Ok(self.select(among, one)?.map(|holds| among.difference(&holds))),
             Criterion::And(all) | Criterion::Or(all) => {
-                let (mut open, is_and) = (among.clone(), matches!(criterion, Criterion::And(_)));
+                let mut open = among.clone();
+                let is_and = matches!(criterion, Criterion::And(_));
                 for one in all {
                     let Some(holds) = self.select(&open, one)? else { return Ok(None) };
                     open = if is_and { holds } else { open.difference(&holds) };

@@ -56,7 +56,8 @@ impl Router<'_> {
         }
         let on = vec![Shared::Mailbox(share.mailbox)];
         let change = OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit });
-        let (actor, origin) = (Actor::Account(self.user), Origin::Client(self.client.to_canonical()));
+        let actor = Actor::Account(self.user);
+        let origin = Origin::Client(self.client.to_canonical());
         match self.mail.peers().change(actor, origin, Change::Owner { account: share.owner, change }).await {
             Ok(_) => Ok(Response::Done),
             Err(estafette_node::Error::Refused(Refusal::TooMany { .. })) => Err(Failure::Limit),

@@ -175,7 +175,8 @@ impl<'a> Router<'a> {
                 if names::split(&from).zip(names::split(&to)).is_none_or(|(from, to)| from.0 != to.0) {
                     return Err(Failure::Cannot);
                 }
-                let (from, to) = (self.place(&from)?, self.place(&to)?);
+                let from = self.place(&from)?;
+                let to = self.place(&to)?;
                 self.request(from.owner, Request::Rename { from: from.name, to: to.name }).await
             }
             Request::Status { name, deleted_bytes } => {

@@ -103,7 +103,8 @@ impl Router<'_> {
             // A move cannot be undone, so once it has begun it skips messages that vanish.
             match Box::pin(self.copy_batch(from, to, &mut rest, remove, require_all && !remove)).await {
                 Ok(batch) => {
-                    let (source, target) = (all.source.union(&batch.source), all.target.union(&batch.target));
+                    let source = all.source.union(&batch.source);
+                    let target = all.target.union(&batch.target);
                     all = Batch { source, target, ..batch };
                 }
                 Err(_) if remove && !all.source.is_empty() => interrupted = true,
@@ -313,7 +314,8 @@ impl Router<'_> {
         message.held_bytes += bytes;
         if message.held_bytes >= STEP_BYTES {
             message.held_bytes = 0;
-            let (pieces, size_bytes) = (std::mem::take(&mut message.pieces), message.size_bytes);
+            let pieces = std::mem::take(&mut message.pieces);
+            let size_bytes = message.size_bytes;
             self.call(message.to, Call::Write { pieces, size_bytes, binary: message.binary }).await?;
         }
         Ok(())

@@ -56,12 +56,14 @@ async fn an_edit_reaches_sessions_watchers_and_the_filter() {
     let feedback = Arc::new(Recorder::default());
     let feed = Arc::new(Recorder::default());
     let fixture = Fixture::with(Options { feedback: Some(feedback.clone()), ..Options::default() }).await;
-    let (mail, mut client) = (&fixture.mail, fixture.session());
+    let mail = &fixture.mail;
+    let mut client = fixture.session();
     for text in ["Subject: a\r\nMessage-ID: <1@a>\r\n\r\n", "Subject: Re: a\r\nReferences: <1@a>\r\n\r\n"] {
         client.append("INBOX", Flags::default(), text).await;
     }
     let selected = client.select("INBOX").await;
-    let (watch, _all) = (mail.watch_account(AT.account), mail.watch_all_accounts(feed.clone()));
+    let watch = mail.watch_account(AT.account);
+    let _all = mail.watch_all_accounts(feed.clone());
     let mut add = estafette_mailbox::Flags::default();
     ["$Junk", "\\Answered"].into_iter().for_each(|flag| add.add(flag).unwrap());
     let report = |id| Edit::UpdateEmail {
@@ -84,7 +86,8 @@ async fn an_edit_reaches_sessions_watchers_and_the_filter() {
 #[tokio::test]
 async fn many_heavy_edits_take_several_commands() {
     let fixture = Fixture::new().await;
-    let (kind, of) = (ObjectKind::Identity, DataType::Object(ObjectKind::Identity));
+    let kind = ObjectKind::Identity;
+    let of = DataType::Object(ObjectKind::Identity);
     let edits: Vec<Edit> =
         (0..70).map(|id| Edit::PutObject { kind, id, object: Object::default() }).collect();
     let edited = fixture.mail.edit(AT, Some((of, 0)), edits.clone(), Vec::new()).await.unwrap();
@@ -98,7 +101,8 @@ async fn many_heavy_edits_take_several_commands() {
 #[tokio::test]
 async fn a_batch_is_appended_whole_and_a_message_is_replaced() {
     let fixture = Fixture::new().await;
-    let (mut session, inbox) = (AccountSession::new(Arc::clone(&fixture.mail), AT), MailboxName::inbox());
+    let mut session = AccountSession::new(Arc::clone(&fixture.mail), AT);
+    let inbox = MailboxName::inbox();
     // The later messages are spooled, and the last two are equal.
     let text = |number: u32| format!("Subject: a\nReferences: <1@a>\n\n{number}{}", "x".repeat(200_000));
     let texts: Vec<String> = (0..9).chain([8]).map(text).collect();

@@ -31,7 +31,8 @@ fn append(name: &str) -> Request {
 }
 
 fn changes(selected: &Selected, linearizable: bool) -> Request {
-    let (since, known) = (selected.highest_modseq, Arc::clone(&selected.uids));
+    let since = selected.highest_modseq;
+    let known = Arc::clone(&selected.uids);
     Request::Changes { mailbox: selected.id, since, known, limit: 9, linearizable }
 }
 
@@ -94,7 +95,8 @@ async fn writes_acknowledged_by_other_nodes_are_visible() {
     on_other_node(Request::Create { name: mailbox("new"), special_use: Vec::new() });
     assert!(matches!(client.request(append("new")).await, Response::Appended { .. }));
     on_other_node(Request::Create { name: mailbox("newer"), special_use: Vec::new() });
-    let (to, uids) = (mailbox("newer"), set(&[1]));
+    let to = mailbox("newer");
+    let uids = set(&[1]);
     let copy = Request::Copy { mailbox: selected.id, uids, to, remove: false, require_all: false };
     assert!(matches!(client.request(copy).await, Response::Copied { .. }));
     // A mailbox that does not exist on any node.
@@ -115,7 +117,9 @@ async fn retried_commands_take_effect_once() {
     assert_eq!(selected.uids.len(), 1);
     for (remove, target) in [(false, 1), (true, 2)] {
         inject_failures();
-        let (to, uids, mailbox) = (mailbox("Sent"), set(&[1]), selected.id);
+        let to = mailbox("Sent");
+        let uids = set(&[1]);
+        let mailbox = selected.id;
         let response = client.request(Request::Copy { mailbox, uids, to, remove, require_all: false }).await;
         let Response::Copied { source, target: there, .. } = response else { panic!("{response:?}") };
         assert_eq!((source, there), (set(&[1]), set(&[target])));

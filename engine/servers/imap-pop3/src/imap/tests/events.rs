@@ -44,7 +44,8 @@ pub(super) fn counted(changes: &AccountChanges) -> Vec<(&str, u32, bool)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_is_condensed_to_mailboxes_and_names() {
     let fixture = Fixture::new().await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     other.append("Sent", Flags::default(), "x").await;
     other.done(create("old")).await;
     let old = other.select("old").await.id;
@@ -100,7 +101,8 @@ async fn a_long_copy_reports_its_progress_and_outlives_its_session() {
     let mut fixture = Fixture::new().await;
     Arc::get_mut(&mut fixture.imap_pop3).unwrap().imap.progress_interval = TimeSpan::from_millis(1);
     fixture.fill(3).await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     let inbox = client.select("INBOX").await.id;
     let copy = |to| Request::Copy {
         mailbox: inbox,
@@ -109,7 +111,8 @@ async fn a_long_copy_reports_its_progress_and_outlives_its_session() {
         to: mailbox(to),
         remove: false,
     };
-    let (mut response, mut counts) = (client.request(copy("Sent")).await, Vec::new());
+    let mut response = client.request(copy("Sent")).await;
+    let mut counts = Vec::new();
     while let Response::InProgress(progress) = response {
         counts.extend(progress.map(|progress| (progress.done, progress.goal)));
         response = client.request(Request::Continue).await;

@@ -72,7 +72,8 @@ async fn only_requested_ranges_of_a_large_message_are_read() {
         let Response::Spooled(kept) = client.request(request).await else { panic!() };
         spool_handle = Some(kept);
     }
-    let (name, flags) = (mailbox("inbox"), Flags::default());
+    let name = mailbox("inbox");
+    let flags = Flags::default();
     let request =
         Request::Append { name, flags, date: None, spool_handle, body: vec![last.clone()], binary: false };
     assert!(matches!(client.request(request).await, Response::Appended { .. }));
@@ -130,7 +131,8 @@ async fn fetch_batches_respect_the_budget() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fetched_message_is_readable_after_an_expunge() {
     let fixture = Fixture::new().await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     client.append("INBOX", deleted(), "0123456789").await;
     client.select("INBOX").await;
     let (messages, _) = client.fetch(range(1, 9), BODY, 5).await;
@@ -272,7 +274,8 @@ async fn a_lost_blob_is_an_error_and_not_an_expunge() {
 #[tokio::test(flavor = "multi_thread")]
 async fn keywords_and_modseq_are_as_current_as_fetched_messages() {
     let fixture = Fixture::new().await;
-    let (mut reader, mut writer) = (fixture.session(), fixture.session());
+    let mut reader = fixture.session();
+    let mut writer = fixture.session();
     reader.append("INBOX", seen(), "one").await;
     let before = reader.select("INBOX").await.highest_modseq;
     writer.select("INBOX").await;

@@ -45,8 +45,10 @@ impl Fixture {
         node.open_shard(AT.shard).await;
         let login =
             estafette_auth::Settings { argon2_memory: estafette_types::Size::kib(8), ..Default::default() };
-        let (cache, machine) = (Arc::new(CredentialCache::new(&login).unwrap()), FailureMachine::default());
-        let (failures, group) = (machine.view(), node.open(GroupId::SHARED_STATE, machine).await);
+        let cache = Arc::new(CredentialCache::new(&login).unwrap());
+        let machine = FailureMachine::default();
+        let failures = machine.view();
+        let group = node.open(GroupId::SHARED_STATE, machine).await;
         let mail = Arc::clone(&node.mail);
         let net = estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap();
         let imap_pop3 = Arc::new(ImapPop3 {

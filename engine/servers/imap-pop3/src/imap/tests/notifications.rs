@@ -15,7 +15,8 @@ impl Client {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_notifies_only_other_sessions() {
     let fixture = Fixture::new().await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     assert!(!client.is_notified(A_WHILE).await);
     client.append("INBOX", Flags::default(), "x").await;
     client.select("INBOX").await;
@@ -38,12 +39,14 @@ async fn a_change_notifies_only_other_sessions() {
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_report_flags_new_and_expunged_messages() {
     let fixture = Fixture::new().await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     for _ in 0..4 {
         client.append("INBOX", Flags::default(), "x").await;
     }
     let selected = client.select("INBOX").await;
-    let (known, since) = (&*selected.uids, selected.highest_modseq);
+    let known = &*selected.uids;
+    let since = selected.highest_modseq;
     let nothing = client.changes(since, known, 100).await;
     assert_eq!((nothing.changed.len(), nothing.through, nothing.more), (0, since, false));
     other.select("INBOX").await;
@@ -63,14 +66,16 @@ async fn changes_report_flags_new_and_expunged_messages() {
 async fn batches_of_changes_never_split_a_modseq() {
     let fixture = Fixture::new().await;
     fixture.fill(1).await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     let selected = client.select("INBOX").await;
     other.select("INBOX").await;
     other.store(range(11, 20), StoreAction::Add, seen()).await;
     other.store(range(1, 4), StoreAction::Add, seen()).await;
     other.store(range(5, 6), StoreAction::Add, deleted()).await;
     other.expunge(set(&[6])).await;
-    let (mut since, mut reported) = (selected.highest_modseq, Vec::new());
+    let mut since = selected.highest_modseq;
+    let mut reported = Vec::new();
     loop {
         let delta = client.changes(since, &selected.uids, 7).await;
         reported.push(delta.changed.iter().map(|one| one.uid.value()).collect::<Vec<_>>());
@@ -88,7 +93,8 @@ async fn batches_of_changes_never_split_a_modseq() {
 async fn concurrent_changes_are_reported_last() {
     let fixture = Fixture::new().await;
     fixture.fill(1).await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     let selected = client.select("INBOX").await;
     other.select("INBOX").await;
     for moment in [range(11, 14), range(1, 4)] {
@@ -113,14 +119,16 @@ async fn concurrent_changes_are_reported_last() {
 #[tokio::test(flavor = "multi_thread")]
 async fn mailbox_deletion_is_notified() {
     let fixture = Fixture::new().await;
-    let (mut client, mut other) = (fixture.session(), fixture.session());
+    let mut client = fixture.session();
+    let mut other = fixture.session();
     other.done(Request::Create { name: mailbox("short"), special_use: Vec::new() }).await;
     let selected = client.select("short").await;
     other.done(Request::Rename { from: mailbox("short"), to: mailbox("shorter") }).await;
     assert!(!client.is_notified(A_WHILE).await);
     other.done(Request::Delete { name: mailbox("shorter") }).await;
     assert!(client.is_notified(SOON).await);
-    let (since, known) = (selected.highest_modseq, Arc::clone(&selected.uids));
+    let since = selected.highest_modseq;
+    let known = Arc::clone(&selected.uids);
     let changes = |mailbox| Request::Changes {
         mailbox,
         since,

@@ -19,7 +19,8 @@ impl Client {
         criterion: Criterion,
         modseq_scope: ModSeqScope,
     ) -> (String, Option<ModSeq>) {
-        let (mailbox, among) = (self.id(), Arc::new(among));
+        let mailbox = self.id();
+        let among = Arc::new(among);
         match self
             .request(Request::Search { mailbox, among, criterion: Box::new(criterion), modseq_scope })
             .await

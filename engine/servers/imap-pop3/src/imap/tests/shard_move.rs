@@ -43,8 +43,8 @@ impl Fixture {
             repair_bytes_per_second: 1 << 20,
             scrub_bytes_per_second: 0,
         };
-        let (cluster, mut jobs) =
-            (ClusterController::new(settings, Arc::clone(&self.mail)), self.mail.job_runner());
+        let cluster = ClusterController::new(settings, Arc::clone(&self.mail));
+        let mut jobs = self.mail.job_runner();
         cluster.start_shard_moves(&mut jobs);
         (cluster, jobs)
     }
@@ -95,7 +95,9 @@ async fn sessions_survive_repeated_shard_moves() {
     }
     let selected = client.select("INBOX").await;
     let (_, mut scheduler) = fixture.start_shard_moves();
-    let (mut last, mut known, mut since) = (3, (*selected.uids).clone(), selected.highest_modseq);
+    let mut last = 3;
+    let mut known = (*selected.uids).clone();
+    let mut since = selected.highest_modseq;
     for to in [SHARDS[1], SHARDS[0], SHARDS[1]] {
         let from = fixture.shard_of(at);
         fixture.change(Change::StartShardMove { account: at.account, to }).await;
@@ -109,14 +111,16 @@ async fn sessions_survive_repeated_shard_moves() {
         }
         // A waiting session is notified of changes in the new shard.
         let delta = client.changes(since, &known, 1000).await;
-        (known, since) = (known.union(&delta.arrived), delta.through);
+        known = known.union(&delta.arrived);
+        since = delta.through;
         assert_eq!(known.len(), last);
         last += 1;
         other.append("INBOX", Flags::default(), "after it").await;
         assert!(tokio::time::timeout(SOON, client.0.changed()).await.is_ok());
         let delta = client.changes(since, &known, 1000).await;
         assert_eq!(delta.arrived, set(&[last]));
-        (known, since) = (known.union(&delta.arrived), delta.through);
+        known = known.union(&delta.arrived);
+        since = delta.through;
         let (messages, _) =
             client.fetch(range(1, last), FetchItems { body: true, ..FetchItems::default() }, 1 << 20).await;
         assert_eq!(messages.len(), usize::try_from(last).unwrap());
@@ -141,8 +145,8 @@ async fn a_request_completes_a_decided_shard_move() {
     client.append("INBOX", Flags::default(), "x").await;
     client.select("INBOX").await;
     fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
-    let (shard_move, of) =
-        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
+    let shard_move = fixture.shard_move_of(at);
+    let of = estafette_mailstore::shard_move_id(&fixture.shard_move_of(at));
     let shards = fixture.mail.shards();
     let step = async |at, action| shards.mailbox(at, action, Vec::new()).await.unwrap();
     // Sealed, then postponed: the next command unseals the account.
@@ -151,8 +155,8 @@ async fn a_request_completes_a_decided_shard_move() {
     client.append("INBOX", Flags::default(), "y").await;
     assert_eq!(fixture.state(at), Some(AccountState::Live));
     // Sealed and committed, but the target has not adopted the account.
-    let (shard_move, of) =
-        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
+    let shard_move = fixture.shard_move_of(at);
+    let of = estafette_mailstore::shard_move_id(&fixture.shard_move_of(at));
     assert_eq!(step(at, Action::Seal { of }).await, ShardResponse::Done);
     let view = fixture.mail.store().view();
     let source = read::account_row(&view, at).unwrap().unwrap();
@@ -245,8 +249,8 @@ async fn delayed_steps_of_an_aborted_shard_move_are_rejected() {
     let (fixture, at) = Fixture::with_two_shards().await;
     let target = in_shard(at, SHARDS[1]);
     fixture.change(Change::StartShardMove { account: at.account, to: target.shard }).await;
-    let (shard_move, of) =
-        (fixture.shard_move_of(at), estafette_mailstore::shard_move_id(&fixture.shard_move_of(at)));
+    let shard_move = fixture.shard_move_of(at);
+    let of = estafette_mailstore::shard_move_id(&fixture.shard_move_of(at));
     let locator = fixture.mail.locator();
     locator.clean_up_aborted(&shard_move).await.unwrap();
     assert_eq!(fixture.state(target), None, "it is under way");
@@ -320,7 +324,8 @@ async fn pop3_reports_a_rejected_deletion() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_position_in_the_log_survives_a_shard_move() {
     let (fixture, at) = Fixture::with_two_shards().await;
-    let (mut client, mut other) = (fixture.session_of(at), fixture.session_of(at));
+    let mut client = fixture.session_of(at);
+    let mut other = fixture.session_of(at);
     let mut since = client.watch().await;
     let (_, mut scheduler) = fixture.start_shard_moves();
     fixture.change(Change::StartShardMove { account: at.account, to: SHARDS[1] }).await;

@@ -45,7 +45,8 @@ async fn team_on(options: Options) -> (Fixture, Client, Client) {
     for at in [owner, guest] {
         fixture.mail.execute(at, Action::Ensure, Vec::new()).await.unwrap();
     }
-    let (mut owner, guest) = (fixture.session_of(owner), fixture.session_of(guest));
+    let mut owner = fixture.session_of(owner);
+    let guest = fixture.session_of(guest);
     owner.done(grant("INBOX", "lrswite")).await;
     (fixture, owner, guest)
 }
@@ -65,7 +66,8 @@ async fn a_failed_move_leaves_the_message_in_at_least_one_account() {
     guest.append("INBOX", seen(), "x").await;
     let inbox = guest.select("INBOX").await.id;
     let faults = SHARDS.map(|shard| {
-        let (faults, group) = (Arc::new(Faults::default()), fixture.mail.shards().group(shard).unwrap());
+        let faults = Arc::new(Faults::default());
+        let group = fixture.mail.shards().group(shard).unwrap();
         fixture.mail.shards().put(shard, faulty_client(group, &faults));
         faults
     });

@@ -26,7 +26,8 @@ impl Draft<'_> {
         let mut prefix = prefix.clone();
         let account = self.new_account(&entry.record, new, &mut prefix)?;
         self.check_growth(domain, Usage::default(), Usage::of_account(&account))?;
-        let (id, username) = (account.id, account.username.clone());
+        let id = account.id;
+        let username = account.username.clone();
         self.audit.object = username.to_string();
         self.audit.set("address", at(&new.local, &entry.record));
         self.audit.set("real-name", &account.real_name);
@@ -40,7 +41,8 @@ impl Draft<'_> {
     /// The default alias that makes way for an operator's new account until the domain is live, because
     /// the old server has such a mailbox. It must be unchanged, and nothing may lead to it.
     fn yielding_alias(&self, entry: &DomainEntry, local: &LocalPart) -> Option<AliasId> {
-        let (directory, domain) = (self.directory, &entry.record);
+        let directory = self.directory;
+        let domain = &entry.record;
         let holder = directory.holder_in(entry, local);
         let alias = directory.alias(holder.alias.filter(|_| holder.account.is_none())?)?;
         let yields = self.by_operator

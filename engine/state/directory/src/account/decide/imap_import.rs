@@ -18,7 +18,8 @@ impl Draft<'_> {
         change: &ImapImportChange,
     ) -> Result<Reply, Refusal> {
         let has_mailbox = self.directory.need_mailbox(account)?.0.services.mailbox;
-        let (run, now_ms) = (self.counters.audit, self.time_ms);
+        let run = self.counters.audit;
+        let now_ms = self.time_ms;
         let job = match (change, self.directory.imap_import(account).cloned()) {
             (ImapImportChange::Start { .. }, _) if !has_mailbox => return Err(Refusal::NoMailbox),
             (ImapImportChange::Start { source, password, deletions }, _) => {

@@ -29,10 +29,12 @@ impl Draft<'_> {
         if given.len() > max {
             return Err(Refusal::TooMany { field: field.to_owned(), max: max as u64 });
         }
-        let (directory, own) = (self.directory, listed_in_own_right(given));
+        let directory = self.directory;
+        let own = listed_in_own_right(given);
         let known = known.iter().filter(|to| to.predecessors().is_empty());
         let known: BTreeMap<_, _> = known.map(|to| (directory.destination_name(to), to)).collect();
-        let (mut places, mut kept) = (BTreeMap::new(), Vec::with_capacity(given.len()));
+        let mut places = BTreeMap::new();
+        let mut kept = Vec::with_capacity(given.len());
         for to in given.iter().filter(|to| !matches!(to, Destination::Successor(id, _) if own.contains(id))) {
             let bound = match known.get(&directory.destination_name(to)).copied() {
                 Some(old) if old == to || to.target().is_none() => old.clone(),
@@ -120,8 +122,10 @@ impl Draft<'_> {
         self.forget_paused_forwarding(id);
         let before = std::mem::replace(&mut account.forwarding, after);
         self.check_account_loop(&account)?;
-        let (old, new) = (before.as_deref(), account.forwarding.as_deref());
-        let (old_words, new_words) = (old.map(|r| self.words(&r.to)), new.map(|r| self.words(&r.to)));
+        let old = before.as_deref();
+        let new = account.forwarding.as_deref();
+        let old_words = old.map(|r| self.words(&r.to));
+        let new_words = new.map(|r| self.words(&r.to));
         self.audit.changed("to", old_words, new_words);
         self.audit.changed("keep-copy", old.map(|r| r.keep_copy), new.map(|r| r.keep_copy));
         self.put(account);
@@ -155,7 +159,8 @@ impl Draft<'_> {
             account.group = None;
         }
         self.check_account_loop(&account)?;
-        let (added, removed) = (self.words(&add), self.words(remove));
+        let added = self.words(&add);
+        let removed = self.words(remove);
         self.audit.changed("removed", Some(removed).filter(|words| !words.is_empty()), None);
         self.audit.changed("added", None, Some(added).filter(|words| !words.is_empty()));
         self.put(account);

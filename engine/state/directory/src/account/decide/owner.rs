@@ -116,7 +116,8 @@ impl Draft<'_> {
         let before = Overlay::saving(self.directory);
         for write in &self.writes {
             let Write::Put(Record::Account(_, account)) = write else { continue };
-            let (after, node) = (Overlay { account: Some(account), ..before }, Node::Account(account.id));
+            let after = Overlay { account: Some(account), ..before };
+            let node = Node::Account(account.id);
             if !after.delivers(node) && before.delivers(node) {
                 return Err(OwnerRefusal::NowhereToDeliver.into());
             }

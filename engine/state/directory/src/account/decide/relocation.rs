@@ -74,7 +74,8 @@ impl Draft<'_> {
         local: &LocalPart,
     ) -> Result<Reply, Refusal> {
         let directory = self.directory;
-        let ((old, from), to) = (directory.need_mailbox(id)?, directory.need_domain(domain)?);
+        let (old, from) = directory.need_mailbox(id)?;
+        let to = directory.need_domain(domain)?;
         if from.record.id == domain {
             return Err(Refusal::InvalidText { field: "address".to_owned() });
         }
@@ -175,13 +176,17 @@ impl Draft<'_> {
         from: &DomainEntry,
         new: &Address,
     ) -> Result<Option<CatchAll>, Refusal> {
-        let (domain, mut first, mut added) = (from.record.id, None, Usage::default());
+        let domain = from.record.id;
+        let mut first = None;
+        let mut added = Usage::default();
         for AccountAddress { local, enabled } in &account.addresses {
             let mut alias = match self.directory.holder_in(from, local).alias {
                 Some(id) => Alias::clone(self.directory.need_alias(id)?),
                 None if *enabled => {
                     added.aliases += u64::from(!is_default_name(local));
-                    let (id, local, options) = (self.next_alias()?, local.clone(), AliasOptions::default());
+                    let id = self.next_alias()?;
+                    let local = local.clone();
+                    let options = AliasOptions::default();
                     Alias { id, domain, local, destinations: Vec::new(), options, created_ms: self.time_ms }
                 }
                 None => {

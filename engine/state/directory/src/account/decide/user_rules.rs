@@ -28,7 +28,8 @@ impl Draft<'_> {
         let words = |to: &[Destination]| Some(self.words(to)).filter(|words| !words.is_empty());
         let before = user_rules.bcc.get(&folded).map(Vec::as_slice).unwrap_or_default();
         let to = self.destinations(entry.record.customer, to, before, "Bcc recipients", BCC_MAX)?;
-        let (before, after) = (words(before), words(&to));
+        let before = words(before);
+        let after = words(&to);
         self.audit.changed(&format!("bcc of {local}"), before, after);
         match to.is_empty() {
             true => drop(user_rules.bcc.remove(&folded)),

@@ -112,7 +112,8 @@ impl Draft<'_> {
     ) -> Result<Reply, Refusal> {
         let before = self.directory.need_cluster()?;
         check_range("replicas", replicas.into(), 1, REPLICAS_MAX.into())?;
-        let (min, max) = (REPLACE_AFTER_MIN_MS, REPLACE_AFTER_MAX_MS);
+        let min = REPLACE_AFTER_MIN_MS;
+        let max = REPLACE_AFTER_MAX_MS;
         check_range("replace-after-ms", replace_after_ms, min, max)?;
         self.audit.changed("replicas", Some(before.replicas), Some(replicas));
         self.audit.changed("replace-after-ms", Some(before.replace_after_ms), Some(replace_after_ms));

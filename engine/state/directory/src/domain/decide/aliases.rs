@@ -94,7 +94,8 @@ impl Draft<'_> {
         let was = before.map(|alias| self.words(&alias.destinations));
         let is = self.words(&after.destinations);
         self.audit.changed("destinations", was, Some(is));
-        let (old, new) = (before.map_or_else(AliasOptions::default, |alias| alias.options), after.options);
+        let old = before.map_or_else(AliasOptions::default, |alias| alias.options);
+        let new = after.options;
         self.audit.changed("deliver-locally", Some(old.deliver_locally), Some(new.deliver_locally));
         self.audit.changed("bounce", Some(old.bounce), Some(new.bounce));
         self.audit.changed("everyone", Some(old.everyone), Some(new.everyone));

@@ -28,7 +28,8 @@ impl Draft<'_> {
                 self.audit.object.clone_from(name);
                 self.update_host(name, |host| {
                     if host.certificate.as_ref().is_some_and(|stored| stored.key == *from) {
-                        (host.requested, host.rollover) = (true, true);
+                        host.requested = true;
+                        host.rollover = true;
                     }
                 })?;
             }
@@ -39,7 +40,9 @@ impl Draft<'_> {
             CertificateChange::Fail { name, failure } => {
                 check_text("message", &failure.message, false)?;
                 self.update_host(name, |host| {
-                    (host.challenge, host.failure, host.requested) = (None, Some(failure.clone()), false);
+                    host.challenge = None;
+                    host.failure = Some(failure.clone());
+                    host.requested = false;
                     // A later attempt must not rely on an old check of the TLSA records.
                     host.rollover = false;
                 })?;
@@ -83,7 +86,8 @@ impl Draft<'_> {
                 let kept = host.certificate.take().filter(|old| old.imported && !replaces_import);
                 let certificate = Some(kept.unwrap_or_else(|| new.clone()));
                 *host = CertifiedHost { name: name.clone(), certificate, ..CertifiedHost::default() };
-                (host.requested, host.rollover) = (rollover, rollover);
+                host.requested = rollover;
+                host.rollover = rollover;
             })?;
         }
         Ok(())

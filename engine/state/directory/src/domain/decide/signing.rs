@@ -103,7 +103,8 @@ impl Draft<'_> {
                 other => other,
             };
             if state != key.state {
-                (key.state, key.since_ms) = (state, self.time_ms);
+                key.state = state;
+                key.since_ms = self.time_ms;
             }
         }
     }

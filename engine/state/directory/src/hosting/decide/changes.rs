@@ -111,7 +111,8 @@ impl Draft<'_> {
     fn keep_account(&mut self, account: &Account, with_domain: bool) {
         self.audit.deleted_or_restored.push(account.id);
         let moving_to = self.directory.shard_move_of(account.id).map(|shard_move| shard_move.to);
-        let (note, set_aside) = (self.note(), self.set_aside(Owner::Account(account.id)));
+        let note = self.note();
+        let set_aside = self.set_aside(Owner::Account(account.id));
         self.put(DeletedAccount { account: account.clone(), note, with_domain, moving_to, set_aside });
     }
 
@@ -127,7 +128,8 @@ impl Draft<'_> {
             Owner::Account(id) => accounts.contains(&id),
             _ => Some(holder) == domain.map(Owner::Domain),
         };
-        let (mut found, mut emptied) = (Vec::new(), BTreeSet::new());
+        let mut found = Vec::new();
+        let mut emptied = BTreeSet::new();
         for (id, reference) in directory.places_of(accounts) {
             let successor = match &reference.place {
                 place if goes(place.holder()) => continue,

@@ -125,7 +125,8 @@ impl Draft<'_> {
         directory.need_plan(&customer)?;
         self.check_room(run.is_none().then_some(&customer), &domain, &set_aside, &accounts)?;
         let mut waiting = Vec::new();
-        let (mut aliases, mut others) = (Vec::new(), Vec::new());
+        let mut aliases = Vec::new();
+        let mut others = Vec::new();
         for record in set_aside {
             let Record::Alias(_, mut alias) = record else {
                 others.push(record);
@@ -185,7 +186,8 @@ impl Draft<'_> {
         domain: &HostedDomain,
         own: &BTreeSet<AccountId>,
     ) -> Result<AccountId, Refusal> {
-        let (directory, former) = (self.directory, domain.administrator);
+        let directory = self.directory;
+        let former = domain.administrator;
         let parent = domain.parent.map(|id| directory.need_domain(id)).transpose()?;
         if own.contains(&former) || directory.customer_of_account(former) == Some(domain.customer) {
             return Ok(former);

@@ -50,7 +50,8 @@ impl Draft<'_> {
         purge: bool,
     ) -> Result<Reply, Refusal> {
         let directory = self.directory;
-        let (customer, overlay) = (directory.need_mailbox(id)?.1.record.customer, Overlay::saving(directory));
+        let customer = directory.need_mailbox(id)?.1.record.customer;
+        let overlay = Overlay::saving(directory);
         let receives = directory.account(successor).is_some_and(|account| {
             account.services.mailbox
                 || account.passes_to().any(|(to, _)| to.account() != Some(id) && !overlay.is_dead(to))
@@ -63,7 +64,8 @@ impl Draft<'_> {
                 && directory.successor_in(**list, Some(successor)).is_some()
         };
         let lists = directory.referrers.get(&id).into_iter().flatten().filter(routes);
-        let (start, goals) = (Node::Account(successor), Vec::from_iter(lists.map(|list| list.node())));
+        let start = Node::Account(successor);
+        let goals = Vec::from_iter(lists.map(|list| list.node()));
         if let Some(path) = overlay.path(start, &goals)? {
             return Err(overlay.loop_refusal(path.into_iter().chain([start]).collect()));
         }

@@ -49,7 +49,8 @@ impl<'a> Records<'a> {
 
     /// `None` if the writes delete the account, or leave all these records alone.
     fn after(mut self, writes: &'a [Write]) -> Option<Records<'a>> {
-        let (own, mut is_written) = (self.account.id, false);
+        let own = self.account.id;
+        let mut is_written = false;
         for write in writes {
             match write {
                 Write::Put(Record::Account(id, new)) if *id == own => self.account = new,
@@ -73,7 +74,8 @@ fn has_more<T, K: PartialEq>(list: &[T], other: &[T], key: impl Fn(&T) -> K) -> 
 }
 
 fn credential_changes(before: Records<'_>, after: Records<'_>) -> Changes {
-    let (no_credentials, no_sign_in) = (AccountCredentials::default(), SignInRecord::default());
+    let no_credentials = AccountCredentials::default();
+    let no_sign_in = SignInRecord::default();
     let [old, new] = [before, after].map(|records| records.credentials.unwrap_or(&no_credentials));
     let [was, is] = [before, after].map(|records| records.sign_in.unwrap_or(&no_sign_in));
     let factors = old.second_factor.as_ref().zip(new.second_factor.as_ref());
@@ -124,7 +126,8 @@ impl Directory {
         let (draft, _) = self.decide(0, command)?;
         let Some((before, after)) = draft.subject(&command.change) else { return Ok(false) };
         let diverting = [SecurityChange::Forward, SecurityChange::NoCopy, SecurityChange::Rules];
-        let (changes, known) = (self.forward_changes(before, after), self.sieve_scripts(before.account.id));
+        let changes = self.forward_changes(before, after);
+        let known = self.sieve_scripts(before.account.id);
         let known: Vec<_> = known.all().into_values().collect();
         let mut inactive = after.library.into_iter().flat_map(|library| library.inactive.values());
         Ok(diverting.iter().any(|change| changes.contains_key(change))

@@ -203,7 +203,9 @@ impl Draft<'_> {
         let id = all.last_app_password.checked_add(1).ok_or(Refusal::Exhausted)?;
         self.audit.set("name", name);
         self.audit.set("protocols", list(protocols));
-        let (name, protocols, created_ms) = (name.to_owned(), protocols.clone(), self.time_ms);
+        let name = name.to_owned();
+        let protocols = protocols.clone();
+        let created_ms = self.time_ms;
         all.app_passwords.push(AppPassword { id, name, protocols, digest, created_ms, used_ms: 0 });
         all.last_app_password = id;
         Ok(())

@@ -132,7 +132,8 @@ impl Draft<'_> {
     /// Compares the pending writes with the directory. No command can therefore forget to end the
     /// sessions and links that its writes invalidate.
     fn sign_in_events(&self) -> Events {
-        let (directory, mut events) = (self.directory, Events::default());
+        let directory = self.directory;
+        let mut events = Events::default();
         for write in &self.writes {
             match write {
                 Write::Put(Record::Account(_, new)) => match directory.account(new.id) {
@@ -195,7 +196,8 @@ impl Draft<'_> {
 
     /// Adds the accounts that a change of a domain's administrators and delegates closes to somebody.
     fn appointments(&self, domain: DomainId, new: &DomainAccess, events: &mut Events) {
-        let (directory, old) = (self.directory, self.domain_access(domain));
+        let directory = self.directory;
+        let old = self.domain_access(domain);
         events.promoted.extend(new.administrators.difference(&old.administrators));
         for (id, delegation) in &new.delegates {
             match old.delegates.get(id) {
@@ -214,7 +216,8 @@ impl Draft<'_> {
     /// Revokes the single-use links of accounts that are being closed. Somebody to whom they were open
     /// may hold an invitation, or read the address to which a link was sent.
     fn revoke_single_use_links(&mut self, events: &Events) {
-        let (directory, mut revoked) = (self.directory, 0);
+        let directory = self.directory;
+        let mut revoked = 0;
         // A new password has ended the links already, in a write that must not be replaced.
         for id in events.locked.union(&events.promoted).filter(|id| !events.new_password.contains(id)) {
             if let Some(all) = directory.credentials(*id).filter(|all| !all.links.is_empty()) {
@@ -227,7 +230,9 @@ impl Draft<'_> {
 
     /// Adds the writes that end sessions and links. It must follow all writes of accounts.
     pub(crate) fn end_sign_ins(&mut self, command: &Command) {
-        let (directory, events, epoch) = (self.directory, self.sign_in_events(), self.counters.audit);
+        let directory = self.directory;
+        let events = self.sign_in_events();
+        let epoch = self.counters.audit;
         self.revoke_single_use_links(&events);
         let mut changed: BTreeMap<AccountId, SignInRecord> = BTreeMap::new();
         // An account that returns has no links, because the other passwords may have changed meanwhile.

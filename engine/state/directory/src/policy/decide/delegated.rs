@@ -24,7 +24,8 @@ impl Draft<'_> {
             .then_some(AccountId(directory.counters.account));
         let changed = account_of(&command.change).filter(|id| directory.account(*id).is_some());
         let Some(new) = changed.or(created).and_then(|id| self.pending_account(id)) else { return };
-        let (id, old) = (new.id, directory.account(new.id));
+        let id = new.id;
+        let old = directory.account(new.id);
         let by_delegate = match (command.actor, new.domain) {
             (Actor::Account(actor), Some(home)) if actor != id && !self.by_operator => {
                 directory.has_right(actor, home, Right::Accounts) && !directory.administers(actor, home)
@@ -35,7 +36,8 @@ impl Draft<'_> {
         if new.password_hash.as_ref() != old.and_then(|old| old.password_hash.as_ref()) {
             set.password = by_delegate && new.password_hash.is_some();
         }
-        let (was_paused, paused) = (directory.paused_forwarding(id), self.pending_paused(id));
+        let was_paused = directory.paused_forwarding(id);
+        let paused = self.pending_paused(id);
         let before = destinations([old.and_then(|old| old.forwarding.as_deref()), was_paused.as_ref()]);
         let after = destinations([new.forwarding.as_deref(), paused.as_ref()]);
         set.forwards.retain(|to| before.contains(to) && after.contains(to));
@@ -55,7 +57,8 @@ impl Draft<'_> {
             let mut account = self.pending_account(id).unwrap_or(old).clone();
             if set.password {
                 self.audit.set("password-revoked", true);
-                (account.password_hash, account.password_ms) = (None, self.time_ms);
+                account.password_hash = None;
+                account.password_ms = self.time_ms;
                 self.password_changed(&account);
             }
             if !set.forwards.is_empty() {

@@ -69,7 +69,8 @@ impl Draft<'_> {
     fn edit_staff(&mut self, domain: DomainId, id: AccountId) -> Result<DomainAccess, Refusal> {
         let name = &self.directory.need_domain(domain)?.record.name;
         let (account, _) = self.directory.need_mailbox(id)?;
-        (self.audit.object, self.audit.account) = (account.username.to_string(), Some(id));
+        self.audit.object = account.username.to_string();
+        self.audit.account = Some(id);
         self.audit.set("domain", name);
         Ok(self.domain_access(domain))
     }
@@ -167,7 +168,8 @@ impl Draft<'_> {
             }
             _ => return Ok(()),
         };
-        let (directory, account) = (self.directory, self.directory.need_account(*id)?);
+        let directory = self.directory;
+        let account = self.directory.need_account(*id)?;
         let rules = directory.user_rules(*id).into_iter().flat_map(|rules| rules.destinations());
         let known: BTreeSet<&Destination> = destinations_of(account).chain(rules).collect();
         match destinations.iter().find(|to| !known.contains(to) && !directory.may_forward_to(account, to)) {
@@ -179,7 +181,8 @@ impl Draft<'_> {
     /// Ends the powers of the accounts that the pending writes delete, in the domains that stay.
     /// They wait as references until the deletion is undone.
     pub(crate) fn end_powers(&mut self) {
-        let (mut accounts, mut domains) = (BTreeSet::new(), BTreeSet::new());
+        let mut accounts = BTreeSet::new();
+        let mut domains = BTreeSet::new();
         for write in &self.writes {
             match write {
                 Write::Remove(RecordName::Account(id)) => drop(accounts.insert(*id)),

@@ -37,7 +37,8 @@ impl Draft<'_> {
         }
         self.audit.changed("language", before.language, after.language);
         self.audit.changed("pool", before.pool.as_ref(), after.pool.as_ref());
-        let (old, new) = (before.mta_sts, after.mta_sts);
+        let old = before.mta_sts;
+        let new = after.mta_sts;
         self.audit.changed("mta-sts-mode", Some(old.mode.as_str()), Some(new.mode.as_str()));
         self.audit.changed("mta-sts-max-age-seconds", Some(old.max_age_seconds), Some(new.max_age_seconds));
         if after == DomainSending::default() {
@@ -96,7 +97,8 @@ impl Draft<'_> {
         check_text("reason", reason, true)?;
         if sending.hold.as_ref().is_none_or(|hold| hold.confirmable && !confirmable) {
             self.audit.set("reason", reason);
-            let (since_ms, by) = (self.time_ms, self.actor.clone());
+            let since_ms = self.time_ms;
+            let by = self.actor.clone();
             sending.hold = Some(SendingHold { since_ms, by, reason: reason.to_owned(), confirmable });
         }
         Ok(self.put_account_sending(id, sending))

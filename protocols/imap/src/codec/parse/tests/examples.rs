@@ -62,8 +62,8 @@ fn plain_commands() {
 #[test]
 fn logins() {
     let login = |user: &str, password: &'static str| {
-        let (username, password) =
-            (Bytes::copy_from_slice(user.as_bytes()), Secret(Bytes::from_static(password.as_bytes())));
+        let username = Bytes::copy_from_slice(user.as_bytes());
+        let password = Secret(Bytes::from_static(password.as_bytes()));
         Ok(CommandBody::Login { username, password })
     };
     assert_eq!(parse("LOGIN SMITH SESAME"), login("SMITH", "SESAME"));

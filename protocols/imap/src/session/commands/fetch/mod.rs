@@ -391,7 +391,8 @@ impl Fetching {
             let now = marked.remove(&message.uid);
             let newly_seen = now.is_some();
             if let Some(Changed { flags, modseq, .. }) = now {
-                (message.flags, message.modseq) = (Arc::unwrap_or_clone(flags), modseq);
+                message.flags = Arc::unwrap_or_clone(flags);
+                message.modseq = modseq;
             }
             Ready { message, newly_seen }
         });

@@ -41,7 +41,8 @@ pub(super) struct Rest {
 /// Prints the response, up to the first item that is to be streamed.
 pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_seen: bool) -> Rest {
     let message = source.message;
-    let (condstore, recent) = (core.enabled.condstore, core.is_recent(message.uid));
+    let condstore = core.enabled.condstore;
+    let recent = core.is_recent(message.uid);
     // With QRESYNC, a change of flags names the UID (RFC 7162 §3.2.4).
     let with_uid = plan.by_uid || (newly_seen && core.enabled.qresync);
     let adds_uid = with_uid && !plan.attributes.contains(&FetchAttribute::Uid);

@@ -114,7 +114,8 @@ fn send_status(core: &mut Core, info: &MailboxInfo, with_modseq: bool) {
 }
 
 fn send(core: &mut Core, notify: &mut Notify, changes: &AccountChanges, own: Option<&OwnChange>) {
-    (notify.position, notify.is_behind) = (changes.through, false);
+    notify.position = changes.through;
+    notify.is_behind = false;
     notify.withheld.take_if(|(id, _)| !is_selected(core, *id));
     hierarchy::send(core, &notify.scope, changes, own);
     for info in &changes.mailboxes {

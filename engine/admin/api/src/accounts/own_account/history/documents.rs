@@ -29,7 +29,8 @@ fn page(
     query: &wire::PastDocumentQuery,
 ) -> Result<wire::Page<wire::PastDocument>, ApiError> {
     let since_ms = now_ms().saturating_sub(scope.retention_ms).max(query.since_ms.unwrap_or(0));
-    let (limit, search) = (query.limit.unwrap_or(IDS_MAX).clamp(1, IDS_MAX), query.search.to_lowercase());
+    let limit = query.limit.unwrap_or(IDS_MAX).clamp(1, IDS_MAX);
+    let search = query.search.to_lowercase();
     let all = view.past_documents(cursor(query.after.as_deref())?.unwrap_or(u64::MAX), usize::MAX)?;
     let mut items = Vec::new();
     for (id, until_ms, past) in all {
@@ -77,7 +78,8 @@ fn named(view: &AccountView, scope: Scope, ids: &[String]) -> Result<BTreeMap<u6
     if ids.len() > IDS_MAX {
         return Err(Refusal::TooMuch.into());
     }
-    let (mut found, mut objects) = (BTreeMap::new(), BTreeSet::new());
+    let mut found = BTreeMap::new();
+    let mut objects = BTreeSet::new();
     let kept_ms = now_ms().saturating_sub(scope.retention_ms);
     for text in ids {
         let wanted: u64 = text.parse().map_err(|_| unknown(text))?;
@@ -98,8 +100,10 @@ async fn restore(
     Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::DocumentRestore>,
 ) -> Result<Json<wire::DocumentsRestored>, ApiError> {
-    let (scope, beside) = (Scope::of(&api, account).await?, input.beside);
-    let (at, mut restored) = (scope.at, 0);
+    let scope = Scope::of(&api, account).await?;
+    let beside = input.beside;
+    let at = scope.at;
+    let mut restored = 0;
     if !api.mail.accepts_mail() {
         return Err(estafette_mailstore::Error::DiskFull.into());
     }

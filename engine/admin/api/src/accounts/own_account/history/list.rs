@@ -80,12 +80,14 @@ fn page(
 ) -> Result<wire::Page<wire::PastMessage>, ApiError> {
     let selection = scope.open(mail.store(), query.at_ms, query.deleted_since_ms)?;
     let selection = selection.narrow(query.mailbox.as_deref(), query.drafts)?;
-    let (limit, search) = (query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX), fold(query.search.trim()));
+    let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+    let search = fold(query.search.trim());
     let (first, last) = selection.positions.clone().into_inner();
     let last = last.min(cursor(query.after.as_deref())?.unwrap_or(last));
     let count = if selection.is_moment && search.is_empty() { limit } else { FILTERED_MAX };
     let found = selection.history.page(first..=last, Direction::Backward, count)?;
-    let (mut items, mut next) = (Vec::new(), found.next);
+    let mut items = Vec::new();
+    let mut next = found.next;
     let included = || found.messages.iter().filter(|past| selection.includes(past));
     let wanted = included().take(if search.is_empty() { limit } else { count });
     mail.prefetch_headers(scope.at, wanted.map(|past| past.blob))?;

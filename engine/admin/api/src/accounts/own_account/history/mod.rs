@@ -72,7 +72,8 @@ impl Scope {
         at_ms: Option<u64>,
         deleted_since_ms: Option<u64>,
     ) -> Result<Selection, ApiError> {
-        let (view, now_ms) = (store.view(), now_ms());
+        let view = store.view();
+        let now_ms = now_ms();
         if read::account_row(&view, self.at)?.is_some_and(|row| !row.state.is_complete()) {
             return Err(estafette_mailstore::Error::Relocated.into());
         }
@@ -174,8 +175,8 @@ async fn show(
     Authorized(account): Authorized<AccountId>,
 ) -> Result<Json<wire::MailHistory>, ApiError> {
     let at = messages::locate(&api, account).await?;
-    let (retention, usage) =
-        (api.mail.locator().retention(at.account), HistoryUsage::of(api.mail.store(), at)?);
+    let retention = api.mail.locator().retention(at.account);
+    let usage = HistoryUsage::of(api.mail.store(), at)?;
     let kept_ms = now_ms().saturating_sub(retention.keep_ms);
     Ok(Json(wire::MailHistory {
         retention_ms: retention.keep_ms,

@@ -83,7 +83,8 @@ async fn restore(
     Authorized(account): Authorized<AccountId>,
     JsonBody(input): JsonBody<wire::HistoryRestore>,
 ) -> Result<Json<wire::HistoryRestored>, ApiError> {
-    let (scope, reset_flags) = (Scope::of(&api, account).await?, input.reset_flags);
+    let scope = Scope::of(&api, account).await?;
+    let reset_flags = input.reset_flags;
     let (steps, next) = messages::scan(&api, scope.at, move |mail| plan(mail.store(), scope, &input)).await?;
     let mut restored = 0;
     for part in steps.chunks(STEPS_MAX) {

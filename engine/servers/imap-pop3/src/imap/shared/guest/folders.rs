@@ -118,7 +118,8 @@ impl Guest {
         let claim_recent = claim_recent && is_writable(share.rights);
         match run(session, Request::Select { name, read_only, claim_recent }).await? {
             Response::Selected(mut selected) if selected.id == share.mailbox => {
-                (selected.id, selected.share) = (SHARED_MAILBOX, Some(share));
+                selected.id = SHARED_MAILBOX;
+                selected.share = Some(share);
                 selected.read_only = !is_writable(share.rights);
                 selected.special_use.clear();
                 Ok(Response::Selected(selected))

@@ -98,7 +98,8 @@ async fn store_permitted(
     if flags == Flags::default() {
         return Ok(stored);
     }
-    let (uids, modified) = (messages.iter().map(|message| message.uid).collect(), modified.clone());
+    let uids = messages.iter().map(|message| message.uid).collect();
+    let modified = modified.clone();
     let remove = Request::Store {
         mailbox,
         uids,

@@ -25,7 +25,8 @@ pub(super) struct Upload {
 impl Guest {
     pub(super) async fn begin(&mut self, session: &mut AccountSession, name: Mailbox) -> Result<Share, Stop> {
         let target = self.open(session, &name, Rights::INSERT).await?;
-        let (batch, appended) = (AppendBatch::default(), UidSet::new());
+        let batch = AppendBatch::default();
+        let appended = UidSet::new();
         self.upload = Some(Box::new(Upload { name, target, spool: None, batch, appended }));
         Ok(target)
     }
@@ -46,7 +47,8 @@ impl Guest {
             Call::Stage { pieces, flags, date, binary } => {
                 // Flags that the user may not set are dropped (RFC 4314 §4).
                 let (flags, _) = convert::flags(&flags.permitted(upload.target.rights));
-                let (date_ms, spool) = (date.map(convert::date_ms), upload.spool.take());
+                let date_ms = date.map(convert::date_ms);
+                let spool = upload.spool.take();
                 let staged =
                     session.stage(&mut upload.batch, flags, date_ms, spool, pieces, line_endings(binary));
                 staged.await.map(|()| Response::Done).map_err(Stop::from)
