@@ -150,8 +150,9 @@ impl BlobRecord {
         let handle = database.handle(Family::BlobRef);
         let mut rows = database.db().raw_iterator_cf_opt(handle, within(prefix_range(&hash.0)));
         rows.seek_to_first();
-        let (mut known, mut referrers) = (BlobState::Nothing, Referrers::default());
-        referrers.holds = holds.get(hash).copied().unwrap_or(0);
+        let mut known = BlobState::Nothing;
+        let mut referrers =
+            Referrers { holds: holds.get(hash).copied().unwrap_or(0), ..Referrers::default() };
         while let Some((key, value)) = rows.item() {
             let rest = key.get(hash.0.len()..).unwrap_or_default();
             if rest.is_empty() {

@@ -286,10 +286,10 @@ impl NewBlob {
     }
 
     pub(crate) fn keep_unpacked(&self, database: &Database) {
-        let (Content::Memory(memory), ..=KEPT_MAX_BYTES, true) = (&self.content, self.len, self.cached)
-        else {
+        let Content::Memory(memory) = &self.content else { return };
+        if !self.cached || self.len > KEPT_MAX_BYTES {
             return;
-        };
+        }
         for (number, pieces) in memory.chunks() {
             // A copy, because a piece may keep a much larger buffer alive.
             let span = Span { start: 0, bytes: pieces.concat().into() };

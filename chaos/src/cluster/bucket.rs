@@ -134,7 +134,8 @@ impl Bucket {
         if failure == Failure::Missing {
             return;
         }
-        let (mut bytes, at) = (bytes.to_vec(), self.random.below(bytes.len()));
+        let mut bytes = bytes.to_vec();
+        let at = self.random.below(bytes.len());
         match (self.random.below(4), self.objects.range(key.to_owned()..).next()) {
             (0, Some((_, (other, _)))) => bytes = other.to_vec(),
             (1, _) => bytes.truncate(at),

@@ -251,8 +251,9 @@ const LOOK_BACK: u32 = 300;
 async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) -> io::Result<ClientOutcome> {
     let envelope = format!("MAIL FROM:<a@probe.test>\r\nRCPT TO:<{address}>\r\nDATA\r\n");
     connection.send(envelope.as_bytes()).await?;
-    let (_, (rcpt, _), (data, _)) =
-        (connection.reply().await?, connection.reply().await?, connection.reply().await?);
+    let _mail = connection.reply().await?;
+    let (rcpt, _) = connection.reply().await?;
+    let (data, _) = connection.reply().await?;
     if data != 354 {
         return Ok(ClientOutcome::Refused(if rcpt >= 400 { rcpt } else { data }));
     }

@@ -26,7 +26,8 @@
 //!
 //! /// Opens a session and returns its greeting.
 //! fn greeting(session: &mut impl SessionMachine) -> Vec<u8> {
-//!     let (mut actions, mut output) = (Vec::new(), Vec::new());
+//!     let mut actions = Vec::new();
+//!     let mut output = Vec::new();
 //!     session.opened(Now::default(), &mut actions);
 //!     for action in actions {
 //!         if let Action::Send(bytes) = action {

@@ -225,7 +225,8 @@ impl List<'_> {
         } else if !has_domain {
             after = After::Broken;
             let mut words = draft.mailbox.clone().unwrap_or_default();
-            let (_, before) = (words.push(b' '), words.len());
+            words.push(b' ');
+            let before = words.len();
             let _ = self.cursor.phrase(&mut words);
             if words.len() > before {
                 draft.mailbox = None;

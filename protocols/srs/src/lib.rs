@@ -17,7 +17,8 @@
 //! ```
 //! use estafette_srs::Srs;
 //!
-//! let (srs, now) = (Srs::new([b"secret"]), 1_800_000_000);
+//! let srs = Srs::new([b"secret"]);
+//! let now = 1_800_000_000;
 //! let local = srs.forward("ann", "example.net", now)?;
 //! assert_eq!(srs.reverse(&local, now)?, ("ann".to_owned(), "example.net".to_owned()));
 //! # Ok::<(), estafette_srs::Error>(())

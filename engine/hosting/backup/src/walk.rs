@@ -153,7 +153,8 @@ impl<'a> Walk<'a> {
         for row in run.cache.store.scan(SCRATCH, self.prefix(round, pack).range(), Direction::Forward)? {
             let row = row?;
             let Some((rest, part)) = row.key.split_last_chunk::<4>() else { continue };
-            let (Some(id), part) = (rest.last_chunk::<32>(), u32::from_be_bytes(*part)) else { continue };
+            let Some(id) = rest.last_chunk::<32>() else { continue };
+            let part = u32::from_be_bytes(*part);
             let item = items.as_ref().ok().and_then(|items| items.get(id)).map(|(_, item)| item);
             if item.is_none() {
                 let fault = self.faults.entry(*pack).or_insert_with(|| Fault::of(items.as_ref().err()));

@@ -22,7 +22,8 @@
 //! use std::time::Duration;
 //!
 //! let authority = Authority::create(ClusterId::random()?)?;
-//! let (node, key) = (NodeName(1), NodeKey::create()?);
+//! let node = NodeName(1);
+//! let key = NodeKey::create()?;
 //! let certificate = authority.certify(node, key.public_key()?, Duration::from_secs(3600))?;
 //! let ca_certificate = authority.certificate().to_vec();
 //! let identity = Identity::new(authority.cluster(), node, certificate, &key, ca_certificate)?;

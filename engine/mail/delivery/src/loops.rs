@@ -93,7 +93,10 @@ impl Forwarded {
     /// same account.
     pub(crate) fn is_loop(&self, directory: &View, path: &ForwardPath) -> bool {
         let recipients = self.recipients.get_or_init(|| self.read(directory));
-        let (ForwardPath::Address(address), false) = (path, recipients.is_empty()) else { return false };
+        let ForwardPath::Address(address) = path else { return false };
+        if recipients.is_empty() {
+            return false;
+        }
         let account = addressee(&directory.read(), address);
         let is_loop = recipients
             .iter()

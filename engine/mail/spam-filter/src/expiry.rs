@@ -42,7 +42,10 @@ impl SpamFilter {
                 Some(SpecialUse::Junk) => self.junk_retention_ms(at.account),
                 _ => 0,
             };
-            let (Some(mailbox), 1..) = (row.mailbox, retention_ms) else { continue };
+            let Some(mailbox) = row.mailbox else { continue };
+            if retention_ms == 0 {
+                continue;
+            }
             for _ in 0..BATCHES_MAX {
                 let old = self.older(at.mailbox(mailbox), now_ms.saturating_sub(retention_ms))?;
                 if old.is_empty() {

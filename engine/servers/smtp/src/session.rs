@@ -439,7 +439,8 @@ impl SmtpService {
         recipients: Vec<(u32, Option<&ForwardPath>)>,
         refusal: Option<&Reasons>,
     ) {
-        let (Ok(id), remote) = (self.queue_id(), self.peer.remote.ip()) else { return };
+        let Ok(id) = self.queue_id() else { return };
+        let remote = self.peer.remote.ip();
         let message = || self.inbound.describe(self.kind, remote, Some(client), &envelope.reverse_path);
         self.inbound.log_refused(Refused { id, remote, reply, refusal, recipients }, message);
     }

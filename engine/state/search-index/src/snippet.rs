@@ -88,8 +88,8 @@ fn marked(text: &str, terms: &[&str], lead_bytes: usize, max_bytes: usize) -> Op
 
 /// The matches of the terms, by ascending start. A character is marked if its first byte is in one.
 fn marks(text: &str, terms: &[&str]) -> Vec<Range<usize>> {
-    // The offset in `text` of the character from which each byte of `folded` comes.
     let mut folded = String::new();
+    // The offset in `text` of the character from which each byte of `folded` comes.
     let mut origins = Vec::new();
     for (at, c) in text.char_indices() {
         if c.is_ascii() {

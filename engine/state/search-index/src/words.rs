@@ -313,8 +313,8 @@ impl Pattern {
     /// The numbers of the words in `list` that match, ascending, including the empty word.
     pub(crate) fn matches<'a>(&'a self, list: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
         let lead = usize::from(self.0.needle().first() == Some(&0));
-        // `number` counts the separators before `rest`.
         let mut rest = list;
+        // `number` counts the separators before `rest`.
         let mut number = 0_usize;
         let matches = std::iter::from_fn(move || {
             let (before, word) = rest.split_at_checked(self.0.find(rest)? + lead)?;

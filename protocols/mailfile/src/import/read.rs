@@ -287,9 +287,9 @@ impl<'a> Reader<'a> {
         // Takeout can write one file for each label, and a message into several of them. Counting
         // identical messages for each file gives all those copies the same IDs.
         let mut labelled_ids = Ids::default();
-        // A file with labelled messages only is no folder itself.
         let mut is_first = true;
         let mut is_created = false;
+        // A file with labelled messages only is no folder itself.
         let mut has_labels = false;
         loop {
             let reached = file.offset();

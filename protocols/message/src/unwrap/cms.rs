@@ -40,8 +40,9 @@ impl<'a> Input<'a> {
 
     /// Reads one value, and appends the octets of the primitive values in it.
     fn octets(&mut self, out: &mut Vec<u8>) -> Option<()> {
-        // The open values of indefinite length, and the input that follows all those of definite length.
+        // The number of open values of indefinite length.
         let mut open = 0_usize;
+        // The input that follows all open values of definite length.
         let mut after = self.0.len();
         let mut is_cut = false;
         loop {

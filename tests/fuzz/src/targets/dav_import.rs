@@ -14,7 +14,8 @@ pub(super) fn run(data: &[u8]) {
         let _ = (card::parse(&piece.text()), piece.label());
     }
     for piece in split::calendar(&text).unwrap_or_default() {
-        let (text, _) = (piece.text(), piece.label());
+        let text = piece.text();
+        let _ = piece.label();
         let _ = split::essence(&text);
         let Ok(mut calendar) = Calendar::parse(&text) else { continue };
         calendar.remove_alarms();

@@ -155,7 +155,8 @@ async fn restore_account(
     caller: Caller,
     PathParam(id): PathParam<u64>,
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
-    let (id, restore) = (AccountId(id), HostingChange::RestoreAccount(AccountId(id)));
+    let id = AccountId(id);
+    let restore = HostingChange::RestoreAccount(id);
     {
         let directory = api.directory();
         caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;

@@ -138,7 +138,9 @@ pub fn parse(input: &[u8]) -> Option<(u32, Response<'_>)> {
         SEARCH_ENTRY => Response::Entry(parse_entry(content)?),
         SEARCH_REFERENCE => Response::Reference,
         BIND_RESPONSE | SEARCH_DONE | EXTENDED_RESPONSE => {
-            let (code, _, text) = (content.number(ENUMERATED)?, content.take(OCTETS)?, content.take(OCTETS)?);
+            let code = content.number(ENUMERATED)?;
+            let _matched_dn = content.take(OCTETS)?;
+            let text = content.take(OCTETS)?;
             let has_controls = tag == SEARCH_DONE && !message.0.is_empty();
             let cookie = if has_controls { parse_cookie(Reader(message.take(CONTROLS)?))? } else { &[] };
             Response::Done { tag, code, text, cookie }

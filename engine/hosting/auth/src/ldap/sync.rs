@@ -404,7 +404,8 @@ impl Authenticator {
 
     /// Logs and counts a run that has ended, and cuts its items to the memory that is left.
     fn conclude_run(&self, customer: CustomerId, source: &LdapSource, report: Report) -> Report {
-        let (Report { mut run, mut items, .. }, url) = (report, &source.settings.url);
+        let Report { mut run, mut items, .. } = report;
+        let url = &source.settings.url;
         let all = items.len();
         let mut bytes = 0;
         items.retain(|item| {

@@ -59,7 +59,10 @@ fn check(run: &Run, parts: &[Part], allow_missing: bool) -> Result<(), Error> {
     }
     (0..).zip(parts).try_for_each(|(number, part)| walk.want_tree(number, &part.root))?;
     walk.nodes(|walk, part, _, node| {
-        let (Node::Rows(records), 1..) = (node, part) else { return Ok(()) };
+        let Node::Rows(records) = node else { return Ok(()) };
+        if part == 0 {
+            return Ok(());
+        }
         let prefix = backup::account_range(AccountRef { shard, account: AccountId(part.into()) }).start;
         for record in records {
             let key = [prefix.as_slice(), record.key].concat();

@@ -40,7 +40,8 @@ impl Checker<'_> {
         while report.0.found.is_empty()
             && let Some((_, parent)) = domain.split_once('.').filter(|(_, parent)| parent.contains('.'))
         {
-            (domain, text) = (parent, self.has_record(&format!("_dmarc.{parent}"), "DMARC1").await?);
+            text = self.has_record(&format!("_dmarc.{parent}"), "DMARC1").await?;
+            domain = parent;
             if let Some(text) = &text {
                 *report = Report::default();
                 report.0.found.push(format!("{text} (inherited from {parent})"));

@@ -270,7 +270,8 @@ impl Pass<'_> {
         for batch in batches(messages) {
             let (fetched, stored) =
                 tokio::join!(session.bodies(&current.cursor, &batch), self.store(current, &previous, bodies));
-            (previous, bodies) = (batch, fetched?);
+            bodies = fetched?;
+            previous = batch;
             current.has_deferred |= stored?;
         }
         if current.cursor.is_at_end() {

@@ -66,7 +66,9 @@ impl Acceptor {
     fn compose_daily(&self, to: AccountId, Daily { id, template, values, .. }: Daily) -> Option<NewBlob> {
         let directory = self.directory().read();
         let account = directory.account(to)?;
-        let (to, about, domain) = (directory.primary_address(account)?, Some(to), account.domain);
+        let about = Some(to);
+        let to = directory.primary_address(account)?;
+        let domain = account.domain;
         let notice = Notice { to, about, domain, template, values };
         let language = language(&directory, about, domain);
         let from = ServiceSender::of(&directory, &self.hostname().unwrap_or(&notice.to.domain).to_ascii());

@@ -72,8 +72,8 @@ fn with_a_labels(value: &str) -> String {
 /// Encodes the display names, group names and comments of an address list. Returns `None` if a
 /// comment is not closed.
 fn with_encoded_names(value: &str) -> Option<String> {
-    // The text since the last separator, as it is written and without its quoting.
     let mut out = String::new();
+    // The text since the last separator, as it is written and without its quoting.
     let mut written = String::new();
     let mut name = String::new();
     let mut is_quoted = false;

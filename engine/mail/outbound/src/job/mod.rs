@@ -144,7 +144,8 @@ impl Context {
         mut results: Results,
         transcript: Option<String>,
     ) -> Vec<Command> {
-        let (Order { key, entry, .. }, schedule) = (order, &self.settings.schedule);
+        let Order { key, entry, .. } = order;
+        let schedule = &self.settings.schedule;
         let now_ms = estafette_storage::now_ms();
         for (index, state, reply) in &mut results {
             let Some(recipient) = order.recipient(*index) else { continue };

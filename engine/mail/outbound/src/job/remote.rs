@@ -279,7 +279,8 @@ impl Job<'_> {
         indexes: &[u32],
         transcript: &mut Transcript,
     ) -> Result<Sent, Error> {
-        let (context, Order { entry, hold, .. }) = (self.context, self.order);
+        let context = self.context;
+        let Order { entry, hold, .. } = self.order;
         let kib = usize::try_from(entry.size.min(HELD_BYTES) / 1024 + 1).unwrap_or(usize::MAX);
         let claimant = entry
             .submitter

@@ -183,7 +183,8 @@ mod tests {
 
     /// Returns a leaf with the given names, and its issuer.
     fn chain(names: &[&str], common_name: &str) -> [CertificateDer<'static>; 2] {
-        let (key, mut params) = (KeyPair::generate().unwrap(), CertificateParams::default());
+        let key = KeyPair::generate().unwrap();
+        let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let authority = params.self_signed(&key).unwrap();
         let issuer = Issuer::new(params, key);

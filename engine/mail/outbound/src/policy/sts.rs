@@ -47,7 +47,10 @@ pub fn policy_id<'a>(records: impl IntoIterator<Item = &'a str>) -> Option<&'a s
         let (version, fields) = record.split_once(';')?;
         (version.trim_ascii_end() == "v=STSv1").then_some(fields)
     });
-    let (fields, None) = (found.next()?, found.next()) else { return None };
+    let fields = found.next()?;
+    if found.next().is_some() {
+        return None;
+    }
     let id = fields.split(';').find_map(|field| field.trim_ascii().strip_prefix("id="))?;
     let is_valid = (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(|b| b.is_ascii_alphanumeric());
     is_valid.then_some(id)

@@ -56,8 +56,10 @@ impl Search<'_> {
         let [first, second, third, fourth] = parts;
         let [mut a, mut b, mut c, mut d] = starts;
         for (((one, two), three), four) in first.iter().zip(second).zip(third).zip(fourth) {
-            (a, b) = (self.step(a, *one)?, self.step(b, *two)?);
-            (c, d) = (self.step(c, *three)?, self.step(d, *four)?);
+            a = self.step(a, *one)?;
+            b = self.step(b, *two)?;
+            c = self.step(c, *three)?;
+            d = self.step(d, *four)?;
         }
         Some([a, b, c, d])
     }
@@ -69,7 +71,8 @@ impl Search<'_> {
             if state == own {
                 return Some(end);
             }
-            (state, own) = (self.step(state, *byte)?, self.step(own, *byte)?);
+            state = self.step(state, *byte)?;
+            own = self.step(own, *byte)?;
         }
         Some(state)
     }

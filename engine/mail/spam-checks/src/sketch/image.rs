@@ -46,7 +46,8 @@ pub struct ImageHash(pub u64);
 fn reader_of(encoded: &[u8]) -> Option<ImageReader<Cursor<&[u8]>>> {
     let mut reader = ImageReader::new(Cursor::new(encoded)).with_guessed_format().ok()?;
     let mut limits = Limits::default();
-    (limits.max_image_width, limits.max_image_height) = (Some(SIDE_MAX), Some(SIDE_MAX));
+    limits.max_image_width = Some(SIDE_MAX);
+    limits.max_image_height = Some(SIDE_MAX);
     limits.max_alloc = Some(DECODING_MAX_BYTES);
     reader.limits(limits);
     Some(reader)

@@ -237,7 +237,10 @@ impl Query {
     /// The number of results, if the counters of a mailbox have it.
     fn total(&self, view: &AccountView, scope: &Scope) -> Result<Option<usize>, Error> {
         let is_whole = scope.is_exact && scope.range_ms == (i64::MIN..i64::MAX);
-        let ([id], true) = (scope.mailboxes.as_slice(), is_whole) else { return Ok(None) };
+        if !is_whole {
+            return Ok(None);
+        }
+        let [id] = scope.mailboxes.as_slice() else { return Ok(None) };
         let row = read::mailbox(view.rows(), view.at().mailbox(*id))
             .or_fail()?
             .filter(|row| !row.hidden && view.reads(*id));

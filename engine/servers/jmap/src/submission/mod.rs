@@ -342,8 +342,8 @@ pub(crate) fn set(context: &mut Context, mut arguments: Fields) -> Result<Object
     let removals: Vec<String> = arguments.or_default("onSuccessDestroyEmail")?;
     arguments.finish()?;
     context.begin_set(SUBMISSIONS, &set)?;
-    // The emails of the submissions whose change has succeeded, by the IDs of the submissions.
     let mut response = SetResponse::default();
+    // The emails of the submissions whose change has succeeded, by the IDs of the submissions.
     let mut emails = BTreeMap::new();
     for (key, properties) in set.create {
         let outcome = send::create(context, properties).map(|(id, record)| {

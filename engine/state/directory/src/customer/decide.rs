@@ -152,7 +152,10 @@ impl Draft<'_> {
     /// may do that. Any other actor remains an administrator itself, unless the writes concern it.
     pub(crate) fn check_last_administrator(&self, actor: Actor) -> Result<(), Refusal> {
         let directory = self.directory;
-        let (Actor::Account(actor), false) = (actor, self.by_operator) else { return Ok(()) };
+        if self.by_operator {
+            return Ok(());
+        }
+        let Actor::Account(actor) = actor else { return Ok(()) };
         let Some(old) = directory.account(actor) else { return Ok(()) };
         let mut own: Option<&Account> = Some(&**old);
         let mut named = BTreeMap::new();

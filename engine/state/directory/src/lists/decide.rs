@@ -113,7 +113,10 @@ impl Draft<'_> {
     /// Refuses pending writes by which a delegate lets a further account send from the address of a
     /// list. The owner of a group may do that, as it may share its whole mailbox.
     pub(crate) fn check_member_senders(&self, command: &Command) -> Result<(), Refusal> {
-        let (Actor::Account(actor), false) = (command.actor, self.by_operator) else { return Ok(()) };
+        if self.by_operator {
+            return Ok(());
+        }
+        let Actor::Account(actor) = command.actor else { return Ok(()) };
         if !matches!(
             command.change,
             Change::CreateAlias(_)

@@ -100,7 +100,8 @@ fn a_customer_inherits_each_field_and_changes_only_its_own() {
 #[test]
 fn a_customers_sender_is_its_own_and_rests_while_it_may_not_send() {
     let mut bench = Bench::new();
-    let ((domain, _), _) = (bench.domain("example.org"), bench.domain("example.net"));
+    let (domain, _) = bench.domain("example.org");
+    bench.domain("example.net");
     let customer = bench.directory.customer_of_domain(domain).unwrap();
     let from = |text: &str| {
         let sender = Some(Some(Address::parse(text).unwrap()));

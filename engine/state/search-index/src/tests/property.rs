@@ -110,7 +110,8 @@ fn play(fixture: &Fixture, events: &[Event], searches: &[Search]) -> usize {
     let stopped = AtomicBool::new(false);
     let (reviews, requested) = std::sync::mpsc::channel();
     std::thread::scope(|scope| {
-        let (stopped, _stop) = (&stopped, Stop(&stopped));
+        let stopped = &stopped;
+        let _stop = Stop(stopped);
         scope.spawn(move || {
             while !stopped.load(Ordering::Relaxed) {
                 if let Ok(review) = requested.try_recv() {

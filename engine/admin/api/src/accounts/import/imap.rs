@@ -182,7 +182,8 @@ async fn start(
     let source = &source;
     let results = futures_util::stream::iter(rows).map(|row| async move {
         let outcome = Box::pin(start_one((api, caller), input, source, &row)).await;
-        let ([account, ..], messages) = (row, outcome.as_ref().ok().copied().flatten());
+        let [account, ..] = row;
+        let messages = outcome.as_ref().ok().copied().flatten();
         wire::ImapImportStart { account, error: outcome.err().map(ApiError::into_body), messages }
     });
     Ok(Json(wire::Page::partial(results.buffered(CONCURRENT_MAX).collect().await, more)))
