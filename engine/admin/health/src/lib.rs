@@ -109,16 +109,16 @@ impl Health {
 
     /// Computes the checks of the whole server, with the findings first. This needs no quorum.
     #[crate::boxed]
-    pub async fn check_server(self: &Arc<Self>) -> Vec<wire::HealthCheck> {
-        let checks = server::checks(self).await;
+    pub async fn check_server(self: Arc<Self>) -> Vec<wire::HealthCheck> {
+        let checks = server::checks(&self).await;
         self.checks.latest.lock().clone_from(&checks);
         checks
     }
 
     /// Computes the checks of a domain. If its DNS was not checked lately, that begins in the background.
     #[crate::boxed]
-    pub async fn check_domain(self: &Arc<Self>, domain: &Arc<HostedDomain>) -> wire::DomainWarnings {
-        domain::checks(self, domain).await
+    pub async fn check_domain(self: Arc<Self>, domain: &Arc<HostedDomain>) -> wire::DomainWarnings {
+        domain::checks(&self, domain).await
     }
 
     /// Tells all connected nodes of a check of all records of a domain, which began at `began_ms` since 1970.

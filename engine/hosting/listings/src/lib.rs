@@ -7,11 +7,12 @@
 mod overcommit;
 
 use estafette_boxed::boxed;
-use estafette_directory_index::{AccountSort, Activity, Domains, Index, Query};
+use estafette_directory_index::{AccountSort, Activity, Index, Query};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_node::job::{Job, JobResult, Jobs, NotDue, Pause};
 use estafette_types::{AccountId, DomainId};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{RwLock, RwLockReadGuard};
@@ -71,7 +72,7 @@ impl Listings {
 
     /// Refreshes the activity in these domains now, unless they have more than 200 accounts.
     #[crate::boxed]
-    pub async fn refresh_if_few(&self, domains: Domains<'_>) {
+    pub async fn refresh_if_few(&self, domains: Option<&BTreeSet<DomainId>>) {
         let query = Query::first(AccountSort::Created, FEW);
         let found = self.read().await.accounts(&query, domains, None, None);
         if found.next.is_none() {

@@ -229,6 +229,8 @@ pub(crate) fn start(
         }
         result => result?,
     }
+    api.monitoring.start(jobs);
+    api.health.start(jobs);
     estafette_api::serve_proxied(api, jobs);
     let socket_error = |source| StartError::File { path: socket_path(data), source };
     estafette_api::serve_local(api, data, jobs).map_err(socket_error)?;

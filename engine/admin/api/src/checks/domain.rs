@@ -20,5 +20,5 @@ async fn show(
     State(api): State<DomainApi>,
     Authorized(domain): Authorized<Arc<HostedDomain>>,
 ) -> Result<Json<wire::DomainWarnings>, ApiError> {
-    Ok(Json(api.health.check_domain(&domain).await))
+    Ok(Json(Arc::clone(&api.health).check_domain(&domain).await))
 }

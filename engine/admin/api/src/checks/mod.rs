@@ -17,10 +17,5 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// Handles [`op::ListHealthChecks`].
 async fn list(State(api): State<Api>) -> Result<Json<wire::HealthChecks>, ApiError> {
-    Ok(Json(wire::HealthChecks { items: api.health.check_server().await }))
-}
-
-/// Has the health checks start their jobs.
-pub(crate) fn start(server: &Arc<Server>, jobs: &mut Jobs) {
-    server.health.start(jobs);
+    Ok(Json(wire::HealthChecks { items: Arc::clone(&api.health).check_server().await }))
 }

@@ -29,8 +29,3 @@ async fn show(
     }
     Ok(Json(api.monitoring.activity(hours).await))
 }
-
-/// Has the monitoring service start its jobs.
-pub(crate) fn serve(services: &Arc<Services>, jobs: &mut Jobs) {
-    services.monitoring.start(jobs);
-}

@@ -27,8 +27,7 @@ const PROXY: HttpProxy<Option<Caller>> = HttpProxy::new("http", Duration::from_s
 /// Serves the requests that other nodes proxy here, and their part of `/sessions`, until the jobs stop.
 pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
     crate::login::sessions::serve(&server.services);
-    crate::cluster::activity::serve(&server.services, jobs);
-    crate::checks::start(server, jobs);
+
     let router = Arc::new(crate::router::build(server, ListenerKind::OtherNode, None));
     PROXY.serve(&server.mail, &router, answer);
     // The registry holds its handlers weakly.
