@@ -162,6 +162,11 @@ impl Server {
         })
     }
 
+    /// The services that all groups of routes use.
+    pub fn services(&self) -> &Arc<Services> {
+        &self.services
+    }
+
     /// Locks the local replica of the directory. The guard must not be held across an await.
     pub(crate) fn directory(&self) -> estafette_directory::ReadGuard<'_> {
         self.peers.directory().read()

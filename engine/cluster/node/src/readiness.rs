@@ -8,7 +8,6 @@ use crate::job::{Done, Job, Jobs};
 use crate::{CallError, Channel, NodeId, PeerCall, Peers};
 use estafette_raft::{Error, GroupId};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 

@@ -50,7 +50,6 @@ impl Listings {
     }
 
     /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
-    #[crate::boxed]
     pub async fn read(&self) -> RwLockReadGuard<'_, Index> {
         {
             let index = self.index.read().await;

@@ -9,7 +9,7 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{Account, Change, Refusal};
-use estafette_types::{AccountId, Address, LocalPart};
+use estafette_types::{Address, LocalPart};
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {

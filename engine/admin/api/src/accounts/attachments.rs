@@ -2,7 +2,6 @@
 //! stored as a message in a hidden mailbox.
 
 use super::mailboxes::locate;
-use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, PathParam, RawBody};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};

@@ -16,8 +16,7 @@ use estafette_api_types as wire;
 use estafette_api_types::account_import::{self, CREATED_MAX, CsvError, ROWS_MAX, Row};
 use estafette_api_types::operations as op;
 use estafette_directory::{
-    Change, Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Right,
-    Role,
+    Change, Command, Directory, HostedDomain, LimitKind, NewAccount, PlanUsage, QuotaChoice, Refusal, Role,
 };
 use estafette_types::{Address, Size};
 use std::collections::HashMap;

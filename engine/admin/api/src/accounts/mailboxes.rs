@@ -1,7 +1,6 @@
 //! The handlers for `/accounts/{account}/mailboxes`, and the lookup of an account's shard.
 
 use crate::accounts::messages;
-use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, JsonBody};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};

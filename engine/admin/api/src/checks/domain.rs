@@ -1,9 +1,8 @@
 //! The handler for `/domains/{domain}/warnings`.
 
-use crate::http::caller::Caller;
 use crate::http::extract::Authorized;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, DomainApi};
+use crate::{ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

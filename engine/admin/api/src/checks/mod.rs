@@ -3,12 +3,11 @@
 pub(crate) mod domain;
 
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, Server};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_node::job::Jobs;
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {

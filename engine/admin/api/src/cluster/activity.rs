@@ -1,16 +1,13 @@
 //! The handler for `/cluster/activity`: the load of all nodes during the last day.
 
-use crate::http::caller::Caller;
 use crate::http::extract::QueryParams;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, Services};
+use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_monitoring::ACTIVITY_HOURS_MAX as HOURS_MAX;
-use estafette_node::job::Jobs;
-use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![op::ShowClusterActivity => show]

@@ -7,7 +7,7 @@ use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, ClusterApi};
+use crate::{ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;

@@ -1,9 +1,8 @@
 //! Handlers for `/cluster/failed-commands`: an operator's orders about commands that cannot be applied.
 
-use crate::http::caller::Caller;
 use crate::http::extract::PathParam;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, ClusterApi};
+use crate::{ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

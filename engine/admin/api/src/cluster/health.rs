@@ -1,7 +1,7 @@
 //! The unauthenticated health checks: `/health/live` and `/health/ready`.
 
+use crate::ClusterApi;
 use crate::router::{Route, routes};
-use crate::{Api, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;

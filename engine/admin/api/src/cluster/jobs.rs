@@ -1,6 +1,5 @@
 //! The handler for `/status/jobs`. The status of jobs is local, so it can be read without a quorum.
 
-use crate::http::caller::Caller;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;

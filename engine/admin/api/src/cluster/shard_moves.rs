@@ -10,11 +10,10 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_controller::plan_rebalance;
-use estafette_directory::{Account, Change, Directory, Rebalancing, Refusal};
+use estafette_directory::{Change, Directory, Rebalancing, Refusal};
 use estafette_mailbox::AccountRef;
 use estafette_record::format::ClusterFormat;
 use estafette_types::{AccountId, ShardId};
-use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![

@@ -1,7 +1,6 @@
 //! Handlers for `/status` and `/limits`.
 
 use crate::accounts::messages;
-use crate::http::caller::Caller;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError, ClusterApi};
 use axum::Json;

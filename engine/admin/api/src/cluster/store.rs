@@ -1,8 +1,7 @@
 //! The handler for `/store/compact`, which concerns only this node.
 
-use crate::http::caller::Caller;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, ClusterApi};
+use crate::{ApiError, ClusterApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

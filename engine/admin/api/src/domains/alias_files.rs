@@ -18,7 +18,7 @@ use estafette_api_types as wire;
 use estafette_api_types::alias_import::{self, AliasImportAction as Action, Row, SAVED_MAX};
 use estafette_api_types::operations as op;
 use estafette_directory::{
-    Alias, AliasId, Command, DEPTH_MAX, Destination, Directory, HostedDomain, LimitKind, Refusal, Right,
+    Alias, AliasId, Command, DEPTH_MAX, Destination, Directory, HostedDomain, LimitKind, Refusal,
 };
 use estafette_types::{Address, DomainId, Username};
 use std::collections::{HashMap, HashSet};

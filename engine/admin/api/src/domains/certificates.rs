@@ -6,7 +6,7 @@ use crate::http::caller::Caller;
 use crate::http::extract::{JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, DomainApi};
+use crate::{ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;

@@ -7,7 +7,6 @@ use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{

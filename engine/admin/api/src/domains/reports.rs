@@ -5,7 +5,7 @@
 use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, PathParam, QueryParams};
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, DomainApi};
+use crate::{ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

@@ -6,7 +6,7 @@ use crate::accounts::deleted;
 use crate::http::caller::Caller;
 use crate::http::extract::{self, JsonBody};
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, DomainApi};
+use crate::{ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal, SrsChange};
+use estafette_directory::{Change, DkimChange, DkimKey, DkimState, SrsChange};
 use estafette_outbound::signing::{Checked, Error, Keyring};
 use estafette_types::Domain;
 

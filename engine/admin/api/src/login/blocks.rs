@@ -12,7 +12,6 @@ use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_auth::{Block, SITE_PREFIX_BITS, Subject};
 use estafette_directory::Directory;
-use estafette_directory::Right;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -7,7 +7,7 @@ use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody, QueryParams, RawBody};
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, MailApi, convert};
+use crate::{ApiError, MailApi, convert};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

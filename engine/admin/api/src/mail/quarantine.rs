@@ -4,8 +4,6 @@
 pub(crate) mod describe;
 pub(crate) mod list;
 
-pub(crate) use list::routes as list_routes;
-
 use crate::accounts::mailboxes::locate;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
@@ -17,7 +15,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_directory::{Change, FilterChange, FilterScope, Permission, Right};
+use estafette_directory::{Change, FilterChange, FilterScope, Permission};
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, MessageRow, Response, read};
 use estafette_mailstore::QuarantinePosition;
 use estafette_message_log::{Event, QueueId, Record, Status};

@@ -1,9 +1,8 @@
 //! The handler for `/sending/rates`: bounces and complaints by sender and by receiving provider.
 
-use crate::http::caller::Caller;
 use crate::http::extract::QueryParams;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, MailApi};
+use crate::{ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types::operations as op;

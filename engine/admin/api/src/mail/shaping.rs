@@ -1,9 +1,8 @@
 //! Handlers for `/queue/destinations`, the state of traffic shaping.
 
-use crate::http::caller::Caller;
 use crate::http::extract::PathParam;
 use crate::router::{Route, routes};
-use crate::{Api, ApiError, MailApi};
+use crate::{ApiError, MailApi};
 use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;

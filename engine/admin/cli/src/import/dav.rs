@@ -105,7 +105,7 @@ impl ServerArguments {
         }
         let request = wire::NewDavImport {
             url: self.url,
-            login: self.login.unwrap_or(self.account),
+            login: self.login.unwrap_or_else(|| self.account.clone()),
             master: self.master,
             password: password_from_stdin(self.password_stdin)?.unwrap_or_default(),
             keep_deleted: self.keep_deleted,

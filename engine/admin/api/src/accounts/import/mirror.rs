@@ -3,7 +3,6 @@
 //! They are for operators, because the caller chooses UIDs and can expunge what it has imported.
 
 use crate::accounts::messages;
-use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody, QueryParams};
 use crate::router::{Route, routes};

@@ -7,5 +7,3 @@ pub(crate) mod imap;
 pub(crate) mod mirror;
 pub(crate) mod passwords;
 pub(crate) mod relocation;
-
-use crate::Api;

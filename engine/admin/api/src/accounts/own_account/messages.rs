@@ -1,6 +1,5 @@
 //! Reads and changes stored messages for the handlers of rules and storage.
 
-use crate::http::caller::Caller;
 use crate::{Api, ApiError};
 use estafette_api_types as wire;
 use estafette_directory::Refusal;

@@ -7,7 +7,6 @@
 
 use super::messages::{self, execute};
 use super::rules::parse_rule;
-use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody};
 use crate::http::paging::{decode_cursor, encode_cursor};

@@ -10,7 +10,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_directory::{Account, Destination, Directory, Feature, OwnerChange, Refusal, SendingLimit};
+use estafette_directory::{Account, Destination, OwnerChange, Refusal, SendingLimit};
 use estafette_types::{AccountId, FolderNaming, NamingError};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use std::sync::Arc;

@@ -1,7 +1,6 @@
 //! Handlers for `/accounts/{account}/storage`: the largest messages, and emptying mailboxes.
 
 use super::messages::{self, execute};
-use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{self, Authorized, JsonBody};
 use crate::router::{Route, routes};

@@ -2,7 +2,6 @@
 
 pub(crate) use estafette_monitoring::{CONTENT_TYPE, render_startup};
 
-use crate::http::caller::Caller;
 use crate::router::{Route, routes};
 use crate::{ApiError, ClusterApi};
 use axum::extract::State;

@@ -11,7 +11,6 @@ use crate::login::passwords::Names;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError, Services};
 use axum::extract::{ConnectInfo, State};
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;

@@ -34,6 +34,7 @@ use estafette_directory::{
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![op::ShowCredentials => show]

@@ -10,7 +10,7 @@ use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::HeaderMap;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{Account, CredentialEdit, CredentialRefusal, Passkey, Refusal};

@@ -1,7 +1,6 @@
 //! Lists and restores overwritten and deleted contacts and events. A restore can be repeated.
 
 use super::{IDS_MAX, Scope, cursor, messages};
-use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{Authorized, JsonBody, QueryParams};
 use crate::router::{Route, routes};

@@ -1,7 +1,6 @@
 //! Lists past mailboxes and messages.
 
 use super::{Scope, Selection, cursor, messages};
-use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, PathParam, QueryParams};
 use crate::mail::quarantine::describe::{attachments, line, text};
 use crate::router::{Route, routes};

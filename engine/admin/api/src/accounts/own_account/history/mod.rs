@@ -9,18 +9,15 @@ pub(crate) mod list;
 pub(crate) mod restore;
 
 use super::messages::{self, execute};
-use crate::http::authentication::Credential;
-use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{self, Authorized, JsonBody};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_directory::{Account, Refusal};
+use estafette_directory::Account;
 use estafette_mailbox::{
     AccountRef, Action, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryOutcome, HistoryUsage, MailboxName,
     PastMailbox, PastMessage, Response, Source, read,

@@ -1,7 +1,6 @@
 //! Restores past messages. A restore only adds what is missing, so it can always be repeated.
 
 use super::{Scope, commit, cursor, messages};
-use crate::http::caller::Caller;
 use crate::http::extract::{Authorized, JsonBody};
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
