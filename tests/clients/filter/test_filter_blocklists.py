@@ -98,7 +98,7 @@ def test_a_correspondent_gets_a_bounded_credit_and_only_if_authenticated(new_ser
     assert outcome("stranger@sender.test", author=plain)[1] == outcome(plain)[1] == 0
     # The mailbox of an authenticated correspondent may be hijacked.
     assert outcome(friend, listed) == ("junk", 0)
-    assert outcome(friend, SPAM) == ("junk", 3)
+    assert outcome(friend, SPAM.replace("\n", " ")) == ("junk", 3)
     # The lists give this client 8.5 points.
     assert [outcome(sender, client=3) for sender in (friend, "stranger@sender.test")] == [("inbox", 3), ("junk", 0)]
     assert "the recipient has written to the sender before" in node.command("trace", friend).stdout

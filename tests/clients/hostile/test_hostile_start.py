@@ -193,7 +193,7 @@ def test_a_server_without_the_demo_domain(plain):
     assert plain.ready["demo"] is None and plain.ready["admin"]["password"] in plain.log()
     with dial(plain, "smtp") as wire:
         assert wire.ask(b"MAIL FROM:<a@b.test>\r\n").startswith(b"250")
-        assert wire.ask(b"RCPT TO:<a@demo.test>\r\n").startswith(b"550")
+        assert wire.ask(b"RCPT TO:<a@demo.test>\r\n").startswith(b"451 4.3.5")
 
 
 def test_a_data_directory_belongs_to_one_server(new_server):

@@ -131,7 +131,7 @@ class WithDomains(OldServer):
 @needs(*PROGRAMS)
 def test_a_master_user_opens_no_mailbox_under_a_derived_name(new_server, held, tmp_path):
     # The last is the username that the first mailbox of b.test gets here.
-    logins = ("shop", "shop@a.test", "other2")
+    logins = ("shop", "shop@a.test", "other0002")
     old = WithDomains("".join(f"{line(login)}\n" for login in logins)).start()
     held.callback(old.stop)
     for login in logins:
@@ -157,9 +157,9 @@ def test_a_master_user_opens_no_mailbox_under_a_derived_name(new_server, held, t
     assert problems("b.test", "shop") == [None]
     bare, full = problems("b.test", "twin", "twin@b.test", status=1)
     assert "another line" in bare and full is None
-    assert cli(new, "account", "show", "shop@b.test")["username"] == "other2"
+    assert cli(new, "account", "show", "shop@b.test")["username"] == "other0002"
     for command in (["imap", *old.host(), "--wait"], ["dav", "--url", "https://old.test/{login}"]):
-        done = new.command("import", *command, "--account", "other2", *master, input=MASTER[1], check=False)
+        done = new.command("import", *command, "--account", "other0002", *master, input=MASTER[1], check=False)
         assert done.returncode != 0 and "by its address" in done.stdout + done.stderr, done
     assert clustered.found(new, user("shop@b.test")) == []
 

@@ -113,8 +113,8 @@ pub struct Joined {
 /// whose store is discarded. The node's server is started afterwards.
 ///
 /// # Errors
-/// [`Error::NotEmpty`], [`Error::Running`], [`Error::UnusedStore`], [`Error::Joined`], [`Error::Advertised`], [`Error::Unreachable`];
-/// [`Error::NotAdmitted`] with the cluster's reason.
+/// [`Error::NotEmpty`], [`Error::Running`], [`Error::UnusedStore`], [`Error::Joined`],
+/// [`Error::Advertised`], [`Error::Unreachable`]; [`Error::NotAdmitted`] with the cluster's reason.
 #[crate::boxed]
 pub async fn join(
     data: &Path,

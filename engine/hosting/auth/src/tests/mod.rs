@@ -188,7 +188,8 @@ async fn a_deleted_account_is_evicted() {
     let fixture = Fixture::new(quick()).await;
     assert_eq!(fixture.login(RIGHT).await, "success");
     fixture.change(Change::DeleteDomain { domain: fixture.domain }).await;
-    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "wrong"));
+    // That was the only domain, so the refusal is a temporary one.
+    assert_eq!((fixture.known(), fixture.login(RIGHT).await), (0, "unavailable"));
     fixture.end().await;
 }
 
