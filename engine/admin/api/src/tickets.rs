@@ -165,7 +165,7 @@ async fn open(
     let transition = api.directory().administers(account.id, domain).then_some(TicketAction::Escalate);
     let comment = new_comment(&api, caller, account.id, transition, description)?;
     let command = Command::Open { account: account.id, domain, subject, category: input.category, comment };
-    Ok(change(&api, caller, &command).await?)
+    change(&api, caller, &command).await
 }
 
 /// Handles [`op::ShowTicket`].
