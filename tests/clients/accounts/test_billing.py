@@ -126,6 +126,18 @@ def test_an_ordered_name_takes_and_sends_no_mail_until_it_is_proven(server, bill
     assert operator.do("PATCH", "/domains/bigger.test", {"state": "live"})["domain"]["state"] == "live"
 
 
+def test_an_ordered_name_ends_no_grant_of_another_customer(server, billing, tenant):
+    console(server, "PUT", f"{home(tenant.ann)}/send-as/ann@free-mail.test")
+    billing.do("POST", "/domains", {"name": "free-mail.test", "plan": "large"})
+    await_directory(server)
+    with mail.submission(server, tenant.ann) as client:
+        assert client.mail("ann@free-mail.test")[0] == 250
+
+
+def test_no_operator_can_pass_for_the_control_socket(server):
+    assert local(server, "POST", "/api/v1/operators", {"username": "Console"})[1]["code"] == "invalid-username"
+
+
 def test_no_token_enters_a_reserved_or_foreign_name(server, billing, tenant):
     token = Billing(server, areas=["domains", "mail"])
     buyer = billing.do("POST", "/domains", {"name": "buyer.test", "plan": "large"})

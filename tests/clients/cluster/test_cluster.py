@@ -270,8 +270,13 @@ def test_a_member_with_an_empty_disk_bounces_nothing_and_joins_again(tmp_path):
         assert "stop it first" in lost.join(token).stderr
         lost.stop()
         wait_for(lambda: len(cluster.status()["nodes"]) == 2, "the removal of the lost node", 90)
+        set_aside = [lost.data / "store/old/db/CURRENT", lost.data / "snapshots/monday/mail.tar"]
+        for path in set_aside:
+            path.parent.mkdir(parents=True)
+            path.touch()
         done = lost.join(token)
         assert done.returncode == 0, done.stderr
+        assert all(path.exists() for path in set_aside)
         lost.start()
         wait_for(lambda: local(lost, "GET", "/health/ready")[0] == 200, "readiness")
         assert found(lost, account) == [text("before")]
@@ -289,7 +294,12 @@ def test_the_first_node_waits_only_for_its_cluster_or_a_domain(tmp_path):
             wait_for(lambda: local(node, "GET", "/health/ready")[0] == 200, "readiness")
         finally:
             node.stop()
-    # The last node has a domain, so a join must leave its store alone.
+    # The last node has had a domain, whose mail may still be in its queue. A join must leave its store alone.
+    node.start()
+    try:
+        assert local(node, "DELETE", "/api/v1/domains/a.test?confirm=a.test&purge=true")[0] == 200
+    finally:
+        node.stop()
     member = Node(tmp_path / "init", demo=False, shards=1, number=1).start()
     try:
         assert "has domains" in node.join(member.command("cluster", "token").stdout.strip()).stderr

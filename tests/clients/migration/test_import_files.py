@@ -121,6 +121,13 @@ def test_a_name_without_a_domain_stays_a_login_name_on_request(new, passwd):
     assert len(clustered.found(new, user("web12p3"))) == 1
 
 
+def test_a_bare_name_from_another_file_takes_over_no_account(new, passwd):
+    passwd([line("twice@example.org")])
+    (problem,) = passwd([line("twice")], "--domain", "example.org", "--bare-logins", status=1)
+    assert "exists without this login name" in problem
+    assert api.local(new, "GET", "/api/v1/accounts/twice@example.org/login-names")[1]["items"] == []
+
+
 class WithDomains(OldServer):
     """Has one Maildir for each login name, so that `shop` and `shop@a.test` are two users."""
 

@@ -63,10 +63,11 @@ def test_the_document_is_served_without_a_login(server):
 
 
 def test_no_route_bypasses_the_document():
-    """`routes!` adds a handler to the router and to the document. These methods would add it to the router alone."""
+    """A route follows from a declaration, as the document does. These methods would add one without it."""
     sources = reference.ROOT / "engine/admin/api/src"
     # JMAP and DAV only share the listener; their RFCs describe their routes. A starting node repeats three routes.
-    for path in set(sources.rglob("*.rs")) - {sources / "http/jmap.rs", sources / "http/dav.rs", sources / "http/startup.rs"}:
+    mounts = ("router/mod.rs", "router/jmap.rs", "router/dav.rs", "http/startup.rs")
+    for path in set(sources.rglob("*.rs")) - {sources / name for name in mounts}:
         assert not re.search(r"\.(route|route_service|nest_service)\(", path.read_text()), path
 
 

@@ -19,13 +19,13 @@ pub enum Error {
         "this node is already a member of a cluster; it can join another only with an empty data directory"
     )]
     Joined,
-    /// The data directory of a joining node has domains.
-    #[error("{} has domains; a node can join only with an empty data directory", .0.display())]
+    /// The data directory of a joining node has domains, or has had some.
+    #[error("{} has domains, or has had some; a node can join only with an empty data directory", .0.display())]
     NotEmpty(PathBuf),
     /// A server is using the data directory of a joining node.
     #[error(
         "a server is running in {}; stop it first. A node can join with an empty data directory, or with \
-         one that has no domain", .0.display()
+         one that has never had a domain", .0.display()
     )]
     Running(PathBuf),
     /// The store of a joining node could not be examined or discarded.

@@ -23,6 +23,9 @@ use std::time::Duration;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Holds the key until the join is complete.
 const KEY_FILE: &str = "joining.key";
+/// The entries of a store's folder that belong to its database. That comes last, so that an interrupted
+/// join finds the store again.
+const STORE_ENTRIES: [&str; 7] = ["cold-heartbeat", "notes", "cut", "cut.old", "key-id", "watermark", "db"];
 
 #[rustfmt::skip]
 #[derive(Encode, Decode)]
@@ -109,8 +112,8 @@ pub struct Joined {
     pub already: bool,
 }
 
-/// Joins a cluster with an empty data directory, or with that of a stopped server without domains,
-/// whose store is discarded. The node's server is started afterwards.
+/// Joins a cluster with an empty data directory, or with that of a stopped server that has never had
+/// a domain. The store of such a server is discarded. The node's server is started afterwards.
 ///
 /// # Errors
 /// [`Error::NotEmpty`], [`Error::Running`], [`Error::UnusedStore`], [`Error::Joined`],
@@ -123,7 +126,7 @@ pub async fn join(
     token: &JoinToken,
 ) -> Result<Joined, Error> {
     let cluster = ClusterId(token.cluster);
-    let has_store = data.join("store").exists();
+    let has_store = Store::is_in(&data.join("store"));
     may_start(data)?;
     match NodeIdentity::read(data)? {
         Some(identity) if identity.cluster() == Some(cluster) && !has_store => {
@@ -172,28 +175,34 @@ fn open_unused_store(data: &Path) -> Result<Store, Error> {
         opened => opened.map_err(|error| unusable(data, error))?,
     };
     let directory = Directory::load(&StoreRows(&store)).map_err(|error| unusable(data, error))?;
-    if directory.is_unused() { Ok(store) } else { Err(Error::NotEmpty(data.to_owned())) }
+    // Mail can stay in the queue and in the message log after its domain has been purged.
+    if directory.has_had_domains() { Err(Error::NotEmpty(data.to_owned())) } else { Ok(store) }
 }
 
-/// Deletes a store and the snapshots of its Raft groups.
+/// Deletes a store and the snapshots of its Raft groups. Other files in their folders stay, because
+/// the folders may be mount points, or hold what an operator has set aside.
 fn discard_store(data: &Path, store: Store) -> std::io::Result<()> {
     drop(store);
-    for folder in [data.join("snapshots"), data.join("store")] {
-        if !folder.exists() {
-            continue;
-        }
-        for entry in std::fs::read_dir(&folder)? {
-            let entry = entry?;
-            if entry.file_type()?.is_dir() {
-                std::fs::remove_dir_all(entry.path())?;
-            } else {
-                std::fs::remove_file(entry.path())?;
+    let snapshots = data.join("snapshots");
+    if snapshots.exists() {
+        for entry in std::fs::read_dir(&snapshots)? {
+            let path = entry?.path();
+            if path.is_file() && path.extension().is_some_and(|extension| extension == "snapshot") {
+                std::fs::remove_file(path)?;
             }
         }
-        // The folder may be a mount point or a link to another disk, and then stays.
-        let _ = std::fs::remove_dir(&folder);
+        std::fs::File::open(&snapshots)?.sync_all()?;
     }
-    std::fs::File::open(data)?.sync_all()
+    let folder = data.join("store");
+    for name in STORE_ENTRIES {
+        let path = folder.join(name);
+        if path.is_dir() {
+            std::fs::remove_dir_all(path)?;
+        } else if path.exists() {
+            std::fs::remove_file(path)?;
+        }
+    }
+    std::fs::File::open(folder)?.sync_all()
 }
 
 /// Tries the token's members in order until one admits the node. A rejection is reported in
@@ -262,7 +271,7 @@ mod tests {
         mark_removed(folder.path()).unwrap();
         assert!(matches!(join(id.0).await, Err(Error::Peers(estafette_node::Error::Removed(_)))));
         std::fs::remove_file(folder.path().join("cluster/removed")).unwrap();
-        std::fs::create_dir(folder.path().join("store")).unwrap();
+        drop(Store::open(&folder.path().join("store"), estafette_storage::Settings::default()).unwrap());
         assert!(matches!(join(id.0).await, Err(Error::Joined)));
     }
 

@@ -121,6 +121,11 @@ impl FeedbackQueue {
         let mut waiting = self.waiting.lock();
         if waiting.len() < WAITING_MAX {
             waiting.push(action);
+            if waiting.len() == WAITING_MAX {
+                tracing::warn!(
+                    "too many actions of users wait for the spam filter; further ones train nothing"
+                );
+            }
         }
         self.wakeup.notify_one();
     }

@@ -107,7 +107,12 @@ impl Directory {
         !self.domains.is_empty()
     }
 
-    /// Whether the server holds nobody's mail: it has no domain, not even one that can be restored.
+    /// Whether a domain has ever been created, even if it has been purged since.
+    pub fn has_had_domains(&self) -> bool {
+        self.counters.domain != crate::model::Counters::default().domain
+    }
+
+    /// Whether the server has no domain, not even one that can be restored.
     pub fn is_unused(&self) -> bool {
         !self.has_domains() && self.deleted_domains().next().is_none()
     }

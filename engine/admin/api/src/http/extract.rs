@@ -14,7 +14,7 @@ use estafette_api_types as wire;
 use estafette_directory::{
     Account, Alias, Customer, Destination, Directory, HostedDomain, PAGE_MAX, Refusal,
 };
-use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart};
+use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, LocalPart, Username};
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use std::collections::HashMap;
@@ -149,6 +149,17 @@ pub(crate) fn address(field: &'static str, text: &str) -> Result<Address, ApiErr
     Address::parse(text).and_then(short).map_err(|error| {
         ApiError::invalid(field, "invalid-address", format!("'{text}': {error}")).with("text", text)
     })
+}
+
+/// Parses the username of a new operator, reseller or support account.
+pub(crate) fn new_username(text: &str) -> Result<Username, ApiError> {
+    let invalid = |reason: &dyn std::fmt::Display| ApiError::invalid("username", "invalid-username", reason);
+    let username = Username::parse(text).map_err(|error| invalid(&error))?;
+    // The audit log and the creator of a domain name the control socket and the server in this way.
+    if ["console", "system"].contains(&username.as_str()) {
+        return Err(invalid(&"this name is reserved"));
+    }
+    Ok(username)
 }
 
 /// Parses a local part, or a full address whose domain is then discarded.

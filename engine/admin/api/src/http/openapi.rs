@@ -185,20 +185,26 @@ fn add_schema(schemas: &mut Map<String, Value>, describe: op::Describe) -> Strin
     let mut found = Schemas::new();
     let name = describe(&mut found);
     for (name, schema) in found {
-        schemas.entry(name).or_insert_with(|| json!(schema));
+        // A page inside another type is derived with a copy of its entries' schema.
+        let schema = name.strip_prefix("Page_").map_or_else(|| json!(schema), page_of);
+        schemas.entry(name).or_insert(schema);
     }
     name
+}
+
+fn page_of(entry: &str) -> Value {
+    let mut page = json!(wire::Page::<wire::Empty>::schema());
+    if let Some(items) = page.pointer_mut("/properties/items/items") {
+        *items = reference(entry);
+    }
+    page
 }
 
 /// Adds the schema `Page_T` for entries of the type `T`, and returns its name.
 fn add_page(schemas: &mut Map<String, Value>, describe: op::Describe) -> String {
     let entry = add_schema(schemas, describe);
-    let mut page = json!(wire::Page::<wire::Empty>::schema());
-    if let Some(items) = page.pointer_mut("/properties/items/items") {
-        *items = reference(&entry);
-    }
     let name = format!("Page_{entry}");
-    schemas.insert(name.clone(), page);
+    schemas.insert(name.clone(), page_of(&entry));
     name
 }
 

@@ -2,7 +2,7 @@
 
 use super::passwords::Names;
 use crate::http::caller::Caller;
-use crate::http::extract::{JsonBody, QueryParams};
+use crate::http::extract::{self, JsonBody, QueryParams};
 use crate::http::paging::ShortList;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
@@ -11,7 +11,6 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{Change, Refusal, Reply};
-use estafette_types::Username;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![
@@ -49,8 +48,7 @@ async fn create(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewOperator>,
 ) -> Result<Json<wire::CreatedOperator>, ApiError> {
-    let username = Username::parse(&input.username)
-        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
+    let username = extract::new_username(&input.username)?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password = api.password(input.password, names).await?;
     let change =

@@ -3,7 +3,7 @@
 use super::operators::OPERATORS;
 use super::passwords::Names;
 use crate::http::caller::Caller;
-use crate::http::extract::{Authorized, JsonBody, PathParam, QueryParams};
+use crate::http::extract::{self, Authorized, JsonBody, PathParam, QueryParams};
 use crate::http::paging::ShortList;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
@@ -96,8 +96,7 @@ async fn create_account(
     input: wire::NewOperator,
     allowance: Option<Allowance>,
 ) -> Created {
-    let username = Username::parse(&input.username)
-        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
+    let username = extract::new_username(&input.username)?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password = api.password(input.password, names).await?;
     let real_name = input.real_name;

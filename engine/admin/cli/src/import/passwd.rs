@@ -19,6 +19,8 @@ const ADMINISTRATOR: &str = "the address belongs to the administrator that was c
                              nothing is changed; remove the line, or import it with --replace to give this \
                              user the administrator's rights";
 const AMBIGUOUS: &str = "another line has the address that this user would get; write another address here";
+const OTHER_LOGIN: &str = "the account exists without this login name, and nothing is changed; if it is the \
+                           same user, add the name with `estafette account login-name add`";
 
 #[derive(Args, Debug)]
 pub struct PasswdArguments {
@@ -84,6 +86,11 @@ fn await_move(session: &mut Session, address: &str) -> Result<Option<&'static st
     Ok(Some("leave its mail on the old server until its move"))
 }
 
+fn has_login_name(session: &mut Session, address: &str, name: &str) -> Result<bool, CliError> {
+    let names = session.client.call(&op::ListLoginNames { account: address.to_owned() })?;
+    Ok(names.items.iter().any(|known| known.name.eq_ignore_ascii_case(name)))
+}
+
 impl PasswdArguments {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let text = read_text(&self.table.file)?;
@@ -124,6 +131,11 @@ impl PasswdArguments {
         {
             return Err(problem(ADMINISTRATOR));
         }
+        let is_bare = self.bare_logins && !entry.user.contains('@');
+        // The account may come from another file, in which its address was another user of the old server.
+        if is_bare && !is_new && !is_generated && !has_login_name(session, &address, entry.user)? {
+            return Err(problem(OTHER_LOGIN));
+        }
         if is_new {
             actions.push(create(session, &domain, &address, entry)?);
         }
@@ -136,7 +148,7 @@ impl PasswdArguments {
             session.change(&op::ChangeAccount { account: address.clone() }, &update)?;
             actions.push("disable it");
         }
-        if self.bare_logins && !entry.user.contains('@') {
+        if is_bare {
             let add = op::AddLoginName { account: address.clone(), name: entry.user.to_owned() };
             match session.change_without_body(&add) {
                 Err(CliError::Refused { message, .. }) => {
@@ -158,7 +170,7 @@ impl PasswdArguments {
         if problems.is_empty() { Ok(actions.join(", ")) } else { Err(problem(problems.join("; "))) }
     }
 
-    /// Imports the hash into the account at `path`, and returns the action.
+    /// Imports the hash into the account at `address`, and returns the action.
     fn password(
         &self,
         session: &mut Session,

@@ -182,11 +182,11 @@ impl Directory {
         domain.state == crate::DomainState::Preparing && allowance().is_some_and(|one| !one.any_domain)
     }
 
-    /// Whether a name is that of a reseller's unproven domain, of another customer than the
-    /// account's. For that account it is still an outside domain.
+    /// Whether a name is that of an [unproven](Directory::is_unproven) domain, of another customer than
+    /// the account's. For that account it is still an outside domain. No command is decided by this.
     pub(crate) fn is_claimed_by_stranger(&self, account: AccountId, name: &Domain) -> bool {
         self.domain_named(name).is_some_and(|domain| {
-            self.is_unproven_resale(domain) && self.customer_of_account(account) != Some(domain.customer)
+            self.is_unproven(domain) && self.customer_of_account(account) != Some(domain.customer)
         })
     }
 

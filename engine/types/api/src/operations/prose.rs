@@ -90,7 +90,7 @@ fn recent_sign_in(when: RecentSignIn) -> Option<&'static str> {
 fn audit(audit: Audit) -> Option<String> {
     match audit {
         Audit::Nothing => None,
-        Audit::Directory => Some("Audit log: the change.".to_owned()),
+        Audit::Directory => Some("Audit log: what changes in the directory.".to_owned()),
         Audit::Opens(area) => Some(format!("Audit log: that staff have opened `{area}` of an account.")),
         Audit::Changes(area) => Some(format!("Audit log: that staff have changed `{area}`.")),
         Audit::Operates(_) => Some("Audit log: the request.".to_owned()),

@@ -101,7 +101,7 @@ impl Target<'_> {
             Target::Operation(call) if call.declaration.is_open_to(Restricted::SignInLink) => Ok(()),
             Target::Operation(call) if !call.declaration.is_read() => Err(super::not_recent()),
             _ => {
-                let message = "a sign-in link opens no mail; give the password to POST /session/confirmation";
+                let message = "a sign-in link opens no mail, and only some settings; give the password to POST /session/confirmation";
                 Err(Coded::new(StatusCode::FORBIDDEN, "link-opens-no-mail", message).into())
             }
         }

@@ -20,7 +20,7 @@ use estafette_directory::{
     Origin, RESET_LINKS_MAX, Refusal, Resolution, SingleUseLink,
 };
 use estafette_storage::now_ms;
-use estafette_types::{Address, Username};
+use estafette_types::Address;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -259,8 +259,7 @@ async fn set_up(
     JsonBody(input): JsonBody<wire::OperatorByLink>,
 ) -> Result<Json<wire::Credentials>, ApiError> {
     let (None, link) = find(&api.directory(), &input.token)? else { return Err(invalid_link().into()) };
-    let username = Username::parse(input.username.trim())
-        .map_err(|error| ApiError::invalid("username", "invalid-username", error))?;
+    let username = extract::new_username(input.username.trim())?;
     let names = Names { username: Some(&username), prefix: None, addresses: Vec::new() };
     let password_hash =
         api.password(Some(Some(input.password)), names).await?.hash.ok_or(ApiError::Unexpected)?;
