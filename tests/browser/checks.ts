@@ -1,16 +1,22 @@
 // What every screen must satisfy.
 
-import axeCore from 'axe-core';
-import { mkdirSync } from 'node:fs';
+import type axeCore from 'axe-core';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { BrowserContext, Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { waitFor } from './server';
 
-const SCREENSHOTS = fileURLToPath(new URL('screenshots/', import.meta.url));
+const FOLDER = fileURLToPath(new URL('screenshots/', import.meta.url));
 /** For a screenshot in Firefox, Playwright inserts the style `body {}`, which the CSP blocks by this hash. */
 const SCREENSHOT_STYLE = 'sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA=';
 const BLOCKED_IN_FRAME = /^Blocked script execution in '[^']*\/mail\/frame'/;
+/** Each page compiles this anew, so it is the minified build. */
+const AXE_SOURCE = readFileSync(
+  createRequire(import.meta.url).resolve('axe-core/axe.min.js'),
+  'utf8',
+);
 const pending = new WeakMap<Page, Set<unknown>>();
 const withFakeClock = new WeakSet<BrowserContext>();
 
@@ -69,7 +75,7 @@ export async function settled(page: Page) {
 /** Returns the violations of WCAG 2.2 AA and of axe's best practices. */
 export async function violations(page: Page): Promise<string[]> {
   await settled(page);
-  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axeCore.source);
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE_SOURCE);
   return page.evaluate(async () => {
     const { axe } = window as unknown as { axe: typeof axeCore };
     const runOnly = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
@@ -91,10 +97,14 @@ export async function axe(page: Page) {
 export const overflow = (page: Page) =>
   page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
 
-/** Writes screenshots/NAME.png, which is not committed. */
+/**
+ * Writes screenshots/NAME.png, which is not committed. No test looks at these pictures, so
+ * SCREENSHOTS=none leaves out those that do not show a failure.
+ */
 export async function screenshot(page: Page, name: string, { wait = true, whole = true } = {}) {
   if (wait) await settled(page);
-  mkdirSync(SCREENSHOTS, { recursive: true });
+  if (process.env.SCREENSHOTS === 'none' && !name.startsWith('failed-')) return;
+  mkdirSync(FOLDER, { recursive: true });
   const fullPage = whole && (await page.locator('.backdrop, .popover').count()) === 0;
-  await page.screenshot({ path: `${SCREENSHOTS}${name}.png`, fullPage, caret: 'initial' });
+  await page.screenshot({ path: `${FOLDER}${name}.png`, fullPage, caret: 'initial' });
 }

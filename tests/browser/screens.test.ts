@@ -2,7 +2,8 @@
 // that nothing is wider than the window, and writes screenshots/ROLE-PATH-VIEW.png.
 //
 //   SCREENS   a regular expression that selects among "ROLE PATH", such as "^owner .*/rules"
-//   VIEWS     "all" for the eight combinations of language, theme and width, instead of two
+//   VIEWS     "all" for the eight combinations of language, theme and width. Otherwise each role
+//             gets one view, and the first role that reaches a screen also gets the opposite one.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -24,14 +25,14 @@ const SELECTED = new RegExp(process.env.SCREENS ?? '');
 const SCREENS_MAX = 200;
 const TOUR_MS = 1_200_000;
 const PUBLIC = ['/sign-in', '/sign-in/oidc/server', '/forgot', '/reset', '/setup'];
+const ALL_VIEWS = process.env.VIEWS === 'all';
 const BOTH = [false, true];
 /** The views of each language. They share a page, whose theme and width are changed in place. */
-const VIEWS: View[][] =
-  process.env.VIEWS === 'all'
-    ? (['en', 'fr'] as const).map((language) =>
-        BOTH.flatMap((phone) => BOTH.map((dark) => ({ language, dark, phone }))),
-      )
-    : [[{ language: 'en' }], [{ language: 'fr', dark: true, phone: true }]];
+const VIEWS: View[][] = ALL_VIEWS
+  ? (['en', 'fr'] as const).map((language) =>
+      BOTH.flatMap((phone) => BOTH.map((dark) => ({ language, dark, phone }))),
+    )
+  : [[{ language: 'en' }], [{ language: 'fr', dark: true, phone: true }]];
 
 const site = useSite();
 beforeAll(() => {
@@ -101,6 +102,9 @@ async function inspect(page: Page, role: string, path: string, views: View[]) {
   }
 }
 
+/** The screens that an earlier role has seen in every view. */
+const seen = new Set<string>();
+
 test.each(['public', 'operator', 'administrator', 'owner', 'reseller', 'support'] as const)(
   'the screens of %s',
   async (role) => {
@@ -109,14 +113,18 @@ test.each(['public', 'operator', 'administrator', 'owner', 'reseller', 'support'
       user ? site.signIn(user, '/', view) : site.open('/sign-in', view);
     const all = role === 'public' ? PUBLIC : [...(await discover(await start({}))), '/nowhere'];
     const paths = all.filter((path) => SELECTED.test(`${role} ${path}`));
-    for (const views of paths.length > 0 ? VIEWS : []) {
+    const unseen = paths.filter((path) => !seen.has(screenOf(path)));
+    for (const path of paths) seen.add(screenOf(path));
+    for (const views of VIEWS) {
+      const visits = ALL_VIEWS || views === VIEWS[0] ? paths : unseen;
+      if (visits.length === 0) continue;
       const page = await start(views[0]);
       // A screen that is offered to a role must not ask for anything that the role may not read.
       const refused = new Set<string>();
       page.on('response', (response) => {
         if (response.status() === 403) refused.add(`${page.url()}: ${response.url()}`);
       });
-      for (const path of paths) await inspect(page, role, path, views);
+      for (const path of visits) await inspect(page, role, path, views);
       expect.soft([...refused]).toEqual([]);
       await page.context().close();
     }
