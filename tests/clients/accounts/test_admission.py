@@ -306,7 +306,7 @@ def test_tickets_have_a_rate_limit_that_spares_answers(node, greedy):
     assert call(node, greedy.bob, "POST", f"{home(greedy.bob)}/tickets", body)[0] == 201
 
 
-@pytest.mark.tier("full", "any_driver")
+@pytest.mark.tier("full", "any_driver", "slow")
 def test_directory_changes_have_a_rate_limit_that_only_slows_staff_and_preferences(node, greedy):
     def rename(author, number):
         return call(node, author, "PATCH", home(greedy.ann), {"real_name": f"Ann {number}"})[0]

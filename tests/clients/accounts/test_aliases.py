@@ -18,7 +18,7 @@ from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 from test_relay import Relay
 from test_relay import settings as relay_settings
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")
@@ -83,7 +83,7 @@ def holds(server, accounts, counts):
     assert stored() == counts
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_only_the_domain_writes_to_everyone(server, tenant):
     ann, bob, stranger = tenant.ann, tenant.bob, server.accounts[0]
     everyone = alias(tenant, "all", everyone=True, writers="domain")
@@ -176,7 +176,7 @@ def test_a_limited_list_gets_the_bounces_of_its_members_and_its_own_notices(new_
         gets(team, b"Auto-Submitted")
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_members_send_from_an_alias_while_they_are_members(server, tenant):
     ann, bob, stranger = tenant.ann, tenant.bob, server.accounts[0]
     sales = alias(tenant, "sales", ann, bob, stranger, members_send_as=True)

@@ -15,7 +15,7 @@ from zones import Zones
 
 HOST = "mail.provider.test"
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from test_notices import inbox
 from test_pages import get
 from test_sign_in import Browser
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 APP = pathlib.Path(__file__).parents[3] / "engine/web/app"
 LOGO = (APP / "public/icon-192.png").read_bytes()
@@ -57,7 +57,7 @@ def title(server, **headers):
     return html.unescape(re.search("<title>(.*?)</title>", fetch(server, "/sign-in", **headers)[1].decode())[1])
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_the_pages_have_the_brand_from_their_first_byte(server, tenant, tmp_path):
     assert title(server) == "Estafette"
     (tmp_path / "logo.png").write_bytes(LOGO)

@@ -6,7 +6,7 @@ import pytest
 
 from tenants import Tenant, call, console, home
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 def with_marie(server):

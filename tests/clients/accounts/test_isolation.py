@@ -24,6 +24,9 @@ pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 # Prefer a seed whose one round finds something to do for every operation.
 SHORT_SEED = 129
 SEEDS = [int(seed) for seed in os.environ.get("ESTAFETTE_MODEL_SEEDS", "1 2 3 4 5").split()]
+# The other seeds run in the tier long.
+SEEDS_IN_FULL = 2
+LONG = pytest.mark.tier("long", "any_driver", "slow")
 ROUNDS = 3
 # The failpoints `planted::NAME`, each with the invariant that it breaks.
 PLANTED = {
@@ -68,12 +71,12 @@ def play(server, relay, seed, rounds):
         site.old.close()
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "three_nodes", "any_driver", "slow")
 def test_a_short_run_keeps_the_invariants(relay, options, new_server):
     play(new_server(**options), relay, SHORT_SEED, rounds=1)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", [*SEEDS[:SEEDS_IN_FULL], *(pytest.param(seed, marks=LONG) for seed in SEEDS[SEEDS_IN_FULL:])])
 def test_longer_runs_keep_the_invariants(relay, options, new_server, seed):
     play(new_server(**options), relay, seed, ROUNDS)
 

@@ -10,7 +10,7 @@ from backups import Repository
 from clustered import deliver, found, text
 from mail import wait_for
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 ACCOUNTS = 2000
 DELIVERIES_MAX = 100_000

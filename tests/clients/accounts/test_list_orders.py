@@ -10,7 +10,7 @@ from test_filter_policies import SPAM
 from test_limits import run
 from test_queue_commands import defer, relay  # noqa: F401
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")
@@ -40,6 +40,7 @@ def paged(server, path, cursor="after"):
     raise AssertionError(f"{path} does not end")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_the_queue_is_sorted_over_all_shards(server, queued):
     def ids(query):
         return [entry["queue_id"] for entry in paged(server, f"/queue?{query}")]

@@ -9,7 +9,7 @@ import pytest
 import mail
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ import mail
 from nodes import Server
 from test_filter import ask, await_directory
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from test_managesieve import Session
 from test_notices import inbox
 from test_sign_in import NEW_PASSWORD, Browser, login
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 FEATURES = ["imap", "pop3", "submission", "webmail", "jmap", "dav", "managesieve"]
 
@@ -82,7 +82,7 @@ def works(server, account):
     return [name for name in FEATURES if found[name]]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_pop3_is_switched_off_for_one_account(server, tenant):
     path = f"{home(tenant.ann)}/services"
     assert call(server, tenant.ann, "PATCH", path, {"pop3": False})[0] == 403
@@ -97,7 +97,7 @@ def test_pop3_is_switched_off_for_one_account(server, tenant):
     assert {one["protocol"] for one in offered} == {"imap", "smtp"}
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_the_webmail_and_the_settings_are_separate(server, tenant):
     permissions = f"{home(tenant.ann)}/permissions"
     console(server, "PATCH", permissions, {"manager": False})

@@ -13,7 +13,7 @@ from tenants import Tenant, call, console, home
 from test_filter import await_directory
 from zones import Zones
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 NAMES = ("".join(letters) for letters in itertools.product("abcdefgh", repeat=2))
 
@@ -157,7 +157,7 @@ def test_a_name_that_is_not_proven_gives_no_sender_and_no_way_out(server):
     assert attempts() == (250, 200)
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_support_diagnoses_in_the_open_and_reads_no_mail(server):
     support, tenant = create(server, "support"), Tenant(server)
     ann = home(tenant.ann)

@@ -11,7 +11,7 @@ from clustered import text
 from nodes import Server
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")
@@ -98,6 +98,7 @@ def test_no_rule_passes_mail_outside_without_the_permission(server):
     mail.wait_for(lambda: inbox(server, theirs.ann), "the redirected message")
 
 
+@pytest.mark.tier("default", "three_nodes", "any_driver")
 def test_the_owner_sees_what_an_administrator_opened(server):
     tenant = Tenant(server)
     path = f"/accounts/{tenant.ann['username']}"

@@ -13,7 +13,7 @@ from nodes import Server
 from roles_table import NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_driver", "slow")
 
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")

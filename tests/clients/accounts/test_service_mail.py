@@ -10,7 +10,7 @@ from signatures import keys, signers
 from tenants import Tenant, call, console, home
 from test_notices import inbox
 
-pytestmark = pytest.mark.tier("full")
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 HOST = "mail.provider.test"
 REJECT = '_dmarc TXT "v=DMARC1; p=reject"\n'

@@ -7,7 +7,7 @@ from clustered import text
 from nodes import Server
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

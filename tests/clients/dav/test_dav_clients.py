@@ -24,7 +24,7 @@ from test_scheduling import subjects
 
 PROGRAMS = pathlib.Path(os.environ.get("ESTAFETTE_DAV_VENV", programs.folder("dav-clients"))) / "bin"
 
-pytestmark = [pytest.mark.tier("full", "three_nodes", "any_driver"), needs("dav-clients")]
+pytestmark = [pytest.mark.tier("full", "any_nodes", "any_driver"), needs("dav-clients")]
 
 
 def run(program, *arguments, input=None):

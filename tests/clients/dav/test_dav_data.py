@@ -19,7 +19,7 @@ from tenants import Tenant, console, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_scheduling import meeting, party, received
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 APPLE = 'xmlns:S="http://calendarserver.org/ns/"'
 ALARM = "<C:default-alarm-vevent-{0}>BEGIN:VALARM {0}</C:default-alarm-vevent-{0}>"
@@ -47,7 +47,7 @@ def found(client, url, name, path=""):
     return response.findtext(f".//{{*}}{name[2:]}{path}")
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_input_with_one_clear_meaning_is_repaired_and_gets_no_etag(ann):
     berlin = "DTSTART;TZID=Europe/Berlin:20270301T081800"
     for number, (url, body, charset, expected) in enumerate([
@@ -121,7 +121,7 @@ def test_skipped_days_and_birthdays_are_expanded(ann):
     assert found(ann, ann.calendar, "C:supported-rscale-set", "/*") == "GREGORIAN"
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_card_is_converted_on_request_and_survives_being_written_back(ann):
     url = ann.book + "g.vcf"
     etag = ann.put(url, GROUP).headers["etag"]
@@ -154,7 +154,7 @@ def test_a_large_photo_and_a_meeting_with_an_attachment_are_stored(server, tenan
 
 
 # On a busy machine, copying its objects delays a node beyond the keepalive timeout.
-@pytest.mark.tier("full", "serial", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "serial", "any_nodes", "any_driver")
 def test_the_size_limit_is_a_setting_and_holds_the_invitations_too(new_server):
     node = new_server(accounts=2, config='[dav]\nmax_object_size = "20MiB"\n[relay]\nhost = "127.0.0.1:1"\n')
     account, guest = node.accounts[1], {"address": "guest@elsewhere.test"}
@@ -222,7 +222,7 @@ def test_the_properties_of_a_home_and_the_changes_of_a_calendar_are_restored(tmp
         node.stop()
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_principals_are_found_as_far_as_the_directory_shows_them(server, tenant, ann):
     zoe, stranger = tenant.create("zoe", real_name="Zoé Martin"), Tenant(server).create("zoe", real_name="Zoé Stranger")
     hidden = tenant.create("zoltan")

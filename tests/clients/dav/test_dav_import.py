@@ -27,7 +27,7 @@ from test_import_dovecot import cli
 from test_migration_moves import JANE, move  # noqa: F401 (fixtures)
 from web_site import WebSite
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 COLOUR = '<calendar-color xmlns="http://apple.com/ns/ical/">%s</calendar-color>'
 COUNTS = "added", "updated", "deleted", "unchanged", "kept"
@@ -70,7 +70,7 @@ def copy(server, account, url, login, password, *options, status=0):
                *options, input=password + "\n", status=status)
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
     parties = f"ORGANIZER:mailto:{tenant.ann['address']}", f"ATTENDEE;PARTSTAT=ACCEPTED:mailto:{tenant.bob['address']}"
     path = write(tmp_path / "all.ics", calendar(
@@ -99,7 +99,7 @@ def test_a_file_is_split_and_invites_nobody(server, tenant, ann, tmp_path):
         assert invitations("weekly") == []
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_repetition_takes_over_changes_and_spares_those_of_the_user(server, tenant, ann, tmp_path):
     def run(stamp, status=0, **names):
         cards = (card(uid, names.get(uid, "Old"), f"REV:{stamp}") for uid in ("same", "there", "here", "both", "deleted"))
@@ -213,7 +213,7 @@ def test_an_incomplete_source_deletes_nothing(server, tenant, ann):
         assert "not the home of" in copy(server, tenant.ann, site.url + "/{login}", "p", "b", "--master", "root", status=1)["message"]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_an_account_is_copied_from_another_estafette(server, tenant, ann):
     ann.xml("MKCALENDAR", ann.calendars + "work/", "C:mkcalendar", "<D:set><D:prop><D:displayname>Office</D:displayname></D:prop></D:set>")
     for url, text in (ann.calendar + "a.ics", event("a")), (ann.calendars + "work/w.ics", event("w")), (ann.book + "z.vcf", card("z")):

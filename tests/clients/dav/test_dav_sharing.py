@@ -11,7 +11,7 @@ from tenants import Tenant, console, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_scheduling import answer, bob, copy, meeting, party, received  # noqa: F401 (fixtures)
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 COLOUR = '<calendar-color xmlns="http://apple.com/ns/ical/">%s</calendar-color>'
 WRITE = "lrswite"
@@ -33,7 +33,7 @@ def privileges(client, url):
     return names & {"read", "write", "bind", "unbind", "write-content", "write-properties"}
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_calendar_is_read_written_and_revoked(server, tenant, ann, bob):
     ann.put(ann.calendar + "a.ics", event("a", "SUMMARY:Tea"))
     ann("MKCALENDAR", ann.calendars + "work/"), ann.put(ann.calendars + "work/w.ics", event("w", "SUMMARY:secret"))

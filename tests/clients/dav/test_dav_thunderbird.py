@@ -11,7 +11,7 @@ from test_dav_sharing import WRITE, share
 from test_scheduling import alias, answer, bob, copy, edit, meeting, party, received, subjects  # noqa: F401 (fixtures)
 from thunderbird import MBOX, TLS, Account, Thunderbird
 
-pytestmark = [pytest.mark.tier("long", "three_nodes", "any_driver"), needs("thunderbird")]
+pytestmark = [pytest.mark.tier("long", "any_nodes", "any_driver"), needs("thunderbird")]
 
 
 @pytest.fixture

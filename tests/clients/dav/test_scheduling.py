@@ -21,7 +21,7 @@ from tenants import Tenant, call, console, home
 from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_filter_senders import key, names, settings  # noqa: F401 (fixtures)
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 
 @pytest.fixture
@@ -111,7 +111,7 @@ def party(client, url, account):
     return re.search(f"ATTENDEE(.*):mailto:{account['address']}", unfolded(client("GET", url).text))[1]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_an_invitation_is_sent_answered_moved_and_cancelled(server, tenant, ann):
     bob, url, nobody = Dav(server, tenant.bob), ann.calendar + "a.ics", {"address": f"nobody@{tenant.name}"}
     people = [f"ORGANIZER:mailto:{tenant.ann['address']}", *(f"ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{one['address']}" for one in (tenant.bob, nobody))]
@@ -450,7 +450,7 @@ def test_the_schedule_tag_outlasts_answers_and_they_are_merged(server, tenant, a
     assert ann("PUT", url, first, if_schedule_tag_match=tag).status == ann("DELETE", url, if_schedule_tag_match=tag).status == 412
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_only_colleagues_get_busy_times(server, tenant, ann, bob):
     other = Tenant(server)
     def at(uid, hour, *lines):
@@ -471,7 +471,7 @@ def test_only_colleagues_get_busy_times(server, tenant, ann, bob):
     assert busy(ann, tenant.ann, tenant.bob) == ["3.7"] and copy(bob, "d.ics") is None
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_another_customer_is_an_outsider_and_only_the_organizer_changes_a_meeting(server, tenant, ann):
     other, url = Tenant(server), ann.calendar + "a.ics"
     guest, mallory = Dav(server, other.ann), Dav(server, other.bob)

@@ -11,7 +11,7 @@ from test_dav import ann, server, tenant  # noqa: F401 (fixtures)
 from test_dav_sharing import WRITE, share, shared
 from test_scheduling import alias, answer, bob, copy, edit, mail_message, meeting, party, received, sequences  # noqa: F401 (fixtures)
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 
 def subjects(server, account):

@@ -14,7 +14,7 @@ from tenants import Tenant, call, console, home
 from test_filter import CONFIG, await_directory, count, send
 from test_filter_policies import SPAM
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from test_filter import CONFIG, ask, run, until
 from test_filter_bayes import NEWS, OFFICE, PHISHING, classify, expect, junked, store
 from test_filter_defaults import key, names, places, report, results, send, start  # noqa: F401 (fixtures)
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 HTML = "MIME-Version: 1.0\r\nContent-Type: text/html\r\n"
 # The phishing imitates receipts, and the training has no genuine one.

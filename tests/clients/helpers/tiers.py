@@ -8,6 +8,8 @@
 The words of a mark name exactly one tier, and any number of traits.
 """
 
+import re
+
 import pytest
 
 TIERS = {
@@ -17,13 +19,31 @@ TIERS = {
 }
 TRAITS = {
     "serial": "measures memory or time, so no other test runs beside it",
-    "slow": "its file takes minutes, although it may have few tests, so it is started first",
+    "slow": "takes far longer than most tests, so its file is started first",
     "cluster": "starts a cluster of its own, so it is not repeated for each I/O driver",
     "any_driver": "does not depend on the I/O driver, so only the tier long repeats it on epoll",
     "smoke": "the default tier repeats it on epoll and on three nodes",
-    "three_nodes": "the tiers full and long repeat it on three nodes",
-    "five_nodes": "the tiers full and long repeat it on five nodes",
+    "three_nodes": "depends on the number of nodes, so the tiers full and long repeat it on three",
+    "any_nodes": "does not depend on the number of nodes, so only the tier long repeats it on three",
+    "five_nodes": "the tiers full and long repeat it on five nodes, and full then leaves out three",
 }
+OPERATORS = {"and", "or", "not"}
+
+
+def may_match(path, expression):
+    """Returns False if no mark `tier` in a file matches the expression of `-m`.
+
+    Each worker of each step collects anew, and reading a file costs far less than importing it.
+    """
+    known = TIERS.keys() | TRAITS.keys()
+    names = set(re.findall(r"[^\s()]+", expression)) - OPERATORS
+    marks = [set(re.findall(r"\w+", words)) for words in re.findall(r"mark\.tier\((.*?)\)", path.read_text(), re.DOTALL)]
+    # A file whose marks are missing or wrong is collected, so that `words_of` reports it.
+    are_valid = marks and all(words <= known and words & TIERS.keys() for words in marks)
+    if not are_valid or not names or not names <= known:
+        return True
+    # With only these names and operators, an expression of pytest is also one of Python.
+    return any(eval(expression, {name: name in words for name in known}) for words in marks)
 
 
 def words_of(item):

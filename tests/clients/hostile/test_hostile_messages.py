@@ -251,7 +251,7 @@ def no_header():
 HOSTILE = {f.__name__: f for f in (many_parts, nested_multiparts, nested_messages, same_boundary, long_fields, no_header)}
 
 
-@pytest.mark.tier("default", "serial")
+@pytest.mark.tier("default", "serial", "any_driver")
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_structures_are_stored_and_served(node, account, name):
     message = HOSTILE[name]()
@@ -292,7 +292,7 @@ def read_to(client, tag):
             return line
 
 
-@pytest.mark.tier("full")
+@pytest.mark.tier("full", "any_driver")
 def test_a_mailbox_of_hostile_messages_is_served(node, account):
     """Several clients concurrently read one mailbox that holds all the hostile messages."""
     messages = [make() for make in HOSTILE.values()]

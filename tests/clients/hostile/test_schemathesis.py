@@ -11,7 +11,7 @@ import pytest
 import reference
 from tenants import Tenant, console
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 EXAMPLES = int(os.environ.get("ESTAFETTE_TEST_EXAMPLES", 3))
 

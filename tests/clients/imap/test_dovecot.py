@@ -14,7 +14,7 @@ from conftest import Server, needs
 from dovecot_peer import PASSWORD, PROGRAMS, Dovecot
 from imap_talk import Talk, tokens
 
-pytestmark = [pytest.mark.tier("default"), needs(*PROGRAMS)]
+pytestmark = [pytest.mark.tier("default", "any_driver"), needs(*PROGRAMS)]
 
 REASONS = {
     "Surplus arguments are refused: a client that sends them expects something narrower to happen.":

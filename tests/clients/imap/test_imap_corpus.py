@@ -15,7 +15,7 @@ from conftest import Server, needs
 from corpus import crlf, on_the_wire, spam_assassin  # noqa: F401 (a fixture)
 from imap_talk import Talk, fetched
 
-pytestmark = pytest.mark.tier("default")
+pytestmark = pytest.mark.tier("default", "any_driver")
 
 # Reads a mailbox without a login, from standard input to standard output.
 DOVECOT = "/usr/lib/dovecot/imap"
@@ -236,7 +236,7 @@ def storable(paths):
     return [(name, message) for name, message in messages if message and b"\0" not in message]
 
 
-@pytest.mark.tier("long")
+@pytest.mark.tier("long", "any_driver")
 @needs(DOVECOT, "/usr/sbin/dovecot")
 def test_the_corpus_is_shown_as_dovecot_shows_it(server, spam_assassin):  # noqa: F811
     found = differences(server, [(name, crlf(message)) for name, message in spam_assassin])
@@ -270,7 +270,7 @@ def came_in(got, message):
     return got.endswith(message) and mail.without_added(got[:len(got) - len(message)]) == b""
 
 
-@pytest.mark.tier("long")
+@pytest.mark.tier("long", "any_driver")
 def test_the_corpus_comes_back_as_it_was_delivered(server, spam_assassin):  # noqa: F811
     messages = [message for _, body in spam_assassin if (message := on_the_wire(body)) is not None]
     assert len(messages) > 6000
@@ -289,7 +289,7 @@ def test_the_corpus_comes_back_as_it_was_delivered(server, spam_assassin):  # no
     assert [n for n, (got, message) in enumerate(zip(found, messages)) if not came_in(got, message)] == []
 
 
-@pytest.mark.tier("long")
+@pytest.mark.tier("long", "any_driver")
 def test_the_corpus_comes_back_as_it_was_appended(server, spam_assassin):  # noqa: F811
     assert_appended_unchanged(server, [message for _, message in spam_assassin[::7]])
 

@@ -14,7 +14,7 @@ from imap_talk import Talk
 from nodes import Node
 from tenants import console
 
-pytestmark = pytest.mark.tier("default", "three_nodes")
+pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
 
 TEXT = b"Subject: hello\r\n\r\nA line\r\n"
 RECENT = b"\\Recent"

@@ -10,7 +10,7 @@ import pytest
 import mail
 from imap_talk import Talk
 
-pytestmark = pytest.mark.tier("default", "three_nodes")
+pytestmark = pytest.mark.tier("default", "any_nodes")
 
 # More than one command of the engine moves.
 MANY = 2100
@@ -54,7 +54,7 @@ def test_renaming_inbox_expunges_its_messages_in_other_sessions(server, account)
         assert exists == 3 and moved["UIDVALIDITY"] != codes["UIDVALIDITY"]
 
 
-@pytest.mark.tier("full", "three_nodes")
+@pytest.mark.tier("full", "any_nodes")
 def test_a_large_inbox_is_renamed_whole(server, account):
     with Talk(server, account, timeout=120) as owner:
         fill(owner, MANY)

@@ -10,7 +10,7 @@ import pytest
 import mail
 from imap_talk import Talk
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 TOP = 2**32 - 1
 # The highest UIDNEXT that an import adopts.

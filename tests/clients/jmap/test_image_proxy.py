@@ -16,7 +16,7 @@ from nodes import Server
 from tenants import Tenant
 from test_admission import accounts, begin, held, metric, silent  # noqa: F401 (fixtures)
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 PNG = b"\x89PNG\r\n\x1a\n" + bytes(20)
 MAX_BYTES = 8 * 2**20
@@ -70,6 +70,7 @@ def fetch(node, url, headers):
         return response.status, response.read(), response.headers
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_every_node_fetches_for_a_login_and_tells_nothing_about_the_reader(server, sender):
     login = basic(server.accounts[0])
     assert fetch(server, f"{sender.url}/image", {})[0] == 401
@@ -104,6 +105,7 @@ def test_an_image_that_trickles_is_given_up(server, sender):
     assert fetch(server, f"{sender.url}/slow", basic(server.accounts[0]))[0] == 502
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_customer_fills_only_its_share_and_only_while_connected(server, sender, silent, held):  # noqa: F811
     node, greedy, other = server.nodes[0], accounts(Tenant(server), 3), Tenant(server).ann
     for account in [*greedy, other]:
@@ -118,6 +120,7 @@ def test_a_customer_fills_only_its_share_and_only_while_connected(server, sender
     wait_for(lambda: metric(node, "used_ratio", "images") == 0, "the end of the fetches", 8)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_account_cannot_flood_a_site(server):
     node, login = server.nodes[0], basic(server.accounts[1])
     assert any(fetch(node, "none", login)[0] == 429 for _ in range(5000))

@@ -12,7 +12,7 @@ from jmap import CONFIG, USING, Jmap, basic, held, next_event
 from nodes import Server
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 PAGE = {"x-requested-with": "estafette"}
 ELSEWHERE = {"origin": "https://client.test", "sec-fetch-site": "cross-site"}
@@ -94,7 +94,7 @@ def test_nobody_reaches_the_mail_of_another_account(server, tenant):
         assert other.download(blob).status == other.open("GET", f"/jmap/download/{ann.id}/{blob}/x").status == 404
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 def test_a_second_factor_shuts_the_password_out_but_a_due_change_does_not(server, tenant):
     ann, name = tenant.ann, tenant.ann["username"]
     server.command("account", "must-change-password", name)
@@ -106,7 +106,7 @@ def test_a_second_factor_shuts_the_password_out_but_a_due_change_does_not(server
     assert [ask(server, headers).status for headers in (basic(ann), cookie(server, ann), phone)] == [401, 401, 200]
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 @pytest.mark.parametrize("cause", ["disabled", "suspended", "no mailbox", "revoked"])
 def test_what_ends_an_imap_session_ends_jmap(server, tenant, cause):
     name = tenant.ann["username"]

@@ -15,7 +15,7 @@ from tenants import Tenant
 from terminal import terminal
 from test_jmap import message
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 
 @pytest.fixture(scope="module")

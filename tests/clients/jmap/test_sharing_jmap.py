@@ -17,7 +17,7 @@ from jmap import USING, WEBMAIL, Jmap, held, next_event
 from tenants import Tenant, console
 from test_jmap_access import app_password, ask
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 TEAM = "lrswipkxte"
 SERIAL = itertools.count()
@@ -350,7 +350,7 @@ def test_what_a_member_sends_from_elsewhere_is_filed_for_the_team(server, pair, 
     assert owner.get("Mailbox", owner.mailbox("sent"))["unreadEmails"] == 0 and own.subjects("sent") == []
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 def test_scheduled_mail_needs_its_sender_to_be_a_member_still(server, pair, both):
     owner, guest, (team, member) = both.owner, both.guest, [one["address"] for one in pair]
     def schedule(client, author, seconds):

@@ -22,7 +22,7 @@ from test_erasure import delete, erase, search
 from test_passkeys import Page, register, signed_in
 from test_sessions import assert_open, everywhere
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 CONFIG = ("[egress]\nallow_networks = ['127.0.0.0/8']\n[public]\nhostname = 'mail.example.net'\n"
           "[login]\nfailure_delay = 0\nfailures_per_address = 100000\nallow_plaintext = true\n")
@@ -137,7 +137,7 @@ def test_a_sync_creates_accounts_addresses_and_nested_groups(server, slapd):
     assert len(created) == 3
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_leaver_loses_access_but_no_mail_and_returns(server, slapd):
     own = Company(server, slapd, "cat", "dan")
     own.sync()
@@ -290,6 +290,7 @@ def test_an_ldap_account_has_no_local_password_until_it_is_released(server, slap
     assert [(own.account(name)["ldap"], own.account(name)["disabled"]) for name in ("cat", "eve")] == [(None, False), (None, True)]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_outdated_password_does_not_lock_the_entry(server, slapd):
     own, node = Company(server, slapd, "cat"), server.nodes[0]
     own.sync()
@@ -308,6 +309,7 @@ def test_an_outdated_password_does_not_lock_the_entry(server, slapd):
     assert accepted(node, future) == EVERYWHERE and accepted(node, cat) == set()
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_an_unchanged_sync_writes_nothing_and_a_short_listing_disables_nobody(server, slapd):
     own = Company(server, slapd, *(f"user{number}" for number in range(620)), "ann")
     slapd.add(group(own.base, "all", [own.dn(f"user{number}") for number in range(620)], mail=own.at("all")))
@@ -362,6 +364,7 @@ def test_settings_are_checked_and_the_bind_password_stays_with_its_server(server
     assert "egress.allow_networks" in failures[-1]["failure"]["detail"]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_customer_cannot_start_syncs_without_end(server, slapd):
     own, other, node = Company(server, slapd), Company(server, slapd), server.nodes[0]
     browser = Browser(node, own.admin)
@@ -371,6 +374,7 @@ def test_a_customer_cannot_start_syncs_without_end(server, slapd):
     assert call(node, other.admin, "POST", f"{other.path}/sync", {})[0] == 200
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs(*PROGRAMS)
 def test_a_server_that_is_down_defers_only_its_own_logins(server, slapd, tmp_path):
     healthy = Company(server, slapd, "dan")

@@ -11,7 +11,7 @@ from tenants import Tenant, console
 from test_credentials import accepted, app_password
 from test_ldap import CONFIG, EVERYWHERE, destinations, sync
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 # A time in 2012, in the units of Active Directory.
 PAST = 130_000_000_000_000_000

@@ -20,7 +20,7 @@ from test_credentials import Browser, accepted, app_password, cli, enable, error
 from test_programs import run, server_at
 from test_scram import ALL, Client, encode
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 LOGIN = "[login]\nscram = true\nfailure_delay = 0\nfailures_per_address = {}\n[public]\nhostname = 'mail.example.net'\n"
 # The interval at which a node asks a provider for its keys at most.
@@ -121,7 +121,7 @@ def diagnose(company, token=None):
     return console(company.server, "POST", f"{company.path}/test", {"token": token})
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_web_sign_in_binds_the_account_whose_tokens_then_open_every_protocol(server, company):
     bob, visitor = company.bob, Visitor(server)
     login = f"7:{bob['address']}"
@@ -293,6 +293,7 @@ def test_the_provider_lifts_the_limits_of_a_sign_in_link(server, company):
     assert visitor.call("GET", f"{home(company.ann)}/mailboxes")[0] == 200
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_restore_revives_no_binding_or_provider_that_was_replaced(new_server, providers, tmp_path):
     server = new_server(accounts=1, shards=1, config=LOGIN.format(1000) + providers.egress)
     company, repository, node = Company(server, providers), Repository(tmp_path), server.nodes[0]
@@ -384,6 +385,7 @@ def test_the_servers_provider_is_for_bound_staff_and_optionally_for_customers(ne
     assert error(Visitor(server).sign_in(issuer, f"1:{ann['address']}")) == (403, "oidc-no-account")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_guessed_tokens_are_limited_and_expired_ones_are_not(new_server, providers):
     server = new_server(accounts=1, shards=1, config=LOGIN.format(3) + providers.egress)
     company, node = Company(server, providers), server.nodes[0]
@@ -394,6 +396,7 @@ def test_guessed_tokens_are_limited_and_expired_ones_are_not(new_server, provide
     assert "rate_limited" in node.whole_log() and f"{1:043}" not in node.whole_log()
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_unknown_keys_cause_few_requests_and_a_new_key_is_found(server, company):
     issuer, name, node = company.issuer, company.ann["address"], server.nodes[0]
     tokens, began = [issuer.sign("ann", "ES256", f"unknown{number}") for number in range(20)], time.monotonic()
@@ -403,6 +406,7 @@ def test_unknown_keys_cause_few_requests_and_a_new_key_is_found(server, company)
     mail.wait_for(lambda: time.sleep(1) or logs_in(node, name, token), "the new key", 3 * RETRY_SECONDS)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_silent_provider_defers_only_its_own_opaque_tokens(server, providers, company):
     issuer, name, node, other = company.issuer, company.ann["address"], server.nodes[0], Company(server, providers)
     token = other.issuer.tokens("ann", "urn:opaque")["access_token"]

@@ -9,7 +9,7 @@ import pytest
 import mail
 from conftest import needs
 
-pytestmark = pytest.mark.tier("default", "three_nodes")
+pytestmark = pytest.mark.tier("default", "any_nodes")
 
 TEXT = b"From: <a@elsewhere.test>\nTo: <b@demo.test>\nSubject: by a program\n\nOne line\n.a dot\n"
 

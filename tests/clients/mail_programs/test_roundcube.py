@@ -13,7 +13,7 @@ from conftest import Server, needs
 from imap_talk import Talk
 from roundcube import PROGRAM, Browser, Roundcube
 
-pytestmark = [pytest.mark.tier("full", "three_nodes", "any_driver"), needs("php", "roundcube")]
+pytestmark = [pytest.mark.tier("full", "any_nodes", "any_driver"), needs("php", "roundcube")]
 
 # The subject, the sender, the day of the month, and the number of the parent.
 CONVERSATIONS = [("Lunch", "Zoe", 3, None), ("=?utf-8?q?=C3=89t=C3=A9?=", "Max", 1, None), ("Re: Lunch", "Ann", 4, 1),

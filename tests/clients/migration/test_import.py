@@ -20,7 +20,7 @@ from conftest import Server, needs
 from test_programs import MBSYNC, run
 from thunderbird import MBOX, TLS, Account, Thunderbird
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 SEPARATOR = b"From a@example.org Sat Jan  3 01:05:34 1996\n"
 # A body that only Content-Length or quoting can keep in one piece.
@@ -298,7 +298,7 @@ def test_mbsync_tree(server, origin, target, tmp_path, style):
     assert target.load("maildir", tmp_path / "second")["duplicates"] == 15
 
 
-@pytest.mark.tier("full")
+@pytest.mark.tier("full", "any_driver")
 @needs("offlineimap")
 @pytest.mark.parametrize("separator", [".", "/"])
 def test_offlineimap_tree(server, origin, target, tmp_path, separator):
@@ -421,7 +421,7 @@ def test_the_place_where_the_quota_ends_an_import_is_named(server, target, tmp_p
     assert summary["imported"] == 2 and "over quota" in named(summary["problems"])["2"]
 
 
-@pytest.mark.tier("long")
+@pytest.mark.tier("long", "any_driver")
 @needs("thunderbird")
 def test_a_profile_of_thunderbird(server, target, tmp_path):
     source = Target(server)

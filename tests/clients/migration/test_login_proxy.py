@@ -22,7 +22,7 @@ from test_scram import PROTOCOLS as SCRAM_PROTOCOLS
 from test_scram import Client, encode
 from test_scram import accepted as scram_logins
 
-pytestmark = pytest.mark.tier("full", "three_nodes")
+pytestmark = pytest.mark.tier("full", "any_nodes")
 
 DOMAIN, PASSWORD = "moving.test", 'an old "pass\\word" {5}'
 ADDRESSES = [f"user{number}@{DOMAIN}" for number in range(40)]
@@ -191,6 +191,7 @@ def test_a_password_is_learned_once_and_follows_a_change(server, old, user):
     assert PASSWORD not in server.log()
 
 
+@pytest.mark.tier("full", "three_nodes")
 @needs("mbsync")
 def test_the_switch_ends_sessions_and_mbsync_notices_nothing(server, old, user, tmp_path):
     old.add(user["address"], "plain words")
@@ -249,6 +250,7 @@ def test_a_silent_old_server_does_not_hold_up_the_switch(server, old, user):
     gate.listener.close()
 
 
+@pytest.mark.tier("full", "three_nodes")
 def test_limits_sessions_and_blocks_apply(server, user):
     client, node = next(CLIENTS), server.nodes[0]
     for _ in range(FAILURES_MAX):
@@ -396,6 +398,7 @@ def test_the_old_server_sets_no_password_of_an_operator(server, user):
     assert call(server, user | {"password": user["generated"]}, "GET", "/me")[0] == 200
 
 
+@pytest.mark.tier("full", "three_nodes")
 def test_a_customers_server_passes_the_guard_and_scram_returns_at_the_end(new_server, old):
     allowed = 'allow_networks = ["127.0.0.0/8"]\n'
     server = new_server(accounts=1, shards=1, config=f'{CONFIG}[egress]\n{allowed}ca = "{old.folder}/cert.pem"\n')

@@ -21,7 +21,7 @@ from test_forwarding import drain
 from test_relay import Relay, queued, settings
 from test_user_rules import auto_reply, rules
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 ROUTES = ["alias", "catch-all", "group", "forward", "bcc", "sieve"]
 STRANGER = "joe@far.test"
@@ -375,6 +375,7 @@ def test_a_hold_stops_mail_for_the_old_server(node, old):
     assert reached(node, old) == [site.at("ann"), site.at("carl")]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_mail_for_a_customers_old_server_counts_as_its_forwards(new_server, world, old):
     node = new_server(accounts=1, shards=1, config=settings(world.port) + '[limits]\n[egress]\nallow_networks = ["127.0.0.0/8"]\n')
     site = Moving(node)
@@ -403,6 +404,7 @@ def test_mail_survives_an_old_server_that_is_this_server(node, world, old):
     assert reached(node, old) == [site.at("ann")] and not world.messages
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_callouts_are_cached_and_a_silent_server_delays_no_other_customer(node, old):
     site, one = Moving(node, old.port), node.nodes[0]
     old.answers = {site.at("gone"): ["550 5.1.1 User unknown"], site.at("denied"): ["554 5.7.1 Relay access denied"]}
@@ -454,6 +456,7 @@ def test_a_relay_route_takes_the_unknown_recipients_of_a_hosted_domain(new_serve
         assert rcpt(node, "nobody@split.test") == rcpt(node, "carl+x%far.test@split.test") == "550 5.1.1"
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_route_that_only_covers_a_hosted_domain_is_reported(new_server):
     rules = ['recipient_domains = ["*.wide.test"]', 'recipient_domains = ["named.wide.test"]',
              'recipient_domains = ["narrow.test"]\nsender_domains = ["far.test"]']

@@ -217,7 +217,7 @@ def test_every_node_knows_a_result_and_the_last_one_answers_without_a_quorum(sta
     assert {found[code]["status"] for code in ("stores", "backup-configured", "versions")} == {"unknown"}
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_an_account_lists_the_addresses_that_arrive_in_it(server):
     ours = Tenant(server)
     ann, bob, team = ours.ann, ours.bob, ours.create("team")

@@ -24,7 +24,7 @@ from mail import bodies, wait_for
 from nodes import IO, PROGRAM, START_SECONDS_MAX, STOP_SECONDS_MAX
 from programs import FULL_PATH, fixture_needs
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 ROOT = pathlib.Path(__file__).parents[3]
 UNIT = "/lib/systemd/system/estafette.service"

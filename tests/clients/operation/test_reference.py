@@ -13,7 +13,7 @@ from api import UnixConnection, network
 from conftest import PROGRAM, needs
 from test_hostile_certificates import make
 
-pytestmark = pytest.mark.tier("default", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_driver", "slow")
 
 
 @pytest.mark.parametrize("name", reference.PAGES)

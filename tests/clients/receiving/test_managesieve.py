@@ -15,7 +15,7 @@ from hostile import Wire
 from nodes import Server
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes")
+pytestmark = pytest.mark.tier("default", "any_nodes")
 
 # A client that reads it by lines would take parts of it for responses.
 SCRIPT = 'require "fileinto";\r\n/* "quoted" \\ été\r\nOK\r\n{3}\r\n*/\r\nfileinto "Sorted";\r\n'
@@ -123,7 +123,7 @@ def test_sievelib(server, tenant, monkeypatch, mechanism):
     client.logout()
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 @needs("sieve-connect")
 def test_sieve_connect(server, tenant, tmp_path):
     def run(*arguments):
@@ -149,7 +149,7 @@ def test_sieve_connect(server, tenant, tmp_path):
     assert cli(server, "account", "sieve-script", "list", tenant.ann["address"]) == []
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 @needs("php")
 def test_net_sieve(server, tenant):
     arguments = [str(server.address("managesieve")[1]), server.ca, tenant.ann["address"], tenant.ann["password"]]
@@ -217,6 +217,7 @@ def test_permissions_and_services_apply(server, tenant):
         assert session.say('GETSCRIPT "old"').startswith("NO (NONEXISTENT) ")
 
 
+@pytest.mark.tier("default", "three_nodes")
 def test_scripts_are_limited_and_every_node_has_them_at_once(server, tenant):
     largest = "#" * 65534 + "\r\n"
     sessions = [Session(node, tenant.ann) for node in server.nodes]
@@ -270,7 +271,7 @@ def test_the_command_line_manages_scripts(server, tenant, tmp_path):
     assert not run("deactivate")[0]["active"] and run("delete", name) == []
 
 
-@pytest.mark.tier("full", "three_nodes", "any_driver")
+@pytest.mark.tier("full", "any_nodes", "any_driver")
 def test_scripts_survive_a_restart(server, tenant):
     with Session(server, tenant.ann) as session:
         assert session.put("a", SCRIPT).startswith("OK") and session.put("b", "keep;").startswith("OK")

@@ -16,7 +16,7 @@ from test_filter import ask
 from test_filter_clamd import SIGNED, clamd  # noqa: F401
 from test_operation import reload
 
-pytestmark = pytest.mark.tier("full")
+pytestmark = pytest.mark.tier("full", "any_driver")
 
 SMALL = b"Hello.\r\n"
 LARGE = b"".join(b"%076d\r\n" % line for line in range(32_000))
@@ -91,7 +91,7 @@ def test_each_milter_sees_the_edits_before_it(site, body, submit):
     assert "one accepted the message, and edited the header, and replaced the body" in sent.trace()[1]
 
 
-@pytest.mark.tier("default", "three_nodes")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 @pytest.mark.parametrize("responses, reply, status, result", [
     ({"C": [b"r"]}, "550 5.7.1", "rejected", "one rejected"),
     ({"R": [b"t"]}, "451 4.7.1", "deferred", "one deferred"),

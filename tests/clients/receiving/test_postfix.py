@@ -13,7 +13,7 @@ from conftest import Server, needs
 from dialogue import ask, connect, encoded
 from postfix import Postfix
 
-pytestmark = [pytest.mark.tier("full"),
+pytestmark = [pytest.mark.tier("full", "any_driver"),
               needs("postfix"), pytest.mark.skipif(os.geteuid() != 0, reason="Postfix must start as root")]
 
 HOSTNAME = "mx.provider.example"

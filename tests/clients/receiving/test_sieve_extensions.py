@@ -16,7 +16,7 @@ from test_message_log import search
 from test_relay import Relay, queued, settings
 from test_user_rules import SPAM, folder, rules, subjects, write
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 REQUIRE = ('require ["body", "copy", "duplicate", "editheader", "enotify", "environment", "ereject", "fileinto", "include", '
            '"mailbox", "reject", "spamtestplus", "special-use", "variables", "virustest"];\n')
@@ -87,7 +87,7 @@ def parsed(message):
     return email.message_from_bytes(message, policy=email.policy.default)
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_rejection_is_the_reply_to_the_message(node, account):
     refusing, other = account('reject "Not here.\r\nTry the office.";'), account()
     with pytest.raises(smtplib.SMTPDataError) as refusal:
@@ -192,7 +192,7 @@ def test_repeated_runs_of_one_script_leave_work_for_other_recipients(node, accou
     assert subjects(node, before, "Filed") == subjects(node, after, "Filed") == ["costly"]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_notification_is_sent_and_causes_no_other(node, relay, account):
     first, second = account(), account('notify "mailto:second@elsewhere.test";')
     install(node, first, f'''if header :matches "subject" "*" {{ notify :from "{second["address"]}" :importance "1"
@@ -208,6 +208,7 @@ def test_a_notification_is_sent_and_causes_no_other(node, relay, account):
     assert relayed(relay, "pager@elsewhere.test") + relayed(relay, "second@elsewhere.test") == []
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_notifications_obey_the_sending_limits_and_the_permission_to_forward(node, relay, account):
     # An address in a variable cannot be checked when the script is stored.
     limited, confined = (account(f'set "to" "{name}@elsewhere.test"; notify "mailto:${{to}}";') for name in ("limited", "confined"))

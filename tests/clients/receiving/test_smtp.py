@@ -12,7 +12,7 @@ from api import network
 from conftest import Server, needs
 from dialogue import ask, connect, transfer
 
-pytestmark = pytest.mark.tier("default", "three_nodes")
+pytestmark = pytest.mark.tier("default", "any_nodes")
 
 HOSTNAME = "mx.provider.example"
 # Above the threshold from which a message is spooled.

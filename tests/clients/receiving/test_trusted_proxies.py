@@ -20,7 +20,7 @@ from hostile import Wire, try_login
 from nodes import STOP_SECONDS_MAX, Server, free_port
 from tenants import Tenant, console
 
-pytestmark = pytest.mark.tier("full", "three_nodes")
+pytestmark = pytest.mark.tier("full", "any_nodes")
 
 BALANCER, WEB_PROXY, MAIL_PROXY, STRANGER = "127.0.8.1", "127.0.8.2", "127.0.8.3", "127.0.8.4"
 PER_ADDRESS = 6
@@ -215,6 +215,7 @@ def test_imap_and_pop3_proxies_name_their_client_once(server, ann, protocol, com
     expect_clients(server, ann, "192.0.2.9", STRANGER)
 
 
+@pytest.mark.tier("full", "three_nodes")
 def test_connection_limits_apply_to_clients_and_not_to_proxies(server):
     node = server.nodes[0]
     with contextlib.ExitStack() as stack:

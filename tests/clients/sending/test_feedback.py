@@ -18,7 +18,7 @@ from test_filter import ask, await_directory, count
 from test_filter_senders import key, names  # noqa: F401 (fixtures)
 from test_limits import NUMBERS, SPAM, new_account, new_domain, refused, relay, run, sender, wait_counted  # noqa: F401
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 # The relay host has the first address.
 ACCEPTING_HOST, STRANGER = "127.0.0.1", "127.0.0.9"
@@ -129,6 +129,7 @@ def rate(server, by, name):
     return next(([row[one] for one in ("recipients", "bounces", "complaints")] for row in rows if row["name"] == name), None)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_complaints_reach_the_inbox_count_once_and_lead_to_a_hold(server, shop):
     to, domain = people(40), shop.account["domain"]
     message, bystander = shop.send(to), new_account(server, domain)
@@ -210,7 +211,7 @@ def test_late_bounces_are_matched_in_each_form(server, relay, shop):  # noqa: F8
     assert ask(server, "GET", f"/statistics?domain={shop.account['domain']}")["total"]["bounced"] == 6
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_recipient_cannot_report_for_the_others(server, shop):
     to = ["mallory@isp.test", "postmaster@evil.test", *people(30)]
     message = shop.send(to)
@@ -226,6 +227,7 @@ def test_a_recipient_cannot_report_for_the_others(server, shop):
     wait_counted(server, shop.account, complaints=2, bounces=0)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_one_mailbox_counts_once_however_much_mail_it_gets(server, shop):
     for address in ("mallory@isp.test", "mallory@isp.test", "Mallory+2@isp.test", "mal.lory@isp.test"):
         message = shop.send([address])
@@ -291,6 +293,7 @@ def test_the_commands_of_the_guide(server):
     assert "1 to 30" in refused(server, "sender", "rates", "--days", "31")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @needs("postfix")
 @pytest.mark.skipif(os.geteuid() != 0, reason="Postfix must start as root")
 def test_the_dsn_of_postfix_bounces_its_recipient(new_server):

@@ -20,7 +20,7 @@ from test_relay import Relay, queued
 from test_relay import settings as relay_settings
 from test_user_rules import rules
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 ROUTES = ["forward", "alias", "group", "bcc", "sieve"]
 NOTICE = "Mail could not be forwarded"
@@ -200,7 +200,7 @@ def test_a_lenient_customer_gets_no_signature_on_forged_mail_or_spam(node, relay
         assert copy.endswith(text) and b"DKIM-Signature" not in copy
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 @pytest.mark.parametrize("how", ROUTES)
 def test_a_refused_copy_returns_to_its_owner(node, tenant, relay, how):
     route = Route(tenant, how, 'addheader "X-Sent-To" "secret";')

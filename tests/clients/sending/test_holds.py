@@ -16,7 +16,7 @@ from test_limits import SPAM, queued, reached, refused, relay, run, send, sender
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, login
 from test_user_rules import rules
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 WARNING = ('<p>Your password expires today. Verify your account within 24 hours, or it will be suspended.</p>'
            '<a href="https://m365-signin-check.pages.dev/login">Sign in to Microsoft 365</a>')
@@ -66,6 +66,7 @@ def left(server, relay, account, to):
     return len(reached(relay) & set(to))
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_phishing_is_held_at_twenty_recipients_however_fast_it_comes(server, relay, tenant):
     ann, to = tenant.ann, strangers(190)
     clients = [mail.submission(server.nodes[number % len(server.nodes)], ann) for number in range(10)]
@@ -83,6 +84,7 @@ def test_phishing_is_held_at_twenty_recipients_however_fast_it_comes(server, rel
     assert "spam" not in told(server, ann, "Only the operator")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_phishing_to_known_recipients_is_held_at_forty(server, relay, tenant):
     ann, to = tenant.ann, strangers(150)
     for _ in range(3):
@@ -100,6 +102,7 @@ def test_phishing_to_known_recipients_is_held_at_forty(server, relay, tenant):
     assert confirm(server, tenant.admin, ann) == (403, "not-confirmable")
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_little_mail_to_known_recipients_is_not_scanned(server, tenant):
     node, to, scans = server.nodes[0], strangers(6), []
     for _ in range(4):
@@ -108,6 +111,7 @@ def test_a_little_mail_to_known_recipients_is_not_scanned(server, tenant):
     assert [count - scans[0] for count in scans] == [0, 0, 0, 1]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @pytest.mark.parametrize("route", ["large", "jmap", "forward", "redirect", "notification"])
 def test_every_route_is_scored_before_it_leaves(server, relay, tenant, route):
     ann, own, (last,), node = tenant.ann, tenant.ann["address"], strangers(1), server.nodes[0]
@@ -158,6 +162,7 @@ def test_a_mailing_is_announced_and_confirmed_once(server, relay, tenant):
     assert left(server, relay, ann, spam) == 0, "a confirmed mailing hides no spam"
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_confirmation_covers_no_later_spam_to_the_same_addresses(server, tenant):
     to, node = burst(server, tenant.ann), server.nodes[0]
     assert confirm(node, tenant.admin, tenant.ann)[0] == 200
@@ -165,6 +170,7 @@ def test_a_confirmation_covers_no_later_spam_to_the_same_addresses(server, tenan
     assert "scored as spam" in sender(node, tenant.ann)["hold"]["reason"]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @pytest.mark.parametrize("cause", ["operator", "content"])
 def test_a_later_cause_rules_out_the_confirmation(server, tenant, cause):
     to = burst(server, tenant.ann)

@@ -13,7 +13,7 @@ from test_limits import new_account, new_domain, queued, reached, run, send, sen
 from test_relay import Relay
 from test_user_rules import rules
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 STOPPED = "450 4.7.1 Forwarding is suspended for this address"
 
@@ -73,7 +73,7 @@ def stored(server, account):
     return run(server, "account", "show", account["address"])["messages"]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_hold_stops_every_route_through_the_account(server, relay, ann):
     bob, carl = (new_account(server, server.domain) for _ in range(2))
     stopped, (free,) = strangers(6), strangers(1)
@@ -185,6 +185,7 @@ def test_auto_replies_count_as_forwarded_recipients(server, relay, ann):
     assert second not in reached(relay)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_ticket_notices_count_against_their_author_and_are_held(server, relay):
     admin, to, node = new_domain(server), strangers(5), server.nodes[0]
     ann = new_account(server, admin["domain"])
@@ -218,6 +219,7 @@ def test_scheduled_mail_is_shown_and_purged(server, ann):
     assert sender(server, ann)["scheduled"] == [] and not queued(server, ann)
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 @pytest.mark.parametrize("scope", ["domain", "customer"])
 def test_a_limit_covers_subdomains_and_the_domains_of_a_customer(server, scope):
     admin, node = new_domain(server), server.nodes[0]

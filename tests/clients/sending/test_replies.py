@@ -10,7 +10,7 @@ import pytest
 from mail import submission, wait_for
 from test_message_log import settled, submit
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/queue.md"
 CLASSES = {
@@ -41,6 +41,7 @@ def test_refusals_get_their_class(internet, server):
     assert classes(server, internet.mail_domain("far.test"), "far.test", list(CLASSES)) == list(CLASSES.values())
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_the_rule_of_the_guide_applies_after_a_reload_and_a_bad_rule_is_refused(internet, server):
     def reload(config, logged):
         for node in server.nodes:

@@ -20,7 +20,7 @@ from test_filter import await_directory
 from test_relay import Relay, settings
 from test_user_rules import rules
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 TEXT = "From: <MAILER-DAEMON@elsewhere.test>\r\nSubject: hello\r\n\r\ntext\r\n"
 

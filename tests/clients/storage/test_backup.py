@@ -24,7 +24,7 @@ from reference import ROOT
 from s3 import S3
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 MIB = 1 << 20
 # Deleted mail stays in the history, and thus in new backups.
@@ -597,7 +597,7 @@ def test_s3(start, tmp_path):
         assert "SignatureDoesNotMatch" in repository(node, "create", code="backup-failed")["error"]
 
 
-@pytest.mark.tier("default", "any_driver")
+@pytest.mark.tier("default", "any_driver", "slow")
 def test_the_commands_of_the_guide(start, tmp_path):
     node = start()
     console(node, "POST", "/domains", {"name": "example.org", "plan": "large"})

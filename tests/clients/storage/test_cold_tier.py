@@ -118,7 +118,7 @@ def start(bucket, tmp_path):
         yield started
 
 
-@pytest.mark.tier("default", "any_driver")
+@pytest.mark.tier("default", "any_driver", "slow")
 def test_old_mail_moves_is_read_and_is_recalled(new_server, tmp_path):
     with MemoryS3(tmp_path) as memory, Bucket(memory) as bucket:
         node = new_server(shards=1, demo=False, config=config(bucket))

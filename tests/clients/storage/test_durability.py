@@ -25,7 +25,7 @@ from mail import bodies, imap, lmtp, without_added
 
 SECONDS_MAX = 240
 
-pytestmark = [pytest.mark.tier("full", "any_driver"), needs("estafette-chaos", "gcc", "mount", "umount")]
+pytestmark = [pytest.mark.tier("full", "any_driver", "slow"), needs("estafette-chaos", "gcc", "mount", "umount")]
 
 
 def chaos(folder, faults, rounds, *options, sessions=8):

@@ -23,7 +23,7 @@ from test_relay import Relay, queued, settings
 from test_sign_in import Browser, login
 from test_user_rules import rules
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 PLACES = ("address former realname subject body attachment large folder contact event sieve browser queued "
           "correspondent forward rejected").split()

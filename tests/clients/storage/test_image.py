@@ -19,7 +19,7 @@ from jmap import basic
 from tenants import Tenant, console, home
 from whole_account import CONFIG, cli, fill
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 NODE_KEY = b"estafette backup node, version 1"
 ROWS = b"\x02"

@@ -18,7 +18,7 @@ from tenants import Tenant, call, console, home
 from test_backup import MIB, fill, repository, start  # noqa: F401
 from test_search_index import settled
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 
 def purge(node, account):

@@ -11,7 +11,7 @@ import mail
 from clustered import deliver, found, text
 from mail import wait_for
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 # Garbage collection runs every 30 s, and the compaction of blob files follows.
 RECLAIM_SECONDS_MAX = 150

@@ -18,7 +18,7 @@ from tenants import Tenant
 from test_credentials import Browser
 from whole_account import CONFIG, cli, declared, dump, fill
 
-pytestmark = pytest.mark.tier("full", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
 # The tables that have rows only during an operation, or while their owner is deleted.
 TRANSIENT = {"directory/ShardMove", "directory/AwaitsData", "directory/DeletedAccount", "directory/DeletedDomain",
@@ -176,7 +176,7 @@ def other(new_server):
     return new_server(demo=False, shards=1, config=CONFIG)
 
 
-@pytest.mark.tier("default", "any_driver")
+@pytest.mark.tier("default", "any_driver", "slow")
 def test_every_table_survives_on_one_node(new_server, other, tmp_path):
     server, repository = new_server(demo=False, shards=2, config=CONFIG), Repository(tmp_path)
     subject = Subject(server)

@@ -12,7 +12,7 @@ from internet import txt
 from mail import wait_for
 from tenants import Tenant, call, console
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 DOMAIN = "customer.test"
 ALIASES = [f"{label}.{DOMAIN}" for label in ("mta-sts", "autoconfig", "autodiscover")]
@@ -64,7 +64,7 @@ def assert_faults(site, exit_status, expected):
         assert faults[name].startswith(status) and text in faults[name], faults[name]
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 @needs("nsd-checkzone")
 def test_the_printed_zone_loads_and_passes_the_check(internet, site, zone, values, tmp_path):
     assert_faults(site, 1, dict.fromkeys(["mx", "spf", "dkim", "dmarc"], ("missing", "not published")) | dict.fromkeys(
@@ -92,6 +92,7 @@ def test_checkdmarc_agrees(internet, zone):
     assert all(host["starttls"] for host in result["mx"]["hosts"]) and not result["mx"]["warnings"], result["mx"]
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_valid_variants_pass(internet, site, zone, values):
     with published(internet, zone):
         internet.set(DOMAIN, "TXT", txt("v=spf1 include:_spf.other.test -all"), txt("site-verification=1"))
@@ -107,6 +108,7 @@ def test_valid_variants_pass(internet, site, zone, values):
     assert check(site) == (0, {})
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_the_warnings_of_a_domain_name_its_faulty_records(internet, site, zone):
     node = site.nodes[0]
 
@@ -176,6 +178,7 @@ def test_the_policy_is_fetched_as_a_sender_would(internet, site, zone):
     assert_faults(site, 1, {"mta-sts-host": ("wrong", "is not a public address")})
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_reverse_dns_is_checked(internet, site, zone):
     node, reverse = site.nodes[0], "1.2.0.192.in-addr.arpa"
     with published(internet, zone):

@@ -8,7 +8,7 @@ from api import local
 from reference import ROOT
 from tenants import Tenant, console
 
-pytestmark = pytest.mark.tier("default", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 CODE = r'"([a-z][a-z0-9]*(?:-[a-z0-9]+)*)"'
 

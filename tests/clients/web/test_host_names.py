@@ -17,7 +17,7 @@ from test_acme import served, wait_valid
 from test_notices import inbox
 from test_web import AUTODISCOVER, OUTLOOK
 
-pytestmark = [pytest.mark.tier("full"), needs("pebble")]
+pytestmark = [pytest.mark.tier("full", "any_driver"), needs("pebble")]
 HOST = "mail.provider.test"
 PORTS = {"imap": 993, "pop": 995, "smtp": 465, "webmail": 443}
 ELSEWHERE = "198.51.100.200"

@@ -25,7 +25,7 @@ from test_backup import repository, start  # noqa: F401 (fixtures)
 from test_filter import await_directory
 from test_ldap import PROGRAMS, Company
 
-pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
+pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 Request = collections.namedtuple("Request", "headers body event status")
 MEMBERS = {"sequence", "actor", "customer", "plan", "domain", "account", "address", "alias", "changed", "quota_bytes", "used_bytes"}
@@ -116,7 +116,7 @@ def retries_without_a_write(server, endpoint):
     return control_entries(server) == entries
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_changes_and_holds_are_reported_with_ids_and_names_but_no_content(server, receiver):
     endpoint, holds = Endpoint(receiver, server), Endpoint(receiver, server, events=["account.sending_held"])
     tenant = Tenant(server)
@@ -142,7 +142,7 @@ def test_changes_and_holds_are_reported_with_ids_and_names_but_no_content(server
     assert endpoint.url not in json.dumps(console(server, "GET", "/audit")), "the path may be a password"
 
 
-@pytest.mark.tier("default", "three_nodes", "any_driver")
+@pytest.mark.tier("default", "any_nodes", "any_driver")
 def test_a_rotation_overlaps_unless_the_secret_has_leaked(server, receiver):
     endpoint = Endpoint(receiver, server)
 
@@ -268,6 +268,7 @@ def test_a_mailbox_is_reported_once_at_each_level(server, receiver):
     assert len(endpoint.accepted()) == 3
 
 
+@pytest.mark.tier("full", "three_nodes", "any_driver")
 def test_a_customer_is_reported_when_its_storage_is_used_up_and_has_room_again(server, receiver):
     tenant = Tenant(server)
     endpoint = Endpoint(receiver, server, events=["customer.storage_full", "customer.storage_available"])
