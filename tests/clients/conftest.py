@@ -1,6 +1,7 @@
 """Fixtures that provide servers, accounts and programs."""
 
 import collections
+import gc
 import os
 import pathlib
 import shutil
@@ -16,6 +17,8 @@ from clustered import ACCOUNTS, CONFIG
 from nodes import CREATED, IO, NODES, PROGRAM, SEED, Cluster, Server  # noqa: F401 (tests take them from here)
 
 DIFFICULT_MAIL = pathlib.Path(__file__).parents[1] / "data" / "mail"
+# A test that starts a cluster of its own takes about as long as this many others.
+CLUSTER_TEST_WEIGHT = 10
 
 
 def pytest_configure(config):
@@ -33,6 +36,12 @@ def pytest_report_header():
     return f"nodes: {NODES}; which one is chosen: ESTAFETTE_TEST_SEED={SEED}"
 
 
+def pytest_ignore_collect(collection_path, config):
+    if collection_path.match("test_*.py") and not tiers.may_match(collection_path, config.option.markexpr):
+        return True
+    return None
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items):
     """Applies the tiers before `-m` selects by them, and skips single-node tests on a cluster. Then puts
@@ -43,9 +52,16 @@ def pytest_collection_modifyitems(items):
         if NODES > 1 and (reason := is_alone(item)):
             item.add_marker(pytest.mark.skip(reason=f"of one node: {reason}"))
     yield
-    counts = collections.Counter(item.path for item in items)
+    weights = collections.Counter()
+    for item in items:
+        weights[item.path] += CLUSTER_TEST_WEIGHT if item.get_closest_marker("cluster") else 1
     slow_files = {item.path for item in items if item.get_closest_marker("slow")}
-    items.sort(key=lambda item: (item.path not in slow_files, -counts[item.path], item.path))
+    items.sort(key=lambda item: (item.path not in slow_files, -weights[item.path], item.path))
+
+
+def pytest_collection_finish():
+    """The collected tests live until the end, so the garbage collector need not visit them again."""
+    gc.freeze()
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -50,9 +50,9 @@ def send(node, to, subject, text, sender="shop@sender.test", extra="", also=()):
 
 def until(look, seconds=10):
     """Polls until a condition holds or time runs out, and returns the last value."""
-    end = time.monotonic() + seconds
-    while not (found := look()) and time.monotonic() < end:
-        time.sleep(0.05)
+    began = time.monotonic()
+    while not (found := look()) and time.monotonic() < began + seconds:
+        mail.pause_after(began)
     return found
 
 

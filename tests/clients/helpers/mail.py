@@ -8,6 +8,8 @@ import smtplib
 import time
 
 WAIT_SECONDS_MAX = 20
+PAUSE_SECONDS_MIN = 0.02
+PAUSE_SECONDS_MAX = 0.25
 # Fields that delivery and the filter put before a message.
 ADDED = (rb"Return-Path|Received|Delivered-To|X-Loop-Token|X-Relay-Token|Authentication-Results|X-Spam-Status|X-Spam-Flag|X-Envelope-From|X-Envelope-To"
          rb"|X-Client-Address|X-Client-HELO|X-Authenticated-Domain|X-Allowlist-Reason|X-Queue-ID")
@@ -67,12 +69,21 @@ def without_added(message):
         message = message[match.end():]
 
 
+def pause_after(began):
+    """Sleeps between two looks at a condition that has been awaited since the monotonic time `began`.
+
+    A look often starts a program or logs in, so a long wait at a fixed pace would occupy a processor.
+    """
+    waited = time.monotonic() - began
+    time.sleep(min(max(waited / 5, PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX))
+
+
 def wait_for(check, what="it", seconds=WAIT_SECONDS_MAX):
     """Polls `check` until it returns a true value."""
-    end = time.monotonic() + seconds
+    began = time.monotonic()
     while True:
         result = check()
         if result:
             return result
-        assert time.monotonic() < end, f"{what} did not happen within {seconds} s"
-        time.sleep(0.02)
+        assert time.monotonic() < began + seconds, f"{what} did not happen within {seconds} s"
+        pause_after(began)

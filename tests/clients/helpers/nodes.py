@@ -15,6 +15,8 @@ import ssl
 import subprocess
 import time
 
+from mail import pause_after
+
 PROGRAM = os.environ.get("ESTAFETTE_PROGRAM", "estafette")
 # How the server moves bytes: every test holds for each way.
 IO = os.environ.get("ESTAFETTE_TEST_IO", "auto")
@@ -205,15 +207,19 @@ class Cluster:
 
     def settle(self):
         """Waits until all groups have their leaders and replicas, and the reconciler is idle."""
-        end, before = time.monotonic() + SETTLE_SECONDS_MAX, None
+        began = time.monotonic()
+        before = None
         while True:
             report = self.status()
             names = [group["group"] for group in report["groups"]] if is_whole(report, len(self.nodes)) else None
             if names and names == before:
                 return self
-            assert time.monotonic() < end, f"the cluster is not whole in time: {report}\n{self.log()}"
+            assert time.monotonic() < began + SETTLE_SECONDS_MAX, f"the cluster is not whole in time: {report}\n{self.log()}"
             before = names
-            time.sleep(LOOK_SECONDS)
+            if names:
+                time.sleep(LOOK_SECONDS)
+            else:
+                pause_after(began)
 
     def status(self):
         """Returns the cluster status as reported by a running node."""
