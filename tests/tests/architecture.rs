@@ -155,7 +155,7 @@ const EDGES: &[(&str, &str)] = &[
         "main",
         "acme api api-types auth backup cli cold-tier controller dav-server delivery directory \
         dmarc-tlsrpt domain-setup egress erasure health imap-pop3 import-export jmap-server listings \
-        mailstore mesh message-log metrics monitoring node outbound raft reactor search-index \
+        mailbox mailstore mesh message-log metrics monitoring node outbound queue raft reactor search-index \
         sending-limits smtp-server spam-checks spam-filter storage types webhooks",
     ),
 ];

@@ -33,7 +33,7 @@ def test_the_status_of_the_filter_is_in_the_area_of_the_filter(server, operator)
 
 
 def test_a_parameter_that_names_the_caller_hides_nothing_from_the_audit_log(server, operator):
-    request = f"/reports/send?account={operator['username']}"
+    request = f"/store/compact?account={operator['username']}"
     assert call(server, operator, "POST", request)[0] == 200
     entries = console(server, "GET", f"/audit?action=cluster.operation&actor={operator['username']}")["items"]
     assert f"POST {request}" in json.dumps(entries)

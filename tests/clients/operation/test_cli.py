@@ -407,7 +407,7 @@ def test_bad_requests(server):
         ("POST", "/api/v1/plans", "{}", json_type, 422, "invalid-json"),
         ("POST", "/api/v1/plans", '{"name":"x","colour":1}', json_type, 422, "invalid-json"),
         ("POST", "/api/v1/plans", '{"name":"x"}', {"content-type": "text/plain"}, 415, "invalid-json"),
-        ("POST", "/api/v1/plans", '{"name":"%s"}' % ("x" * 2_000_000), json_type, 413, "invalid-json"),
+        ("POST", "/api/v1/plans", '{"name":"%s"}' % ("x" * 2_000_000), json_type, 413, "too-large"),
         ("GET", "/api/v1/accounts?limit=x", None, None, 400, "invalid-query"),
         ("GET", "/api/v1/accounts/%ff", None, None, 400, "invalid-path"),
         ("GET", "/api/v1/aliases?sort=colour", None, None, 422, "invalid-choice"),
