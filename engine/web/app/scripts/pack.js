@@ -6,11 +6,13 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
 const FIRST_SCREEN_MAX_BYTES = 200_000;
+// A lower memLevel makes shorter blocks, each with its own codes. That suits a bundle of many modules.
+const GZIP_OPTIONS = { level: 9, memLevel: 6 };
 
 const dist = new URL('../dist/', import.meta.url);
 const sizes = new Map();
 for (const name of readdirSync(new URL('assets', dist)).filter((file) => !file.endsWith('.gz'))) {
-  const packed = gzipSync(readFileSync(new URL(`assets/${name}`, dist)), { level: 9 });
+  const packed = gzipSync(readFileSync(new URL(`assets/${name}`, dist)), GZIP_OPTIONS);
   writeFileSync(new URL(`assets/${name}.gz`, dist), packed);
   sizes.set(`assets/${name}`, packed.length);
 }
