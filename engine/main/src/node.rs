@@ -19,6 +19,7 @@ use estafette_node::{FIRST_NODE, MeshNetwork, NodeIdentity};
 use estafette_outbound::Sender;
 use estafette_reactor::{Descriptors, Io, SessionLimits, Threads, tls};
 use estafette_storage::Store;
+use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -157,8 +158,14 @@ impl Node {
         };
         create_data_directory(data).map_err(file(data))?;
         let store = open_store(&config, data, descriptors.store_files).await?;
-        let started = Node::start_on(store.clone(), config, (threads, choice.io), limits, options).await;
-        started.map_err(|error| attribute_to_damage(&store, error))
+        // After a start that fails or is cancelled, the store stays open until the process has ended.
+        // Otherwise a thread of Raft could close it while the exit destroys RocksDB's global locks, which
+        // aborts the process.
+        let kept_open = ManuallyDrop::new(store.clone());
+        let started = Node::start_on(store, config, (threads, choice.io), limits, options).await;
+        let node = started.map_err(|error| attribute_to_damage(&kept_open, error))?;
+        drop(ManuallyDrop::into_inner(kept_open));
+        Ok(node)
     }
 
     /// Continues the startup once the store is open.
