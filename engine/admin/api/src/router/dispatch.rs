@@ -10,6 +10,7 @@ use super::Route;
 use crate::http::authentication::scope::{Call, Target};
 use crate::http::authentication::{VerifiedLogin, authenticate};
 use crate::http::authorization::authorize;
+use crate::http::caller::Caller;
 use crate::http::extract::ReceivedBody;
 use crate::http::{error, proxy};
 use crate::{Api, ApiError, ListenerKind, audit};
@@ -58,29 +59,36 @@ async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, 
 
     let call = Call::of(declaration, &mut parts).await?;
     let caller = authenticate(&mut parts, &api, Target::Operation(&call)).await?;
-    let mut subject = authorize(&api.directory(), caller, &call)?;
-    let body = receive(declaration, &mut parts, body).await?;
-    if parts.extensions.get::<ReceivedBody>().is_some() {
-        parts.extensions.get::<VerifiedLogin>().map(VerifiedLogin::confirm).transpose()?;
-        subject = authorize(&api.directory(), caller, &call)?;
-    }
-
-    let recording = audit::Recording::begin(&api, caller, declaration, subject.account(), &parts.uri);
-    let on_shard = subject.account().filter(|_| declaration.served == Served::OnShard);
-    let response = match on_shard.and_then(|account| proxy::remote_location(&api, account)) {
-        Some(at) => {
-            let body =
-                parts.extensions.remove::<ReceivedBody>().map_or_else(Body::empty, |body| body.0.into());
-            proxy::forward(&api, Some(caller), at, Request::from_parts(parts, body)).await.into_response()
-        }
-        None => {
-            parts.extensions.insert(caller);
-            parts.extensions.insert(subject);
-            run_handler(route, api.clone(), Request::from_parts(parts, body)).await
-        }
-    };
+    let account = authorize(&api.directory(), caller, &call)?.account();
+    let recording = audit::Recording::begin(&api, caller, declaration, account, &parts.uri);
+    let response = serve(route, &api, caller, &call, Request::from_parts(parts, body)).await.into_response();
     recording.finish(response.status()).await;
     Ok(response)
+}
+
+/// Receives the body of an authorized request, and has it handled here or on a node with its shard.
+async fn serve(
+    route: Route,
+    api: &Api,
+    caller: Caller,
+    call: &Call,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let (mut parts, body) = request.into_parts();
+    let body = receive(route.declaration, &mut parts, body).await?;
+    if parts.extensions.get::<ReceivedBody>().is_some() {
+        parts.extensions.get::<VerifiedLogin>().map(VerifiedLogin::confirm).transpose()?;
+    }
+    let subject = authorize(&api.directory(), caller, call)?;
+
+    let on_shard = subject.account().filter(|_| route.declaration.served == Served::OnShard);
+    if let Some(at) = on_shard.and_then(|account| proxy::remote_location(api, account)) {
+        let body = parts.extensions.remove::<ReceivedBody>().map_or_else(Body::empty, |body| body.0.into());
+        return proxy::forward(api, Some(caller), at, Request::from_parts(parts, body)).await;
+    }
+    parts.extensions.insert(caller);
+    parts.extensions.insert(subject);
+    Ok(run_handler(route, api.clone(), Request::from_parts(parts, body)).await)
 }
 
 /// The handlers for [`Who::Browser`] look up the session themselves, because they go on to change it.
