@@ -3,7 +3,7 @@
 
 # A file, or a test of one, by the start of its name.
 REASONS = {
-    "test_cold_tier.py": "the blobs and the cache of one node; test_cluster_cold_tier.py has several nodes",
+    "test_cold_tier": "the blobs and the cache of one node; test_cluster_cold_tier.py has several nodes",
     "test_durability.py": "faults of one process and one disk; estafette-chaos does the same with several nodes",
     "test_hostile_start.py": "how one process starts and stops",
     "test_reference.py": "the reference pages do not depend on the number of nodes",

@@ -18,9 +18,13 @@ from jmap import Jmap
 from mail import wait_for
 from nodes import Node
 from programs import fixture_needs
-from whole_account import cli
+from tenants import Tenant
+from whole_account import cli, dump
 
 MIB = 1 << 20
+# Well below the time for which a read waits for the store.
+PROMPT_SECONDS = 5
+UNAVAILABLE = b"[UNAVAILABLE]"
 LOG = '[log]\nfilter = "info,estafette_cold_tier=debug"\n'
 NO_HISTORY = 'history_retention = "0s"\n'
 THUNDERBIRD = "From To Cc Bcc Subject Date Message-ID Priority X-Priority References Newsgroups In-Reply-To Content-Type Reply-To"
@@ -204,3 +208,34 @@ def pause_at(node, step):
     require_failpoints()
     node.environment, start = {"FAILPOINTS": f"cold::{step}=pause"}, len(node.whole_log())
     return lambda: re.search(rf'cold tier step.* step="?(cold::)?{step}\b', node.whole_log()[start:])
+
+
+def filled(node):
+    """Returns a new tenant. `old` is the content of ann's inbox, whose last message has an attachment."""
+    tenant = Tenant(node)
+    tenant.old = store(node, tenant.ann, [*letters(5), with_attachment(20_000, tenant.ann["address"])])
+    return tenant
+
+
+def cold_rows(node, account):
+    return {table: rows for table, rows in dump(node, account["username"]).items() if table.startswith("mailbox/Cold")}
+
+
+def purge(node, account):
+    cli(node, "account", "delete", account["username"], "--confirm", account["username"], "--purge")
+
+
+@pytest.fixture
+def start(bucket, tmp_path):
+    """Starts a node for one test, or one that was restored, and checks its store in the end."""
+    with contextlib.ExitStack() as stack:
+        def started(more="", node=None, number=None, **settings):
+            if node:
+                node.config_file.write_text(node.config_file.read_text() + config(bucket, more, **settings))
+            node = node or Node(tmp_path, shards=1, demo=False, number=number, config=config(bucket, more, **settings))
+            stack.callback(cli, node, "check")
+            stack.callback(node.stop)
+            wait_idle(node.start())
+            return node
+
+        yield started
