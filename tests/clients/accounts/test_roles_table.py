@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from nodes import Server
+from nodes import Node
 from roles_table import NOT_FOR_SUPPORT, PHRASE, SUPPORT, TABLE
 from tenants import Tenant, call, console
 
@@ -28,7 +28,8 @@ NUMBERS = itertools.count()
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("roles"), accounts=1, shards=1).start()
+    # The operator creates a cluster. With a number, the node has a port for that which no other test uses.
+    made = Node(tmp_path_factory.mktemp("roles"), accounts=1, shards=1, number=1).start()
     console(made, "PATCH", "/plans/large", {"storage_bytes": None, "mailboxes": None, "subdomains": None})
     yield made
     made.stop()
