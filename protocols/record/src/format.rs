@@ -7,8 +7,10 @@ pub const FORMAT_FIRST: u32 = 1;
 pub const FORMAT_REBALANCING: u32 = 2;
 /// The format that adds the cold tier.
 pub const FORMAT_COLD_TIER: u32 = 3;
+/// The format that adds everything that version 0.1.0 cannot read, or would apply differently.
+pub const FORMAT_V0_2: u32 = 4;
 /// The highest format that this program supports.
-pub const FORMAT_NEWEST: u32 = FORMAT_COLD_TIER;
+pub const FORMAT_NEWEST: u32 = FORMAT_V0_2;
 
 /// A command of a replicated state machine. Implement it with [`crate::cluster_formats!`].
 pub trait ClusterFormat {

@@ -92,7 +92,9 @@ pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
-pub use estafette_record::format::{FORMAT_COLD_TIER, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING};
+pub use estafette_record::format::{
+    FORMAT_COLD_TIER, FORMAT_FIRST, FORMAT_NEWEST, FORMAT_REBALANCING, FORMAT_V0_2,
+};
 pub use hosting::branding::{
     Brand, Branding, BrandingChange, BrandingRefusal, ImageFile, LOGO_MAX_BYTES, Logo, ServiceAddress,
 };
