@@ -2,6 +2,7 @@
 //!
 //! Only the leader of the shared-state group runs it, and a new leader resumes the work. The
 //! mailbox state machine skips copies that were read, answered, flagged or moved in the meantime.
+//! Reports that no other customer shares affect only the copies of their own customer.
 
 use super::{Disposition, PolicyOwner};
 use crate::SpamFilter;
@@ -11,12 +12,12 @@ use estafette_mailstore::Error;
 use estafette_message_log::{Event as LogEvent, QueueId, Record, Status};
 use estafette_model::phrase;
 use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
-use estafette_spam_checks::state::{Clawback, Event};
+use estafette_spam_checks::state::{Clawback, Event, OwnClawback};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, stream};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,19 +35,21 @@ const LOGGED_AT_ONCE: usize = 1000;
 /// The number of campaigns that are processed concurrently.
 const CAMPAIGNS_AT_ONCE: usize = 8;
 
+/// The campaigns with reports of one customer, each with the number of the state in which it had no
+/// copy to move.
+type Examined = HashMap<u64, u64>;
+
 pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
-    jobs.add(
-        Job::every("retroactive-junking", POLL_INTERVAL)
-            .on_shared_state_leader()
-            .backoff(WORK_PAUSE, WORK_PAUSE),
-        spam_filter,
-        run,
-    );
+    let job = Job::every("retroactive-junking", POLL_INTERVAL).on_shared_state_leader();
+    jobs.add_with_state(job.backoff(WORK_PAUSE, WORK_PAUSE), spam_filter, |spam_filter, examined| {
+        Box::pin(run(spam_filter, examined))
+    });
 }
 
 /// Processes the pending clawbacks.
-async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
-    let clawbacks = spam_filter.state().read().campaigns().clawbacks();
+async fn run(spam_filter: Arc<SpamFilter>, examined: &mut Examined) -> JobResult {
+    let mut clawbacks = spam_filter.state().read().campaigns().clawbacks();
+    clawbacks.extend(spam_filter.own_clawbacks(examined));
     if clawbacks.is_empty() {
         return Ok(Done);
     }
@@ -60,8 +63,38 @@ async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
 }
 
 impl SpamFilter {
+    /// Returns the copies that are spam by the reports of their own customer alone.
+    fn own_clawbacks(&self, examined: &mut Examined) -> Vec<Clawback> {
+        let limits = self.limits();
+        let reported: Vec<(u64, u64)> = self.state().read().campaigns().reported_by_one().collect();
+        let earlier = std::mem::take(examined);
+        let mut clawbacks = Vec::new();
+        for (campaign, version) in reported {
+            if earlier.get(&campaign) != Some(&version) {
+                let own = self.state().read().campaigns().own_clawback(campaign, now_ms(), &limits);
+                if let Some(OwnClawback { customer, mut candidates }) = own {
+                    candidates.copies.retain(|(account, _)| self.is_of_customer(*account, customer));
+                    if !candidates.copies.is_empty() {
+                        clawbacks.push(candidates);
+                        continue;
+                    }
+                }
+            }
+            examined.insert(campaign, version);
+        }
+        clawbacks
+    }
+
+    fn is_of_customer(&self, account: u64, customer: u64) -> bool {
+        self.training_customer(AccountId(account)) == customer
+    }
+
     async fn move_copies(&self, clawbacks: Clawback) -> Result<(), Error> {
-        let Clawback { campaign, copies } = clawbacks.clone();
+        let Clawback { campaign, mut copies } = clawbacks.clone();
+        let exempted = self.state().read().campaigns().exempted_customer(campaign);
+        if let Some(customer) = exempted {
+            copies.retain(|(account, _)| !self.is_of_customer(*account, customer));
+        }
         let count = copies.len();
         let moves = stream::iter(copies).map(|(account, message)| async move {
             let is_moved = self.move_copy(AccountId(account), message).await?;

@@ -10,6 +10,7 @@ use super::scan::author_of;
 use crate::SpamFilter;
 use bytes::Bytes;
 use estafette_delivery::compose::Text;
+use estafette_directory::FORMAT_V0_2;
 use estafette_mailbox::{AccountRef, FlagChange, Keyword, MailboxRef, SpecialUse, read};
 use estafette_mailstore::{Error, FeedbackObserver};
 use estafette_message_log::QueueId;
@@ -17,7 +18,7 @@ use estafette_node::job::{Done, Job, Jobs};
 use estafette_spam_checks::bayes::Excerpt;
 use estafette_spam_checks::network::is_domain;
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
-use estafette_spam_checks::state::{Complaint, Event, Feedback, Scope};
+use estafette_spam_checks::state::{Audience, Complaint, Event, Feedback, Scope};
 use estafette_spam_checks::{Attachment, Message, READ_MAX_BYTES};
 use estafette_storage::{BlobHash, now_ms};
 use estafette_types::{AccountId, UidSet};
@@ -294,6 +295,7 @@ impl SpamFilter {
             files: Vec::new(),
             campaigns: Vec::new(),
             customer,
+            confined_to: self.confinement(account),
         };
         if has_receipt || !is_learned {
             (feedback.files, feedback.campaigns) = self.checksums_and_campaigns(&message);
@@ -308,6 +310,16 @@ impl SpamFilter {
         Ok(())
     }
 
+    /// Returns the customer for which alone the reports of an account count, until another one agrees.
+    /// The only customer of a server has nobody to harm.
+    fn confinement(&self, account: AccountId) -> Option<u64> {
+        let is_confined = {
+            let directory = self.directory.read();
+            directory.format() >= FORMAT_V0_2 && !directory.has_one_customer()
+        };
+        is_confined.then(|| self.training_customer(account))
+    }
+
     /// Returns the checksums and the campaigns that a report on a message applies to.
     fn checksums_and_campaigns(&self, message: &Message<'_>) -> (Vec<Checksum>, Vec<u64>) {
         let checksums = Checksums::of(message);
@@ -317,8 +329,9 @@ impl SpamFilter {
         let counted: Vec<_> = counted.collect();
         let campaigns: Vec<u64> = {
             let state = self.state.read();
-            let found =
-                counted.iter().filter_map(|checksums| state.campaigns().find(checksums, &[], 0, &limits));
+            let found = counted.iter().filter_map(|checksums| {
+                state.campaigns().find(checksums, &[], Audience::Everybody, 0, &limits)
+            });
             found.map(|(campaign, _)| campaign).collect()
         };
         // Images are often shared logos, and small files can be identical by chance.
@@ -341,6 +354,7 @@ impl SpamFilter {
                 account: account.0,
                 domain,
                 campaigns: campaigns.to_vec(),
+                confined_to: self.confinement(account),
             })),
             (Some(domain), Report::Ham | Report::Withdrawn { was_spam: true }) => {
                 self.publish(Event::ComplaintWithdrawn(account.0, domain))

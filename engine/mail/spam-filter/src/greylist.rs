@@ -13,7 +13,7 @@ use estafette_smtp::Reply;
 use estafette_spam_checks::evidence::AuthResult;
 use estafette_spam_checks::network::is_domain;
 use estafette_spam_checks::registrable_domain;
-use estafette_spam_checks::state::{Event, GreylistStatus, Reputation, Triplet};
+use estafette_spam_checks::state::{Audience, Event, GreylistStatus, Reputation, Triplet};
 use estafette_spam_checks::verdict::Class;
 use estafette_storage::now_ms;
 use std::time::Instant;
@@ -118,7 +118,11 @@ impl SpamFilter {
         let found = match network.spf(caller.client, caller.hello, sender).await {
             AuthResult::Pass => Sender::Authorized,
             // Mailing services use a subdomain for bounces, and sign with another name.
-            _ if registrable_domain(domain) != domain || self.reputation(domain).is_some() => Sender::MaySign,
+            _ if registrable_domain(domain) != domain
+                || self.reputation(domain, Audience::Everybody).is_some() =>
+            {
+                Sender::MaySign
+            }
             AuthResult::Unknown => Sender::Unauthenticated,
             _ if network.may_sign(domain).await => Sender::MaySign,
             _ => Sender::Unauthenticated,
@@ -151,12 +155,12 @@ impl SpamFilter {
 
 impl SpamFilter {
     /// Returns the current reputation of a domain. Takes the read lock of the shared state.
-    pub(crate) fn reputation(&self, domain: &str) -> Option<Reputation> {
-        self.state.read().reputation(domain, now_ms())
+    pub(crate) fn reputation(&self, domain: &str, audience: Audience) -> Option<Reputation> {
+        self.state.read().reputation(domain, audience, now_ms())
     }
 
     fn has_bad_reputation(&self, domain: &str) -> bool {
-        self.reputation(domain).is_some_and(Reputation::is_bad)
+        self.reputation(domain, Audience::Everybody).is_some_and(Reputation::is_bad)
     }
 
     fn has_waited(&self, triplet: &Triplet) -> bool {

@@ -8,7 +8,7 @@ use crate::state::encode_command;
 use estafette_directory::Owner;
 use estafette_node::job::{Job, Jobs, Pause};
 use estafette_raft::{Error, Proposal};
-use estafette_spam_checks::state::{Batch, CampaignCopy, CampaignRef, Event};
+use estafette_spam_checks::state::{Audience, Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
@@ -120,7 +120,7 @@ impl SpamFilter {
             if let Event::Counted(CampaignCopy { of, .. }) = event
                 && let CampaignRef::New(checksums) = of
                 && let Some((campaign, _)) =
-                    self.state.read().campaigns().find(checksums, &[], now_ms(), &limits)
+                    self.state.read().campaigns().find(checksums, &[], Audience::Everybody, now_ms(), &limits)
             {
                 *of = CampaignRef::Known(campaign);
             }

@@ -51,7 +51,8 @@ impl SpamFilter {
         let message = Message::read(&header, false);
         scan.set_authentication(sender, &message, lookups.authentication.got(), &self.settings().arc_sealers);
         scan.unscanned = unscanned;
-        let reputation = scan.authenticated.as_deref().and_then(|domain| self.reputation(domain));
+        let reputation =
+            scan.authenticated.as_deref().and_then(|domain| self.reputation(domain, scan.audience));
         let history = History { reputation, denied_files, ..history };
         let evidence = Evidence {
             client: caller.client.to_canonical(),

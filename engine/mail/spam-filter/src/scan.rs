@@ -20,7 +20,7 @@ use estafette_spam_checks::rules::{Hit, Rules};
 use estafette_spam_checks::signed::BodyHashes;
 use estafette_spam_checks::sketch::{Checksum, Checksums, counted_files};
 use estafette_spam_checks::stages::Prospect;
-use estafette_spam_checks::state::CampaignRef;
+use estafette_spam_checks::state::{Audience, CampaignRef};
 use estafette_spam_checks::verdict::StageResult;
 use estafette_spam_checks::{Attachment, Evidence, Link, Message, READ_MAX_BYTES, stages};
 use estafette_storage::now_ms;
@@ -71,6 +71,8 @@ pub struct ScanResult {
     pub(crate) bayes: Option<(Sample, Prediction)>,
     /// The result of [`stages::is_in_good_standing`].
     pub(crate) is_in_good_standing: bool,
+    /// The recipients for whom the reports of users were counted.
+    pub(crate) audience: Audience,
     pub(crate) campaign_refs: CampaignRefs,
     pub(crate) suspicion: Suspicion,
     /// The domain that was authenticated by DKIM or SPF.
@@ -170,6 +172,7 @@ struct Known<'a> {
     message: &'a Message<'a>,
     author: &'a str,
     checksums: &'a Checksums,
+    audience: Audience,
 }
 
 impl SpamFilter {
@@ -200,7 +203,8 @@ impl SpamFilter {
         let lookups = Lookups { virus, ocr, ..lookups };
         let authenticated = lookups.authentication.got().and_then(|found| found.domain()).map(str::to_owned);
         let author = author_of(&message);
-        let known = Known { input, message: &message, author: &author, checksums: &checksums };
+        let audience = self.audience(&input.accounts);
+        let known = Known { input, message: &message, author: &author, checksums: &checksums, audience };
         yield_now().await;
         let (mut history, campaign_refs) = self.read_history(known, authenticated.as_deref(), &mut run);
         history.bayes = bayes;
@@ -231,6 +235,7 @@ impl SpamFilter {
             phishing: stages::phishing_findings(&evidence).cloned().collect(),
             bayes: sample.zip(bayes),
             is_in_good_standing: stages::is_in_good_standing(&evidence),
+            audience,
             campaign_refs,
             suspicion,
             allowlisted_client: self.allowlisted_client(input.client).filter(|_| input.submitter.is_none()),
@@ -338,18 +343,25 @@ impl SpamFilter {
         usize::try_from(self.settings().bulk_recipients).unwrap_or(usize::MAX)
     }
 
+    /// Returns the customer of all `accounts`. A message to several customers is scanned once, and so
+    /// only with the reports that count for everybody.
+    fn audience(&self, accounts: &[u64]) -> Audience {
+        let directory = self.directory.read();
+        let mut customers = accounts.iter().map(|id| directory.customer_of_account(AccountId(*id)));
+        match customers.next().flatten() {
+            Some(first) if customers.all(|customer| customer == Some(first)) => Audience::Customer(first.0),
+            _ => Audience::Everybody,
+        }
+    }
+
     /// Finds the campaigns of a message and its attachments, with their recipient counts.
-    fn copies(
-        &self,
-        input: &ScanInput,
-        message: &Message<'_>,
-        checksums: &Checksums,
-    ) -> (History, CampaignRefs) {
+    fn copies(&self, known: Known<'_>) -> (History, CampaignRefs) {
+        let Known { input, message, checksums, audience, .. } = known;
         let counted: Vec<_> = counted_files(message, checksums).collect();
         let now_ms = now_ms();
         let state = self.state.read();
         let find = |checksums: &Checksums| {
-            state.campaigns().find(checksums, &input.accounts, now_ms, &self.limits())
+            state.campaigns().find(checksums, &input.accounts, audience, now_ms, &self.limits())
         };
         let first_of = |checksums: &Checksums, found: Option<(u64, Bulk)>| {
             found.map_or_else(
@@ -396,8 +408,8 @@ impl SpamFilter {
         authenticated: Option<&str>,
         run: &mut Run,
     ) -> (History, CampaignRefs) {
-        let Known { input, message, author, checksums } = known;
-        let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(input, message, checksums));
+        let Known { input, message, author, checksums, audience } = known;
+        let (mut history, campaign_refs) = run.timed(stages::BULK, || self.copies(known));
         if input.submitter.is_none() {
             history.has_spamtrap_hit = run.timed(spamtrap::STAGE, || self.has_spamtrap_hit(input.client));
             history.is_allowed_client = self.settings().allow_clients.contain(input.client);
@@ -406,13 +418,15 @@ impl SpamFilter {
         let now_ms = now_ms();
         let claimed = input.sender.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
         history.was_authenticated =
-            state.reputation(&claimed, now_ms).is_some_and(|reputation| !reputation.is_bad());
-        let bad =
-            message.files().iter().filter(|file| state.is_reported_hash(&Checksum::of_attachment(file)));
+            state.reputation(&claimed, audience, now_ms).is_some_and(|reputation| !reputation.is_bad());
+        let bad = message
+            .files()
+            .iter()
+            .filter(|file| state.is_reported_hash(&Checksum::of_attachment(file), audience));
         history.reported_files = run.timed("reported_hash", || bad.map(name_of).collect());
         history.is_reported =
-            run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author)));
-        history.reputation = run.timed("reputation", || state.reputation(authenticated?, now_ms));
+            run.timed("reported_hash", || state.is_reported_hash(&checksums.of_author(author), audience));
+        history.reputation = run.timed("reputation", || state.reputation(authenticated?, audience, now_ms));
         (history, campaign_refs)
     }
 }

@@ -7,6 +7,7 @@
 //!
 //! This module must not read a clock or use randomness. All times come from the log.
 
+mod audience;
 mod campaign;
 mod challenges;
 mod duplicates;
@@ -16,7 +17,8 @@ mod rows;
 mod segments;
 mod training;
 
-pub use campaign::{CampaignCopy, CampaignRef, Clawback, DomainHash, Trigger};
+pub use audience::Audience;
+pub use campaign::{CampaignCopy, CampaignRef, Clawback, DomainHash, OwnClawback, Trigger};
 pub use challenges::{Challenge, ChallengeTable};
 pub use greylist::{GreylistStatus, Triplet};
 pub use reputation::{Complaint, ContactHash, DomainUpdate, Reputation};
@@ -210,7 +212,7 @@ impl FilterState {
                     self.campaigns.record_spamtrap_hit(time_ms, client, &limits);
                 }
                 Event::MailSent(contact) => self.reputation.wrote(time_ms, contact, rows),
-                Event::Domain(event) => self.reputation.domain(time_ms, event, rows),
+                Event::Domain(event) => self.reputation.domain(time_ms, event, None, rows),
                 Event::Counted(copy) => self.counted(time_ms, copy, &limits),
                 Event::Complained(complaint) => {
                     self.campaigns.blame(time_ms, &complaint, &limits);
@@ -248,18 +250,19 @@ impl FilterState {
 
     fn marked(&mut self, time_ms: u64, mark: Feedback, limits: &Limits, rows: &mut dyn Rows) {
         let by = mark.by.number();
+        let reporter = (by, mark.confined_to);
         let is_withdrawn = mark.excerpt.is_none();
         for campaign in mark.campaigns.iter().copied() {
             match (is_withdrawn, mark.is_spam) {
                 (true, was_spam) => self.campaigns.unmarked(campaign, by, was_spam),
-                (false, true) => self.campaigns.marked(time_ms, campaign, by, limits),
-                (false, false) => self.campaigns.report_ham(campaign, by),
+                (false, true) => self.campaigns.marked(time_ms, campaign, reporter, limits),
+                (false, false) => self.campaigns.report_ham(campaign, reporter),
             }
         }
         if is_withdrawn {
             self.reputation.unmarked(by, &mark.files, mark.is_spam, rows);
         } else {
-            self.reputation.files(time_ms, by, &mark.files, mark.is_spam, rows);
+            self.reputation.files(time_ms, reporter, &mark.files, mark.is_spam, rows);
         }
         self.training.mark(mark, rows);
     }
@@ -310,14 +313,15 @@ impl FilterState {
         self.reputation.has_written(contact)
     }
 
-    /// Returns the reputation of a domain at the time `now_ms`, if it has one.
-    pub fn reputation(&self, domain: &str, now_ms: u64) -> Option<Reputation> {
-        self.reputation.reputation(domain, now_ms)
+    /// Returns the reputation that a domain has with `audience` at the time `now_ms`, if it has one.
+    pub fn reputation(&self, domain: &str, audience: Audience, now_ms: u64) -> Option<Reputation> {
+        self.reputation.reputation(domain, audience, now_ms)
     }
 
-    /// Returns whether a checksum has at least three spam reports, and three for each ham report.
-    pub fn is_reported_hash(&self, file: &Checksum) -> bool {
-        self.reputation.is_reported_hash(file)
+    /// Returns whether a checksum has at least three spam reports that count for `audience`, and three
+    /// for each ham report.
+    pub fn is_reported_hash(&self, file: &Checksum, audience: Audience) -> bool {
+        self.reputation.is_reported_hash(file, audience)
     }
 
     /// Returns the campaigns of bulk detection.

@@ -1,5 +1,6 @@
 //! The auto-allowlist, spamtrap hits, and the reputation of domains and attachments.
 
+use super::audience::{Audience, Complainants, Customers, Reporters, note_customer};
 use super::rows::{Kind, Rows, Scan, decode, encode, period, period_and_name};
 use super::{DAY_MS, StateError};
 use crate::sketch::Checksum;
@@ -57,6 +58,9 @@ pub struct Complaint {
     #[n(1)] pub domain: String,
     /// The current campaigns of the message's attachments, and last that of its text.
     #[n(2)] pub campaigns: Vec<u64>,
+    /// The customer for whose mail alone the complaint counts, until another customer agrees. It
+    /// requires the cluster format of version 0.2.
+    #[n(3)] pub confined_to: Option<u64>,
 }
 
 /// A domain is established this long after it delivered so many ham messages. Its recipients have
@@ -117,6 +121,7 @@ struct Tally {
     #[n(2)] probation_from_ms: Option<u64>,
     /// The reported campaigns, each with its first reporter. `None` stands for all expired ones.
     #[n(3)] reported: Vec<(Option<u64>, u64)>,
+    #[n(4)] complainants: Option<Complainants>,
 }
 
 /// The users who reported messages with an attachment.
@@ -125,6 +130,14 @@ struct Tally {
 struct Marks {
     #[n(0)] as_spam: BTreeSet<u64>,
     #[n(1)] as_ham: BTreeSet<u64>,
+    #[n(2)] customers: Option<Box<Customers>>,
+}
+
+impl Marks {
+    fn reporters(&self, is_spam: bool) -> Reporters<'_> {
+        let users = if is_spam { &self.as_spam } else { &self.as_ham };
+        Reporters { users, customers: self.customers.as_deref() }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -161,7 +174,14 @@ impl ReputationTable {
         self.written.contains_key(who)
     }
 
-    pub(super) fn domain(&mut self, time_ms: u64, event: DomainUpdate, rows: &mut dyn Rows) {
+    /// `customer` is the one to which a complaint in the event is confined.
+    pub(super) fn domain(
+        &mut self,
+        time_ms: u64,
+        event: DomainUpdate,
+        customer: Option<u64>,
+        rows: &mut dyn Rows,
+    ) {
         // Each user counts once per domain, however many messages they report.
         let complaint = event.complained.map(|by| ContactHash::complaint(by, &event.domain));
         let is_new = complaint.is_some_and(|complaint| !self.has_written(&complaint));
@@ -172,6 +192,9 @@ impl ReputationTable {
         entry.0 = period(time_ms, PERIOD_MS);
         entry.1.ham = entry.1.ham.saturating_add(event.ham);
         entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
+        if let Some(customer) = customer.filter(|_| is_new) {
+            entry.1.complainants = Some(Complainants::add(entry.1.complainants, customer));
+        }
         if entry.1.ham >= HAM_MIN {
             entry.1.probation_from_ms.get_or_insert(time_ms);
         }
@@ -179,21 +202,22 @@ impl ReputationTable {
     }
 
     pub(super) fn complain(&mut self, time_ms: u64, complaint: Complaint, rows: &mut dyn Rows) {
-        let Complaint { account, domain, campaigns } = complaint;
+        let Complaint { account, domain, campaigns, confined_to } = complaint;
         let campaign = campaigns.last().copied();
         let reported = &mut self.domains.entry(domain.clone()).or_default().1.reported;
         if reported.len() < CAMPAIGNS_MAX && reported.iter().all(|(known, _)| *known != campaign) {
             reported.push((campaign, account));
         }
-        self.domain(time_ms, DomainUpdate { domain, ham: 0, complained: Some(account) }, rows);
+        self.domain(time_ms, DomainUpdate { domain, ham: 0, complained: Some(account) }, confined_to, rows);
     }
 
-    pub(super) fn reputation(&self, domain: &str, now_ms: u64) -> Option<Reputation> {
-        let (_, Tally { ham, bad, probation_from_ms, reported }) = self.domains.get(domain)?;
+    pub(super) fn reputation(&self, domain: &str, audience: Audience, now_ms: u64) -> Option<Reputation> {
+        let (_, Tally { ham, bad, probation_from_ms, reported, complainants }) = self.domains.get(domain)?;
+        let hidden = complainants.map_or(0, |complainants| complainants.hidden_from(audience));
         let is_over = |from_ms: u64| now_ms.saturating_sub(from_ms) >= PROBATION_MS;
         Some(Reputation {
             ham: *ham,
-            complaints: *bad,
+            complaints: bad.saturating_sub(hidden),
             reported_campaigns: reported.len(),
             is_established: probation_from_ms.is_some_and(is_over),
         })
@@ -203,7 +227,7 @@ impl ReputationTable {
     pub(super) fn files(
         &mut self,
         time_ms: u64,
-        by: u64,
+        (by, customer): (u64, Option<u64>),
         files: &[Checksum],
         is_spam: bool,
         rows: &mut dyn Rows,
@@ -211,12 +235,14 @@ impl ReputationTable {
         for file in files {
             let entry = self.files.entry(*file).or_default();
             entry.0 = period(time_ms, PERIOD_MS);
-            let Marks { as_spam, as_ham } = &mut entry.1;
+            let has_room = entry.1.reporters(is_spam).has_room(customer, REPORTERS_MAX);
+            let Marks { as_spam, as_ham, customers } = &mut entry.1;
             let (said, unsaid) = if is_spam { (as_spam, as_ham) } else { (as_ham, as_spam) };
             unsaid.remove(&by);
-            if said.len() < REPORTERS_MAX {
+            if has_room {
                 said.insert(by);
             }
+            note_customer(customers, by, customer, [&*said, &*unsaid]);
             rows.put(Kind::File.key(&[&file.0]), encode(&*entry));
         }
     }
@@ -239,6 +265,7 @@ impl ReputationTable {
         rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
         if let Some(entry) = self.domains.get_mut(domain) {
             entry.1.bad = entry.1.bad.saturating_sub(1);
+            entry.1.complainants = entry.1.complainants.and_then(|earlier| earlier.withdrawn(entry.1.bad));
             entry.1.reported.retain(|(_, by)| *by != account);
             rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
         }
@@ -257,10 +284,10 @@ impl ReputationTable {
         blamed.iter().for_each(|domain| self.withdraw_complaint(account, domain, rows));
     }
 
-    pub(super) fn is_reported_hash(&self, file: &Checksum) -> bool {
-        self.files
-            .get(file)
-            .is_some_and(|(_, marks)| marks.as_spam.len() >= MARKS_MIN * marks.as_ham.len().max(1))
+    pub(super) fn is_reported_hash(&self, file: &Checksum, audience: Audience) -> bool {
+        let Some((_, marks)) = self.files.get(file) else { return false };
+        let ham = marks.reporters(false).count(audience);
+        marks.reporters(true).count(audience) >= MARKS_MIN * ham.max(1)
     }
 
     pub(super) fn sweep(&mut self, time_ms: u64, rows: &mut dyn Rows) {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 mod bulk;
+mod customers;
 
 const NOW: u64 = 1_800_000_000_000;
 
@@ -162,6 +163,7 @@ fn reports_train_and_can_be_reset() {
         let excerpt = Some(crate::bayes::Excerpt::of(&message));
         let message = Checksum::of(message.body());
         Event::Reported(Box::new(Feedback {
+            confined_to: None,
             customer: 0,
             by: Scope::Account(7),
             message,
@@ -210,7 +212,7 @@ fn contacts_reputation_and_spamtrap_hits_persist_and_expire() {
                 && !state.has_written(&ContactHash::new(2, "a@x.example"))
         );
         assert_eq!(
-            state.reputation("x.example", NOW),
+            state.reputation("x.example", Audience::Everybody, NOW),
             Some(Reputation { ham: 6, complaints: 2, ..Reputation::default() })
         );
     }
@@ -275,6 +277,7 @@ fn withdrawing_a_report_keeps_the_opposite_one() {
     let message = Message::read(PITCH.as_bytes(), true);
     let mark = |is_spam, is_learned: bool| {
         Event::Reported(Box::new(Feedback {
+            confined_to: None,
             customer: 0,
             by: Scope::Account(7),
             message: Checksum::of(message.body()),
@@ -296,9 +299,10 @@ fn spam_reports_lower_the_bulk_threshold() {
     let mut bench = Bench::default();
     bench.apply((1..=3).map(|number| copy(PITCH, number.into(), number)).collect());
     let checksums = Checksums::of(&Message::read(PITCH.as_bytes(), true));
-    let found = bench.state.campaigns().find(&checksums, &[], NOW, &Limits::default());
+    let found = bench.state.campaigns().find(&checksums, &[], Audience::Everybody, NOW, &Limits::default());
     let mark = |by| {
         Event::Reported(Box::new(Feedback {
+            confined_to: None,
             customer: 0,
             by: Scope::Account(by),
             message: Checksum::of(b"x"),
@@ -319,6 +323,7 @@ fn spam_reports_lower_the_bulk_threshold() {
 
 fn mark_of(by: u64, is_spam: bool, campaign: Option<u64>, file: Option<Checksum>) -> Event {
     Event::Reported(Box::new(Feedback {
+        confined_to: None,
         customer: 0,
         by: Scope::Account(by),
         message: Checksum::of(b"x"),
@@ -336,17 +341,20 @@ fn an_attachment_needs_several_spam_reporters() {
     let file = Checksum::of(b"a file");
     let mark = |by, is_spam| mark_of(by, is_spam, None, Some(file));
     bench.apply(vec![mark(1, true), mark(1, true), mark(1, true)]);
-    assert!(!bench.state.is_reported_hash(&file));
+    assert!(!bench.state.is_reported_hash(&file, Audience::Everybody));
     bench.apply(vec![mark(2, true), mark(3, true)]);
-    assert!(bench.state.is_reported_hash(&file) && bench.again().is_reported_hash(&file));
+    assert!(
+        bench.state.is_reported_hash(&file, Audience::Everybody)
+            && bench.again().is_reported_hash(&file, Audience::Everybody)
+    );
     bench.apply(vec![mark(3, false)]);
-    assert!(!bench.state.is_reported_hash(&file));
+    assert!(!bench.state.is_reported_hash(&file, Audience::Everybody));
 }
 
 /// Looks up the campaign of a message.
 fn campaign_of(state: &FilterState, text: &str) -> Option<(u64, crate::evidence::Bulk)> {
     let checksums = Checksums::of(&Message::read(text.as_bytes(), true));
-    state.campaigns().find(&checksums, &[], NOW, &Limits::default())
+    state.campaigns().find(&checksums, &[], Audience::Everybody, NOW, &Limits::default())
 }
 
 /// One user's repeated ham reports must not exempt a campaign.
@@ -434,7 +442,13 @@ fn a_campaign_that_reached_very_many_yesterday_is_still_counted_today() {
         bench.apply(accounts.map(|account| copy(PITCH, account, 1)).collect());
     }
     let checksums = Checksums::of(&Message::read(PITCH.as_bytes(), true));
-    let found = bench.state.campaigns().find(&checksums, &[], NOW + bench.time_ms, &Limits::default());
+    let found = bench.state.campaigns().find(
+        &checksums,
+        &[],
+        Audience::Everybody,
+        NOW + bench.time_ms,
+        &Limits::default(),
+    );
     assert_eq!(found.map(|(_, bulk)| bulk.recipients), Some(11));
 }
 
@@ -450,7 +464,7 @@ fn a_complaint_can_be_withdrawn_once() {
     bench.apply([1, 1, 9].map(|by| Event::ComplaintWithdrawn(by, domain())).into());
     for state in [&bench.state, &bench.again()] {
         assert_eq!(
-            state.reputation("x.example", NOW),
+            state.reputation("x.example", Audience::Everybody, NOW),
             Some(Reputation { complaints: 2, ..Reputation::default() })
         );
     }
@@ -465,7 +479,10 @@ fn a_repeated_segment_is_applied_once() {
         bench.state = bench.again();
         bench.time_ms += 1;
     }
-    assert_eq!(bench.state.reputation("a.example", NOW).map(|reputation| reputation.ham), Some(3));
+    assert_eq!(
+        bench.state.reputation("a.example", Audience::Everybody, NOW).map(|reputation| reputation.ham),
+        Some(3)
+    );
 }
 
 /// A recipient whose earlier copy has left the window counts as new.
@@ -475,7 +492,8 @@ fn a_recipient_outside_the_window_counts_again() {
     bench.apply(vec![copy(PITCH, 1, 1)]);
     let checksums = Checksums::of(&Message::read(PITCH.as_bytes(), true));
     for now_ms in [NOW, NOW + 2 * DAY_MS] {
-        let found = bench.state.campaigns().find(&checksums, &[1], now_ms, &Limits::default());
+        let found =
+            bench.state.campaigns().find(&checksums, &[1], Audience::Everybody, now_ms, &Limits::default());
         assert_eq!(found.map(|(_, bulk)| bulk.recipients), Some(1));
     }
 }
@@ -498,7 +516,12 @@ fn no_command_fails_at_the_boundaries() {
         pitch(1, true, true),
         pitch(2, false, true),
         mark_of(1, true, Some(campaign), Some(Checksum::of(b"file"))),
-        Event::Complained(Complaint { account: 1, domain: domain(), campaigns: vec![campaign] }),
+        Event::Complained(Complaint {
+            account: 1,
+            domain: domain(),
+            campaigns: vec![campaign],
+            confined_to: None,
+        }),
         Event::ComplaintWithdrawn(1, domain()),
         Event::ClawbackDone(Clawback { campaign, copies: vec![(1, [1; 16])] }),
         challenge(1, "a@x.example"),

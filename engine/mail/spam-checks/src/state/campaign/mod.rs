@@ -4,11 +4,15 @@
 //! the first copies at the same time. A new campaign is therefore compared with those created just
 //! before it in the log, in a way that is deterministic on all nodes.
 
+mod own;
 mod signals;
 mod stored;
 
+pub use own::OwnClawback;
 pub use signals::{DomainHash, Trigger};
 
+use super::audience::Audience::{self, Everybody};
+use super::audience::{Customers, Reporters, note_customer};
 use super::duplicates::RecentCampaigns;
 use super::rows::Rows;
 use super::{Complaint, Limits, Scope};
@@ -38,6 +42,9 @@ const REPORTERS_MAX: usize = 5 * RECIPIENTS_MAX / RECIPIENTS_FOR_COMPLAINT;
 /// recipients.
 const COMPLAINTS_MIN: usize = 3;
 const RECIPIENTS_FOR_COMPLAINT: usize = 50;
+
+/// The number of a reporter's scope, and the customer to which the report is confined.
+type Reporter = (u64, Option<u64>);
 
 /// The delivery of a message that belongs to a campaign.
 #[rustfmt::skip]
@@ -97,6 +104,7 @@ struct Count {
     /// The copies that wait for [`Trigger::Complaints`], usually authenticated ones.
     #[cbor(n(9), with = "as_bytes")] unsuspected: Vec<(u64, [u8; 16])>,
     #[n(10)] signals: Signals,
+    #[n(11)] customers: Option<Box<Customers>>,
 }
 
 impl Count {
@@ -107,25 +115,37 @@ impl Count {
         self.recipients.values().filter(|last_ms| **last_ms >= since_ms).count()
     }
 
+    fn spam_reports(&self) -> Reporters<'_> {
+        Reporters { users: &self.spam_reporters, customers: self.customers.as_deref() }
+    }
+
+    fn ham_reports(&self) -> Reporters<'_> {
+        Reporters { users: &self.ham_reporters, customers: self.customers.as_deref() }
+    }
+
+    fn note_customer(&mut self, (by, customer): Reporter) {
+        note_customer(&mut self.customers, by, customer, [&self.spam_reporters, &self.ham_reporters]);
+    }
+
     /// Returns the bulk threshold, lowered by spam reports.
-    fn threshold(&self, limits: &Limits) -> usize {
+    fn threshold(&self, audience: Audience, limits: &Limits) -> usize {
         let whole = usize::try_from(limits.bulk_recipients).unwrap_or(usize::MAX);
         let of_one = usize::try_from(limits.bulk_recipients / MARKS_OF_BULK).unwrap_or(0);
-        whole.saturating_sub(of_one.saturating_mul(self.complaints())).max(2)
+        whole.saturating_sub(of_one.saturating_mul(self.complaints(audience))).max(2)
     }
 
-    fn complaints(&self) -> usize {
-        self.spam_reporters.len().saturating_sub(self.ham_reporters.len())
+    fn complaints(&self, audience: Audience) -> usize {
+        self.spam_reports().count(audience).saturating_sub(self.ham_reports().count(audience))
     }
 
-    fn is_reported_ham(&self) -> bool {
-        self.ham_reporters.len() >= HAM_REPORTS_MIN && self.complaints() == 0
+    fn is_reported_ham(&self, audience: Audience) -> bool {
+        self.ham_reports().count(audience) >= HAM_REPORTS_MIN && self.complaints(audience) == 0
     }
 
     /// Returns whether the rate of spam reports is abnormal.
-    fn is_complained_of(&self) -> bool {
-        self.complaints() >= COMPLAINTS_MIN
-            && self.complaints() * RECIPIENTS_FOR_COMPLAINT >= self.recipients.len()
+    fn is_complained_of(&self, audience: Audience) -> bool {
+        let complaints = self.complaints(audience);
+        complaints >= COMPLAINTS_MIN && complaints * RECIPIENTS_FOR_COMPLAINT >= self.recipients.len()
     }
 
     fn is_unsettled(&self) -> bool {
@@ -137,8 +157,8 @@ impl Count {
         self.messages > 1 || self.recipients.len() > 1
     }
 
-    fn blamed(&self) -> Option<DomainHash> {
-        self.is_complained_of().then(|| self.signals.blamed(&self.spam_reporters)).flatten()
+    fn blamed(&self, audience: Audience) -> Option<DomainHash> {
+        self.is_complained_of(audience).then(|| self.signals.blamed(&self.spam_reporters)).flatten()
     }
 
     /// Keeps a delivered copy until its trigger fires, if there is room.
@@ -158,8 +178,8 @@ impl Count {
 
     /// Hands the copies whose trigger has fired to clawback.
     fn fire_triggers(&mut self, has_bad_origin: bool) {
-        let is_complained_of = self.is_complained_of();
-        let blamed = self.blamed();
+        let is_complained_of = self.is_complained_of(Everybody);
+        let blamed = self.blamed(Everybody);
         if !(has_bad_origin || is_complained_of) || self.copies.len() >= COPIES_MAX {
             return;
         }
@@ -194,6 +214,8 @@ pub struct CampaignTable {
     by_age: BTreeSet<(u64, u64)>,
     duplicates: RecentCampaigns,
     unsettled: BTreeSet<u64>,
+    /// The campaigns that only one customer has reported as spam.
+    reported_by_one: BTreeSet<u64>,
     /// The unauthenticated clients of the campaigns with several recipients, for spamtrap hits.
     by_source: BTreeSet<(IpAddr, u64)>,
     /// The campaigns to write at the end of the batch.
@@ -210,11 +232,12 @@ fn number(checksums: &Checksums) -> u64 {
 
 impl CampaignTable {
     /// Returns the ID and the statistics of a message's campaign, counting `accounts` as
-    /// recipients.
+    /// recipients, and the reports that count for `audience`.
     pub fn find(
         &self,
         checksums: &Checksums,
         accounts: &[u64],
+        audience: Audience,
         now_ms: u64,
         limits: &Limits,
     ) -> Option<(u64, Bulk)> {
@@ -226,12 +249,12 @@ impl CampaignTable {
         let new = accounts.iter().filter(is_new).count();
         let bulk = Bulk {
             recipients: count.recipients_since(since_ms) + new,
-            threshold: count.threshold(limits),
-            marks: count.spam_reporters.len(),
-            is_reported_ham: count.is_reported_ham(),
+            threshold: count.threshold(audience, limits),
+            marks: count.spam_reports().count(audience),
+            is_reported_ham: count.is_reported_ham(audience),
             is_spam_campaign: count.is_spam_campaign,
-            is_complained_of: count.is_complained_of(),
-            blamed: count.blamed(),
+            is_complained_of: count.is_complained_of(audience),
+            blamed: count.blamed(audience),
             is_distributed: count.signals.is_distributed(),
             has_spamtrap_hit: count.signals.has_spamtrap_hit,
         };
@@ -315,12 +338,14 @@ impl CampaignTable {
     }
 
     /// Records a spam report.
-    pub(super) fn marked(&mut self, time_ms: u64, campaign: u64, by: u64, limits: &Limits) {
+    pub(super) fn marked(&mut self, time_ms: u64, campaign: u64, reporter: Reporter, limits: &Limits) {
         let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
+        let (by, customer) = reporter;
         count.ham_reporters.remove(&by);
         count.signals.add_report(time_ms, by, None);
         self.changed.insert(campaign);
-        if count.spam_reporters.len() < REPORTERS_MAX && count.spam_reporters.insert(by) {
+        if count.spam_reports().has_room(customer, REPORTERS_MAX) && count.spam_reporters.insert(by) {
+            count.note_customer(reporter);
             self.reclassify(time_ms, campaign, limits);
         }
     }
@@ -341,8 +366,9 @@ impl CampaignTable {
         let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) else { return };
         let since_ms = time_ms.saturating_sub(limits.bulk_window_ms);
         // A pending clawback continues even if the count has dropped below the threshold.
-        let is_bulk = !count.is_reported_ham()
-            && (count.is_unsettled() || count.recipients_since(since_ms) >= count.threshold(limits));
+        let is_bulk = !count.is_reported_ham(Everybody)
+            && (count.is_unsettled()
+                || count.recipients_since(since_ms) >= count.threshold(Everybody, limits));
         let has_bad_origin = count.signals.has_spamtrap_hit || count.signals.is_distributed();
         let is_mostly_suspect = count.suspects.saturating_mul(2) >= count.messages;
         count.signals.is_bulk = is_bulk;
@@ -358,6 +384,11 @@ impl CampaignTable {
             self.unsettled.insert(campaign);
         } else {
             self.unsettled.remove(&campaign);
+        }
+        if self.kept.get(&campaign).is_some_and(|kept| kept.count.spam_reports().only_customer().is_some()) {
+            self.reported_by_one.insert(campaign);
+        } else {
+            self.reported_by_one.remove(&campaign);
         }
         self.changed.insert(campaign);
     }
@@ -384,6 +415,9 @@ impl CampaignTable {
         if count.is_unsettled() {
             self.unsettled.insert(campaign);
         }
+        if count.spam_reports().only_customer().is_some() {
+            self.reported_by_one.insert(campaign);
+        }
         if count.has_several_copies() {
             self.by_source.extend(count.signals.sources().map(|client| (client, campaign)));
         }
@@ -394,6 +428,7 @@ impl CampaignTable {
         let Some(kept) = self.kept.remove(&campaign) else { return };
         self.by_age.remove(&(kept.count.last_ms, campaign));
         self.unsettled.remove(&campaign);
+        self.reported_by_one.remove(&campaign);
         for client in kept.count.signals.sources() {
             self.by_source.remove(&(client, campaign));
         }
@@ -407,16 +442,23 @@ impl CampaignTable {
     pub(super) fn settled(&mut self, campaign: u64, is_done: impl Fn(&(u64, [u8; 16])) -> bool) {
         if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
             count.copies.retain(|copy| !is_done(copy));
+            // The reports of one customer move its copies before their triggers have fired.
+            if count.customers.is_some() {
+                count.unsuspected.retain(|copy| !is_done(copy));
+                count.signals.waiting.retain(|(account, message, _)| !is_done(&(*account, *message)));
+            }
             self.mark_changed(campaign);
         }
     }
 
     /// Records a ham report.
-    pub(super) fn report_ham(&mut self, campaign: u64, by: u64) {
+    pub(super) fn report_ham(&mut self, campaign: u64, reporter: Reporter) {
         if let Some(Kept { count, .. }) = self.kept.get_mut(&campaign) {
+            let (by, customer) = reporter;
             count.spam_reporters.remove(&by);
-            if count.ham_reporters.len() < REPORTERS_MAX {
+            if count.ham_reports().has_room(customer, REPORTERS_MAX) {
                 count.ham_reporters.insert(by);
+                count.note_customer(reporter);
             }
             self.changed.insert(campaign);
         }

@@ -62,7 +62,8 @@ fn a_strict_minority_has_its_copies_moved_by_the_count() {
 fn complain(bench: &mut Bench, accounts: Range<u64>, domain: &str, campaign: Option<u64>) {
     for account in accounts {
         let campaigns = campaign.into_iter().collect();
-        let complaint = Event::Complained(Complaint { account, domain: domain.to_owned(), campaigns });
+        let complaint =
+            Event::Complained(Complaint { account, domain: domain.to_owned(), campaigns, confined_to: None });
         bench.apply(vec![complaint, mark_of(account, true, campaign, None)]);
     }
 }
@@ -98,7 +99,7 @@ fn ham(ham: u32) -> Vec<Event> {
 }
 
 fn reputation(bench: &Bench, days: u64) -> Reputation {
-    bench.again().reputation("shop.example", NOW + days * DAY_MS).unwrap()
+    bench.again().reputation("shop.example", Audience::Everybody, NOW + days * DAY_MS).unwrap()
 }
 
 #[test]

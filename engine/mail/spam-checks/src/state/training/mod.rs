@@ -80,6 +80,9 @@ pub struct Feedback {
     #[n(5)] pub campaigns: Vec<u64>,
     /// The ID of the reporter's customer.
     #[cbor(n(6), default)] pub customer: u64,
+    /// The customer for whose mail alone the report counts against `files` and `campaigns`, until
+    /// another customer agrees. It requires the cluster format of version 0.2.
+    #[n(7)] pub confined_to: Option<u64>,
 }
 
 /// Ham that is inferred from what a user did with a message.

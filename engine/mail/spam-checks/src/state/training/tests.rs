@@ -24,6 +24,7 @@ impl Bench {
         let message = Checksum::of(text.as_bytes());
         let (files, campaigns) = Default::default();
         let report = Feedback {
+            confined_to: None,
             by,
             message,
             is_spam,

@@ -1,0 +1,123 @@
+//! Decides for whose mail the reports of users count.
+//!
+//! Invariants:
+//! - The reports of one class count for the mail of other customers only once two customers have made
+//!   them. One customer can have as many accounts as it likes.
+//! - A report without a customer counts for all mail. A server with one customer makes such reports,
+//!   and so did version 0.1.0.
+
+use estafette_record::{Decode, Encode};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The recipients on whose mail a decision is made.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Audience {
+    /// The accounts of any customers.
+    #[default]
+    Everybody,
+    /// Only accounts of the customer with this ID.
+    Customer(u64),
+}
+
+/// The customer of each reporter of a campaign or a checksum. It is absent from most rows.
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
+#[cbor(transparent)]
+pub(super) struct Customers(#[n(0)] BTreeMap<u64, u64>);
+
+/// The users who have reported one thing in one class.
+#[derive(Clone, Copy)]
+pub(super) struct Reporters<'a> {
+    pub(super) users: &'a BTreeSet<u64>,
+    pub(super) customers: Option<&'a Customers>,
+}
+
+impl Reporters<'_> {
+    fn customers(self) -> impl Iterator<Item = u64> {
+        self.users.iter().filter_map(move |by| self.customers?.0.get(by).copied())
+    }
+
+    /// Returns the customer whose reports no other customer shares, if there is one.
+    pub(super) fn only_customer(self) -> Option<u64> {
+        let mut customers = self.customers();
+        let first = customers.next()?;
+        customers.all(|customer| customer == first).then_some(first)
+    }
+
+    /// Returns the number of reports that count for `audience`.
+    pub(super) fn count(self, audience: Audience) -> usize {
+        if self.customers.is_none() {
+            return self.users.len();
+        }
+        match self.only_customer() {
+            Some(customer) if audience != Audience::Customer(customer) => {
+                self.users.len() - self.customers().count()
+            }
+            _ => self.users.len(),
+        }
+    }
+
+    /// Returns whether one more reporter of `customer` may join `max` others. One customer cannot fill
+    /// the set so that no other can agree.
+    pub(super) fn has_room(self, customer: Option<u64>, max: usize) -> bool {
+        let is_second = || self.only_customer().zip(customer).is_some_and(|(only, new)| only != new);
+        self.users.len() < max || (self.users.len() == max && is_second())
+    }
+}
+
+/// Records the customer of the reporter `by`, and forgets those of users who are in neither of `classes`.
+pub(super) fn note_customer(
+    customers: &mut Option<Box<Customers>>,
+    by: u64,
+    customer: Option<u64>,
+    classes: [&BTreeSet<u64>; 2],
+) {
+    let Some(customer) = customer else { return };
+    let known = &mut customers.get_or_insert_default().0;
+    known.insert(by, customer);
+    known.retain(|user, _| classes.iter().any(|users| users.contains(user)));
+}
+
+/// The customers behind the complaints against a domain, whose users are too many to list.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[cbor(flat)]
+pub(super) enum Complainants {
+    /// One customer has made this many of the complaints, and no other has made any.
+    #[n(0)] One { #[n(0)] customer: u64, #[n(1)] complaints: u32 },
+    #[n(1)] Several,
+}
+
+impl Complainants {
+    /// Adds a complaint of `customer` to the earlier ones.
+    pub(super) fn add(earlier: Option<Complainants>, customer: u64) -> Complainants {
+        match earlier {
+            None => Complainants::One { customer, complaints: 1 },
+            Some(Complainants::One { customer: only, complaints }) if only == customer => {
+                Complainants::One { customer, complaints: complaints.saturating_add(1) }
+            }
+            Some(_) => Complainants::Several,
+        }
+    }
+
+    /// Follows a withdrawal that leaves `total` complaints. Its customer is unknown, so it first reduces
+    /// those that count for everybody.
+    pub(super) fn withdrawn(self, total: u32) -> Option<Complainants> {
+        match self {
+            _ if total == 0 => None,
+            Complainants::One { customer, complaints } => {
+                Some(Complainants::One { customer, complaints: complaints.min(total) })
+            }
+            Complainants::Several => Some(self),
+        }
+    }
+
+    /// Returns the number of complaints that do not count for `audience`.
+    pub(super) fn hidden_from(self, audience: Audience) -> u32 {
+        match self {
+            Complainants::One { customer, complaints } if audience != Audience::Customer(customer) => {
+                complaints
+            }
+            _ => 0,
+        }
+    }
+}
