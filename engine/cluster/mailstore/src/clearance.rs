@@ -1,4 +1,4 @@
-//! The one check of holds, limits and suspension for mail to other servers (decision 087).
+//! The one check of holds, limits and suspension for mail that leaves a customer (decision 087).
 //!
 //! [`Cleared::check`] applies the limits, and records who is responsible for each remote
 //! recipient. [`Stop::of`] applies the holds and suspensions of those accounts before every attempt.
@@ -129,7 +129,20 @@ impl Cleared {
         author: Author,
         recipients: BTreeMap<Address, Option<Forwarders>>,
     ) -> Option<Cleared> {
-        let charge = charge(author, &recipients);
+        Cleared::check_with_foreign(limits, author, recipients, &BTreeMap::new())
+    }
+
+    /// Like [`Cleared::check`], and also counts the `foreign` addresses, which other customers have on
+    /// this server. Each has the forwarder that names it, unless the author did.
+    pub fn check_with_foreign(
+        limits: &Arc<dyn RateLimits>,
+        author: Author,
+        recipients: BTreeMap<Address, Option<Forwarders>>,
+        foreign: &BTreeMap<Address, Option<Forwarder>>,
+    ) -> Option<Cleared> {
+        let remote = recipients.iter().map(|(address, hops)| (address, hops.as_ref().map(|hops| hops.last)));
+        let foreign = foreign.iter().map(|(address, last)| (address, *last));
+        let charge = charge(author, remote.chain(foreign));
         let is_counted = charge.written.is_some() || !charge.forwarded.is_empty();
         let reservation = if is_counted { Some(Arc::clone(limits).reserve(&charge)?) } else { None };
         let clearance = Clearance { author: author.account(), recipients, is_held: false };
@@ -137,10 +150,13 @@ impl Cleared {
     }
 }
 
-fn charge(author: Author, recipients: &BTreeMap<Address, Option<Forwarders>>) -> Charge<'_> {
+/// `recipients` are addresses, each with the forwarder that names it unless the author did.
+fn charge<'a>(
+    author: Author,
+    recipients: impl IntoIterator<Item = (&'a Address, Option<Forwarder>)>,
+) -> Charge<'a> {
     let mut charge = Charge::default();
-    for (address, hops) in recipients {
-        let mut forwarder = hops.as_ref().map(|hops| hops.last);
+    for (address, mut forwarder) in recipients {
         match author {
             Author::Nobody | Author::Submitter(_) => {}
             Author::Account(account) => {
@@ -210,12 +226,11 @@ mod tests {
         let other = AccountId(2);
         let last = Forwarder { account: Some(other), domain: None };
         let [named, forwarded] = ["a@x.example", "b@x.example"].map(|text| Address::parse(text).unwrap());
-        let hops = Forwarders { accounts: vec![other], last, ..Forwarders::default() };
-        let recipients = BTreeMap::from([(named.clone(), None), (forwarded, Some(hops))]);
-        let notice = charge(Author::Account(author), &recipients);
+        let recipients = [(&named, None), (&forwarded, Some(last))];
+        let notice = charge(Author::Account(author), recipients);
         assert_eq!(notice.written, Some((author, vec![&named])));
         assert_eq!(notice.forwarded, BTreeMap::from([(last, 1)]));
-        let reply = charge(Author::Automatic(author), &recipients);
+        let reply = charge(Author::Automatic(author), recipients);
         assert_eq!((reply.written, reply.forwarded.len()), (None, 2));
     }
 }

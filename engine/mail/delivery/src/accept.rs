@@ -477,12 +477,13 @@ impl Acceptor {
         if self.has_user_rules(&incoming, &plan) {
             Box::pin(self.apply_user_rules(&incoming, &forwarded, reception, &mut plan)).await;
         }
-        self.examine(&incoming, &plan).await;
+        let foreign = self.foreign(&incoming, &mut plan);
+        self.examine(&incoming, &plan, &foreign).await;
         // Filters and scripts may have waited, which must not shorten the time for delivery.
         options.wait = self.shards().deadline();
         plan.drop_filtered();
         self.plan_relaying(&incoming, reception, &addressees, &mut plan);
-        let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan);
+        let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan, &foreign);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, body, part, .. } = incoming;
         // A message whose header cannot be read gets a thread of its own.
@@ -500,7 +501,8 @@ impl Acceptor {
         let remote = plan.skip_queued();
         let queued: Vec<_> = std::mem::take(&mut plan.outside).into_iter().chain(queued).collect();
         let is_queued = self.enqueue_versions(&job, queued, &failing, &mut plan).await;
-        if let Some(reservation) = reservation.filter(|_| is_queued && !remote.is_empty()) {
+        let has_left = (is_queued && !remote.is_empty()) || plan.reaches_other_customer();
+        if let Some(reservation) = reservation.filter(|_| has_left) {
             reservation.confirm();
         }
         if !is_queued && let Some(record) = job.log.of_rest(&[], true, &plan) {

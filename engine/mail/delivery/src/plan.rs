@@ -96,8 +96,10 @@ pub(crate) struct Plan {
     pub(crate) auto_replies: Vec<PendingReply>,
     /// Accounts that get the message only through Bcc or a redirect.
     pub(crate) indirect: BTreeSet<AccountId>,
-    /// The remote addresses that only the submitter's own rules have added.
+    /// The addresses on other servers or of other customers that only the submitter's own rules have added.
     pub(crate) redirected: Vec<Address>,
+    /// The recipients whose mail is passed to another customer, and counted for that.
+    pub(crate) foreign_owners: BTreeSet<usize>,
     /// Recipients with the accounts whose Sieve scripts discarded the message.
     pub(crate) discarded: Vec<(usize, AccountId)>,
     /// Who has the message forwarded to each remote address.
@@ -154,6 +156,11 @@ impl Plan {
     /// Returns whether any of these recipients has not failed.
     pub(crate) fn is_wanted(&self, owners: &[usize]) -> bool {
         owners.iter().any(|owner| self.problems.get(*owner).is_some_and(Option::is_none))
+    }
+
+    /// Returns whether a recipient that has not failed passes the message to another customer.
+    pub(crate) fn reaches_other_customer(&self) -> bool {
+        self.foreign_owners.iter().any(|owner| self.is_wanted(&[*owner]))
     }
 
     /// Removes and returns the auto-replies and notifications of the recipients that have not failed.
@@ -321,6 +328,9 @@ impl Plan {
             }
         }
         self.hops.add(targets, None, directory);
+        if !targets.foreign_destinations().is_empty() {
+            self.foreign_owners.insert(owner);
+        }
         self.limited.extend(targets.limited.iter().map(|via| (owner, *via)));
         for target in targets.outside.iter().chain(&targets.repeated) {
             self.add_forwarder(&target.address, forwarder(directory, target.via), owner);

@@ -1,7 +1,8 @@
 //! Sending limits and hijack detection, which keep one account from ruining the reputation of the
 //! server.
 //!
-//! - `admission` counts each message with remote recipients, and refuses it at a limit.
+//! - `admission` counts each message with remote recipients, and refuses it at a limit. In this
+//!   crate, the addresses of other customers on this server are remote too.
 //! - `usage` is the history of one account or domain. `machine` replicates it in the shared-state
 //!   group, and `replicate` proposes this node's counts once per second.
 //! - `hijack` decides from that history whether an account's outgoing mail must be held. `signals`

@@ -8,7 +8,7 @@
 
 use crate::Inbound;
 use crate::pipeline::{Content, Pipeline, Recipients};
-use estafette_delivery::Route;
+use estafette_delivery::{Route, SentObserver};
 use estafette_directory::{Directory, Right, SendingLimit, UNLIMITED, Via};
 use estafette_sending_limits::{Admission, Exceeded, SentCounts};
 use estafette_smtp::Reply;
@@ -28,10 +28,10 @@ pub(crate) fn merge_replies(rejections: Vec<Option<Reply>>, replies: Vec<Reply>)
     rejections.into_iter().filter_map(|rejection| rejection.or_else(|| replies.next())).collect()
 }
 
-/// The remote addresses that count against the limits of `sender` for one recipient: the recipient
-/// itself, or those that it leads to and that `sender` could have chosen. Otherwise a hijacker would
-/// put the victims into a forward, and write to the hijacked account.
-fn remote<'a>(
+/// The addresses on other servers or of other customers that count against the limits of `sender` for
+/// one recipient: the recipient itself, or those that it leads to and that `sender` could have chosen.
+/// Otherwise a hijacker would put the victims into a forward, and write to the hijacked account.
+fn counted<'a>(
     directory: &Directory,
     sender: AccountId,
     (path, route): (&'a ForwardPath, &'a Route),
@@ -45,16 +45,16 @@ fn remote<'a>(
         Via::Alias(id) => may(Right::Aliases, directory.alias(id).map(|alias| alias.domain)),
         Via::Srs => true,
     };
-    match (path, &route.targets) {
-        (ForwardPath::Address(address), Ok(targets)) if targets.is_empty() => vec![address],
-        (_, Ok(targets)) => targets
-            .outside
-            .iter()
-            .filter(|target| is_chosen(target.via))
-            .map(|target| &target.address)
-            .collect(),
-        (_, Err(_)) => Vec::new(),
+    let Ok(targets) = &route.targets else { return Vec::new() };
+    let mut addresses = Vec::new();
+    if let ForwardPath::Address(address) = path
+        && (targets.is_empty() || directory.is_foreign_address(sender, address))
+    {
+        addresses.push(address);
     }
+    let further = targets.outside.iter().chain(targets.foreign_destinations());
+    addresses.extend(further.filter(|target| is_chosen(target.via)).map(|target| &target.address));
+    addresses
 }
 
 impl Inbound {
@@ -158,6 +158,16 @@ impl Inbound {
         rejections
     }
 
+    /// Counts the permanent refusal of a user's recipient at another customer as a bounce, which it
+    /// would be from another server.
+    pub(crate) fn count_refusal(&self, path: &ForwardPath, client: &Client, reply: &Reply) {
+        let (ForwardPath::Address(address), Some(identity)) = (path, &client.identity) else { return };
+        let is_foreign = self.mail.directory().read().is_foreign_address(identity.account, address);
+        if is_foreign && reply.code >= 500 {
+            self.limiter.failed(identity.account, address, reply.code, reply.status, &reply.to_string());
+        }
+    }
+
     /// Applies the sending limits to a recipient at RCPT, and adds it to `transaction`.
     ///
     /// # Errors
@@ -169,7 +179,7 @@ impl Inbound {
         transaction: &mut SentCounts,
     ) -> Result<(), Reply> {
         let Some(identity) = &client.identity else { return Ok(()) };
-        let addresses = remote(&self.mail.directory().read(), identity.account, (path, route));
+        let addresses = counted(&self.mail.directory().read(), identity.account, (path, route));
         // Redirects are counted only after delivery, so the next message that could cause more is refused.
         let is_own = route
             .targets
@@ -194,6 +204,23 @@ impl Inbound {
 }
 
 impl<'a> Pipeline<'a> {
+    /// Makes the recipients of a delivered submission that other customers host known to its sender, as
+    /// the acceptance by another server would. The copies of a held account have not arrived yet.
+    pub(crate) fn note_foreign_recipients(&self) {
+        let Some(identity) = &self.client.identity else { return };
+        for recipient in &self.envelope.recipients {
+            let ForwardPath::Address(address) = &recipient.path else { continue };
+            let has_arrived = {
+                let directory = self.inbound.mail.directory().read();
+                directory.is_foreign_address(identity.account, address)
+                    && directory.sending_hold(identity.account).is_none()
+            };
+            if has_arrived {
+                self.inbound.limiter.sent(identity.account, address);
+            }
+        }
+    }
+
     /// The step `admit`: checks a complete message of `size` bytes against all limits, and scores a
     /// submission for new remote recipients.
     ///
@@ -211,7 +238,7 @@ impl<'a> Pipeline<'a> {
         self.inbound.check_sender_size(identity.account, &self.envelope.reverse_path, size)?;
         let remote: Vec<&Address> = {
             let directory = self.inbound.mail.directory().read();
-            paths().zip(&recipients.routes).flat_map(|to| remote(&directory, identity.account, to)).collect()
+            paths().zip(&recipients.routes).flat_map(|to| counted(&directory, identity.account, to)).collect()
         };
         if remote.is_empty() || !self.inbound.limiter.settings().enabled {
             return Ok(None);

@@ -50,6 +50,7 @@ impl Pipeline<'_> {
             self.update_training(&completed);
             if let Some(admission) = completed.admission.take() {
                 admission.commit();
+                self.note_foreign_recipients();
             }
         }
         let targets = completed.recipients.routes.iter().filter_map(|route| route.targets.as_ref().ok());

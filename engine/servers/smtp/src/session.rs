@@ -314,7 +314,9 @@ impl SmtpService {
         let (route, needs_proof) = self.check_writers(route, recipient, envelope, client).await?;
         let route = self.inbound.acceptor.limit_relaying(route, &recipient.path);
         let route = route.map_err(|problem| replies::of_problem(&problem))?;
-        let targets = route.targets.as_ref().map_err(replies::of_problem)?;
+        let targets = route.targets.as_ref().map_err(replies::of_problem);
+        let targets =
+            targets.inspect_err(|reply| self.inbound.count_refusal(&recipient.path, client, reply))?;
         if self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
             return Err(replies::not_a_bounce());
         }

@@ -154,6 +154,7 @@ pub use policy::sending::{
 };
 pub use refusal::{LimitKind, Refusal};
 pub use resolve::explain::{ROUTE_STEPS_MAX, RouteMatch, RouteOutcome, RouteReason, RouteStep};
+pub use resolve::foreign::Foreign;
 pub use resolve::restricted::Restricted;
 pub use resolve::{
     DEPTH_MAX, MailboxTarget, OutsideTarget, Resolution, STEPS_MAX, TARGETS_MAX, Targets, Via,

@@ -15,6 +15,7 @@
 
 mod destinations;
 pub(crate) mod explain;
+pub(crate) mod foreign;
 mod members;
 mod old_server;
 pub(crate) mod restricted;
@@ -28,6 +29,7 @@ use crate::store::indexes::LocalPartEntry;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, ShardId};
+use foreign::Foreign;
 use restricted::Restricted;
 use std::collections::HashSet;
 
@@ -91,6 +93,8 @@ pub struct Targets {
     pub is_relayed: bool,
     /// Set if a list on the way limits its senders. Mail must then pass [`Directory::for_poster`].
     pub restricted: Option<Box<Restricted>>,
+    /// Set if an alias or an account on the way passes the mail to another customer.
+    pub foreign: Option<Box<Foreign>>,
 }
 
 /// A local recipient.
@@ -158,6 +162,8 @@ pub(crate) struct Overlay<'a> {
     pub(crate) past_suspension: bool,
     /// Routes by the states of domains and accounts. Rights and checks of changes treat all as live.
     pub(crate) by_state: bool,
+    /// The routes that pass nothing to other customers, because they are at a sending limit.
+    pub(crate) limited: &'a [Via],
 }
 
 /// The name by which an account was reached.
@@ -191,6 +197,7 @@ impl<'a> Overlay<'a> {
             all_on: false,
             past_suspension: false,
             by_state: false,
+            limited: &[],
         }
     }
 
@@ -407,6 +414,8 @@ struct Walk<'a> {
     /// Judges the sender at the lists that limit theirs.
     gate: Option<Gate<'a>>,
     is_restricted: bool,
+    /// The destinations so far that belong to another customer than the list that names them.
+    foreign: Vec<OutsideTarget>,
 }
 
 impl<'a> Walk<'a> {
@@ -436,6 +445,7 @@ impl<'a> Walk<'a> {
             changing: false,
             gate: None,
             is_restricted: false,
+            foreign: Vec::new(),
         }
     }
 
@@ -448,7 +458,7 @@ impl<'a> Walk<'a> {
             // An address of the old server forms no loop through the catch-all.
             Found::Node(_, Name { local: None, .. })
                 if !self.goals.is_empty() && directory.may_exist_elsewhere(destination) => {}
-            Found::Node(node, name) => return self.node(node, name),
+            Found::Node(node, name) => return self.pass_on(destination, via, node, name),
             Found::NotLocal | Found::OldServer if !is_foreign || destination.target().is_none() => {
                 if let Some(address) = directory.destination_address(destination) {
                     return self.send_out(address, via);
@@ -598,6 +608,7 @@ impl<'a> Walk<'a> {
         let walked = self.node(node, name);
         if walked.is_ok() && self.bcc().is_err() {
             self.targets.without_bcc();
+            self.foreign.retain(|target| !target.is_bcc);
         }
         self.finish(walked)
     }
@@ -723,6 +734,10 @@ impl Directory {
 
     fn expand_for(&self, find: &Find<'_>, past_suspension: bool, poster: Option<Poster<'_>>) -> Resolution {
         let overlay = Overlay { past_suspension, by_state: true, ..Overlay::plain(self) };
+        self.expand_in(overlay, find, poster)
+    }
+
+    fn expand_in(&self, overlay: Overlay<'_>, find: &Find<'_>, poster: Option<Poster<'_>>) -> Resolution {
         let (node, name) = match find(&overlay) {
             Found::OldServer => return Resolution::OldServer,
             Found::NotLocal => return Resolution::NotLocal,
@@ -733,15 +748,20 @@ impl Directory {
         };
         let mut walk = Walk { gate: poster.map(|poster| Gate::new(self, poster)), ..Walk::new(&overlay) };
         walk.targets.named = if let Node::Account(id) = node { Some(id) } else { None };
-        match walk.whole(node, name) {
-            Resolution::Deliver(_) if walk.suspended && !past_suspension => {
-                self.expand_for(find, true, poster)
-            }
-            Resolution::Deliver(targets) if walk.is_restricted => {
-                Resolution::Deliver(Targets { restricted: Restricted::at(find(&overlay)), ..targets })
-            }
-            resolution => resolution,
+        let mut targets = match walk.whole(node, name) {
+            Resolution::Deliver(targets) => targets,
+            resolution => return resolution,
+        };
+        if walk.suspended && !overlay.past_suspension {
+            return self.expand_in(Overlay { past_suspension: true, ..overlay }, find, poster);
         }
+        if walk.is_restricted {
+            targets.restricted = Restricted::at(find(&overlay));
+        }
+        if !walk.foreign.is_empty() {
+            targets.foreign = Foreign::at(find(&overlay), walk.foreign);
+        }
+        Resolution::Deliver(targets)
     }
 
     /// The domain that receives mail to `postmaster` without a domain.

@@ -1,4 +1,5 @@
-//! Prepares the remote copies of a message for the check of outgoing mail (decision 087).
+//! Prepares the remote copies of a message for the check of outgoing mail (decision 087). An address
+//! of another customer on this server is called foreign, and counts like a remote one.
 //!
 //! Resolution and Sieve look at the limits early, while a mailbox can still take the place of a
 //! forward. [`Acceptor::clear`] makes the binding check, before any copy is delivered.
@@ -10,7 +11,7 @@ use super::filtering::Reception;
 use super::quota::Waiting;
 use super::{Acceptor, Incoming, Problem, Source};
 use crate::plan::{Mailbox, Owners, Plan};
-use estafette_directory::{DEPTH_MAX, Directory, MailboxTarget, Targets, Via};
+use estafette_directory::{DEPTH_MAX, Directory, MailboxTarget, OutsideTarget, Poster, Targets, Via};
 use estafette_mailstore::{Author, Clearance, Cleared};
 use estafette_queue::{Forwarder, Forwarders};
 use estafette_types::{AccountId, Address, ForwardPath, ShardId};
@@ -39,6 +40,8 @@ pub(crate) struct Hops {
     passed_by: BTreeMap<AccountId, AccountId>,
     /// The last account on the way to each forwarded address, and the forwarder that names it.
     remote: BTreeMap<Address, (Option<AccountId>, Forwarder)>,
+    /// The forwarder that names each foreign address.
+    foreign: BTreeMap<Address, Forwarder>,
     /// The number of addresses of each forwarder.
     counts: BTreeMap<Forwarder, u32>,
 }
@@ -51,6 +54,9 @@ impl Hops {
         }
         for target in &targets.outside {
             self.add_remote(&target.address, target.passed_by.or(by), forwarder(directory, target.via));
+        }
+        for target in targets.foreign_destinations() {
+            self.add_foreign(&target.address, forwarder(directory, target.via));
         }
         let Some(by) = by else { return };
         let accounts = targets.mailboxes.iter().map(|mailbox| mailbox.account);
@@ -65,6 +71,18 @@ impl Hops {
             self.remote.insert(address.clone(), (passed_by, last));
             *self.counts.entry(last).or_default() += 1;
         }
+    }
+
+    fn add_foreign(&mut self, address: &Address, last: Forwarder) {
+        if !self.foreign.contains_key(address) {
+            self.foreign.insert(address.clone(), last);
+            *self.counts.entry(last).or_default() += 1;
+        }
+    }
+
+    /// Whether an earlier route has led to a remote or foreign address.
+    pub(crate) fn has(&self, address: &Address) -> bool {
+        self.remote.contains_key(address) || self.foreign.contains_key(address)
     }
 
     /// Follows the hops back from an address, up to an account that the sender has addressed itself.
@@ -100,25 +118,34 @@ impl Incoming {
 
 impl Acceptor {
     /// Replaces the forwards that exceed a limit by the mailboxes of their accounts, and leaves out such
-    /// Bcc copies.
+    /// Bcc copies. `poster` is the sender for which the targets were reduced, if any.
     ///
     /// # Errors
-    /// [`Problem::SendingLimit`] if no mailbox can take the place of a remote copy.
-    pub(super) fn limit_forwards(&self, mut targets: Targets) -> Result<Targets, Problem> {
-        if targets.outside.is_empty() {
+    /// [`Problem::SendingLimit`] if no mailbox can take the place of a remote or foreign copy.
+    pub(super) fn limit_forwards(
+        &self,
+        mut targets: Targets,
+        poster: Option<Poster<'_>>,
+    ) -> Result<Targets, Problem> {
+        if targets.outside.is_empty() && targets.foreign.is_none() {
             return Ok(targets);
         }
         let mut counts: BTreeMap<Forwarder, u32> = BTreeMap::new();
-        for target in &targets.outside {
+        for target in targets.outside.iter().chain(targets.foreign_destinations()) {
             *counts.entry(forwarder(&self.directory().read(), target.via)).or_default() += 1;
         }
         let exceeding = BTreeSet::from_iter(self.limits.exceeding(&Vec::from_iter(counts)));
         let directory = self.directory().read();
-        for target in std::mem::take(&mut targets.outside) {
-            if !exceeding.contains(&forwarder(&directory, target.via)) {
-                targets.outside.push(target);
-                continue;
-            }
+        let exceeds = |target: &OutsideTarget| exceeding.contains(&forwarder(&directory, target.via));
+        let mut left_out: Vec<OutsideTarget> =
+            targets.foreign_destinations().iter().filter(|target| exceeds(target)).cloned().collect();
+        if !left_out.is_empty() {
+            let mut limited: Vec<Via> = left_out.iter().map(|target| target.via).collect();
+            limited.dedup();
+            targets = directory.without_foreign(targets, &limited, poster);
+        }
+        left_out.extend(targets.outside.extract_if(.., |target| exceeds(target)));
+        for target in left_out {
             if targets.limited.last() == Some(&target.via) {
                 continue;
             }
@@ -152,18 +179,23 @@ impl Acceptor {
         (address, targets): (&Address, &Targets),
         hops: &mut Hops,
     ) -> bool {
-        let own = targets.is_empty().then_some((address, Via::Forwarding(by)));
-        let remote = targets.outside.iter().map(|target| (&target.address, target.via)).chain(own);
+        let is_foreign = self.directory().read().is_foreign_address(by, address);
+        let own = (targets.is_empty() || is_foreign).then_some((address, Via::Forwarding(by)));
+        let further = targets.outside.iter().chain(targets.foreign_destinations());
+        let counted = further.map(|target| (&target.address, target.via)).chain(own);
         let mut counts: BTreeMap<Forwarder, u32> = BTreeMap::new();
-        for (_, via) in remote.filter(|(address, _)| !hops.remote.contains_key(*address)) {
+        for (_, via) in counted.filter(|(address, _)| !hops.has(address)) {
             let last = forwarder(&self.directory().read(), via);
             *counts.entry(last).or_insert_with(|| hops.counts.get(&last).copied().unwrap_or(0)) += 1;
         }
         if !self.limits.exceeding(&Vec::from_iter(counts)).is_empty() {
             return false;
         }
-        if own.is_some() {
-            hops.add_remote(address, Some(by), Forwarder { account: Some(by), domain: None });
+        let redirector = Forwarder { account: Some(by), domain: None };
+        if targets.is_empty() {
+            hops.add_remote(address, Some(by), redirector);
+        } else if is_foreign {
+            hops.add_foreign(address, redirector);
         }
         hops.add(targets, Some(by), &self.directory().read());
         true
@@ -187,15 +219,45 @@ impl Acceptor {
         Some((held, Clearance::held(author)))
     }
 
-    /// Scores an account's text for the remote addresses that no session has scored it for.
-    pub(super) async fn examine(&self, incoming: &Incoming, plan: &Plan) {
+    /// Returns the foreign addresses of a plan, each with the forwarder that names it unless the author
+    /// did. Adds the recipients that lead to them to the plan. A submitter's session counts its envelope.
+    pub(super) fn foreign(
+        &self,
+        incoming: &Incoming,
+        plan: &mut Plan,
+    ) -> BTreeMap<Address, Option<Forwarder>> {
+        let forwarded = plan.hops.foreign.iter().map(|(address, last)| (address.clone(), Some(*last)));
+        let mut foreign: BTreeMap<_, _> = forwarded.collect();
+        if let Author::Account(author) | Author::Automatic(author) = incoming.author() {
+            let directory = self.directory().read();
+            for (index, recipient) in incoming.envelope.recipients.iter().enumerate() {
+                if let ForwardPath::Address(address) = &recipient.path
+                    && directory.is_foreign_address(author, address)
+                    && !plan.relayed.contains(address)
+                {
+                    foreign.insert(address.clone(), None);
+                    plan.foreign_owners.insert(index);
+                }
+            }
+        }
+        foreign
+    }
+
+    /// Scores an account's text for the remote and `foreign` addresses that no session has scored it for.
+    pub(super) async fn examine(
+        &self,
+        incoming: &Incoming,
+        plan: &Plan,
+        foreign: &BTreeMap<Address, Option<Forwarder>>,
+    ) {
         let (author, remote): (_, Vec<&Address>) = match incoming.author() {
             Author::Submitter(author) => (author, plan.redirected.iter().collect()),
             Author::Account(author) => {
-                let is_chosen = |to: &&Address| {
-                    plan.hops.remote.get(*to).is_none_or(|(_, last)| last.account == Some(author))
-                };
-                (author, plan.outside.iter().map(|(new, _)| &new.address).filter(is_chosen).collect())
+                let last_of = |to: &Address| plan.hops.remote.get(to).map(|(_, last)| *last);
+                let remote = plan.outside.iter().map(|(new, _)| (&new.address, last_of(&new.address)));
+                let all = remote.chain(foreign.iter().map(|(address, last)| (address, *last)));
+                let chosen = all.filter(|(_, last)| last.is_none_or(|last| last.account == Some(author)));
+                (author, chosen.map(|(address, _)| address).collect())
             }
             // A stranger chooses the recipient and the subject of an auto-reply, and must cause no hold.
             Author::Nobody | Author::Automatic(_) => return,
@@ -205,11 +267,17 @@ impl Acceptor {
         }
     }
 
-    /// Clears the remote copies of a complete plan, apart from those that are queued already. At a
-    /// limit, their recipients are deferred. Mail that the server writes for an account is not retried,
-    /// and so still goes to the local mailboxes.
-    pub(super) fn clear(&self, incoming: &Incoming, reception: &Reception<'_>, plan: &mut Plan) -> Cleared {
-        if plan.outside.is_empty() {
+    /// Clears the remote and `foreign` copies of a complete plan, apart from those that are queued already.
+    /// At a limit, their recipients are deferred. Mail that the server writes for an account is not
+    /// retried, and so still goes to the other mailboxes.
+    pub(super) fn clear(
+        &self,
+        incoming: &Incoming,
+        reception: &Reception<'_>,
+        plan: &mut Plan,
+        foreign: &BTreeMap<Address, Option<Forwarder>>,
+    ) -> Cleared {
+        if plan.outside.is_empty() && foreign.is_empty() {
             return Cleared::default();
         }
         // The only mailbox behind an alias does not count, because a held account may lie on the way.
@@ -222,11 +290,13 @@ impl Acceptor {
         self.complete_forwards(incoming, reception, plan, &mut recipients);
         plan.queued = crate::forwarding::remove_queued(reception.queued, &mut recipients);
         let author = incoming.author();
-        Cleared::check(&self.limits, author, recipients).unwrap_or_else(|| {
+        Cleared::check_with_foreign(&self.limits, author, recipients, foreign).unwrap_or_else(|| {
             tracing::info!(queue_id = %incoming.id, ?author, "remote copies exceed a sending limit");
             let owners: Owners =
                 std::mem::take(&mut plan.outside).into_iter().flat_map(|(_, of)| of).collect();
             plan.redirected.clear();
+            let foreign_owners = Owners::from_iter(std::mem::take(&mut plan.foreign_owners));
+            plan.settle(&foreign_owners, Some(Problem::SendingLimit));
             if matches!(author, Author::Nobody | Author::Submitter(_)) || plan.mailboxes.is_empty() {
                 plan.settle(&owners, Some(Problem::SendingLimit));
             }

@@ -66,7 +66,7 @@ impl Acceptor {
 
     pub(super) fn resolve_from(&self, start: Start, path: &ForwardPath, relay: bool) -> Route {
         let revision = self.directory().revision();
-        let targets = self.targets(start, path, relay).and_then(|found| self.limit_forwards(found));
+        let targets = self.targets(start, path, relay).and_then(|found| self.limit_forwards(found, None));
         let yields = start == Start::Address
             && matches!(path, ForwardPath::Address(to) if self.directory().read().yields_to_old_server(to));
         Route { targets, start, revision, yields }
@@ -99,7 +99,7 @@ impl Acceptor {
         let targets = route.targets.and_then(|targets| {
             let resolution = self.directory().read().for_poster(Resolution::Deliver(targets), poster);
             match resolution {
-                Resolution::Deliver(targets) => self.limit_forwards(targets),
+                Resolution::Deliver(targets) => self.limit_forwards(targets, Some(poster)),
                 Resolution::Suspended => Err(Problem::Suspended),
                 _ => Err(Problem::Restricted),
             }

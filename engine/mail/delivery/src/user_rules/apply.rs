@@ -295,6 +295,8 @@ impl Evaluation<'_> {
         if left.is_none() {
             return false;
         }
+        let is_foreign = self.acceptor.directory().read().is_foreign_address(by, &address);
+        let is_known = plan.hops.has(&address);
         if !self.acceptor.admit_redirect(by, (&address, &targets), &mut plan.hops) {
             plan.limited.extend(owners.iter().map(|owner| (*owner, Via::Forwarding(by))));
             return false;
@@ -316,7 +318,11 @@ impl Evaluation<'_> {
                 plan.place(*owner, recipient, &targets, &self.acceptor.directory().read(), false);
             }
         }
-        if is_elsewhere && self.incoming.submitter == Some(by) && plan.outside.len() > known {
+        if is_foreign {
+            plan.foreign_owners.extend(&owners);
+        }
+        let is_added = if is_elsewhere { plan.outside.len() > known } else { is_foreign && !is_known };
+        if is_added && self.incoming.submitter == Some(by) {
             plan.redirected.push(address);
         }
         plan.indirect.extend(targets.mailboxes.iter().map(|mailbox| mailbox.account));

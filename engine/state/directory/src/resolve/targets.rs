@@ -41,5 +41,8 @@ impl Targets {
         self.mailboxes.retain(|mailbox| !mailbox.is_bcc);
         self.outside.retain(|target| !target.is_bcc);
         self.repeated.retain(|target| !target.is_bcc);
+        if let Some(foreign) = &mut self.foreign {
+            foreign.destinations.retain(|target| !target.is_bcc);
+        }
     }
 }
