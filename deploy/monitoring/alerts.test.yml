@@ -383,6 +383,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_thread_stalls_total{job="estafette", instance="a", thread="session"}'
+        values: 0 0 1x30
+    alert_rule_test:
+      - alertname: EstafetteThreadStalled
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, thread: session}
+            exp_annotations:
+              summary: A session thread on a has stalled.
+              runbook_url: docs/guides/monitoring.md#estafettethreadstalled
+      - alertname: EstafetteThreadStalled
+        eval_time: 25m
+        exp_alerts: []
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_storage_disk_free_bytes{job="estafette", instance="a"}'
         values: 200x15 120x40
       - series: 'estafette_storage_disk_min_free_bytes{job="estafette", instance="a"}'

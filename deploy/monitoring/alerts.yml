@@ -230,6 +230,14 @@ groups:
           summary: 'The background job {{ $labels.name }} on {{ $labels.instance }} keeps failing.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettejobfailing'
 
+      - alert: EstafetteThreadStalled
+        expr: increase(estafette_thread_stalls_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A {{ $labels.thread }} thread on {{ $labels.instance }} has stalled.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettethreadstalled'
+
       - alert: EstafetteDiskSpaceLow
         expr: |
           estafette_storage_disk_free_bytes

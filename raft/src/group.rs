@@ -194,7 +194,7 @@ impl Group {
         if pin.is_empty() || *written.borrow_and_update() >= index {
             return;
         }
-        tokio::spawn(async move {
+        crate::spawn(async move {
             let _ = tokio::time::timeout(PIN_TIMEOUT, written.wait_for(|written| *written >= index)).await;
             drop(pin);
         });

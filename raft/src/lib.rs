@@ -72,6 +72,7 @@ mod snapshot;
 mod state;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod transport;
 mod types;
 
@@ -92,4 +93,5 @@ pub use node::Node;
 pub use remote::RemoteGroup;
 pub use settings::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX, Settings};
 pub use snapshot::is_installing;
+pub use threads::{Threads, spawn};
 pub use transport::{Call, Channel, NoTransport, Transport, TransportError};

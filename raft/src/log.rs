@@ -30,6 +30,7 @@ use crate::log_cache::{CachedPayload, LogCache};
 use crate::rollback::Generations;
 use crate::rollback::survey::Fence;
 use crate::settings::{READ_BYTES, READ_ENTRIES};
+use crate::threads::{aside_if, is_long_copy};
 use crate::types::{Entry, EntryData, LogId, NO_VOTE, Payload, Types, Vote};
 use crate::{GroupId, Settings};
 
@@ -314,9 +315,19 @@ impl Shared {
         if range.start >= until {
             return Ok(in_memory);
         }
+        aside_if(true, || self.stored_entries(range.start..until, limit, in_memory))
+    }
+
+    /// Reads entries from the store. Unless they reach `limit` bytes, those `in_memory` follow them.
+    fn stored_entries(
+        &self,
+        range: Range<u64>,
+        limit: usize,
+        in_memory: Vec<Entry>,
+    ) -> Result<Vec<Entry>, Error> {
         let mut entries = Vec::new();
         let mut bytes = 0_usize;
-        let keys = keys::entries(self.group, range.start, Some(until));
+        let keys = keys::entries(self.group, range.start, Some(range.end));
         for row in self.store.scan(Family::RaftLog, keys, Direction::Forward)? {
             let row = row?;
             let index = keys::index(&row.key).unwrap_or_default();
@@ -437,7 +448,7 @@ impl RaftLogStorage<Types> for LogStore {
         let mut batch = Batch::new();
         let mut count = 0_u64;
         let mut bytes = 0_u64;
-        {
+        aside_if(is_long_copy(&entries), || {
             let mut state = self.shared.state.lock();
             for entry in entries {
                 self.last = Some(entry.log_id);
@@ -445,7 +456,7 @@ impl RaftLogStorage<Types> for LogStore {
                 bytes += self.add(&mut batch, &mut state.log_cache, entry);
             }
             state.next = next(self.last);
-        }
+        });
         let index = self.last.map_or(0, |id| id.index);
         self.shared.appended.send_replace(index);
         let reader = self.reader();

@@ -53,6 +53,13 @@ pub trait Machine: Send + 'static {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError>;
 
+    /// Whether applying `command` takes about a millisecond at most, whatever the rows hold. Any other
+    /// command is applied on a thread that no other group waits for, which costs a switch of threads.
+    /// Only commands of at most 16 KiB are asked about.
+    fn is_brief(&self, _command: &[u8]) -> bool {
+        false
+    }
+
     /// Describes a command. It is called only after a failure, and while a command is set aside.
     fn subject(&self, _command: &[u8], _rows: &dyn Read) -> Subject {
         Subject::default()

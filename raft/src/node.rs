@@ -39,7 +39,7 @@ use crate::{
     Transport, codec,
 };
 
-/// Hosts all Raft groups of one node, on the current Tokio runtime.
+/// Hosts all Raft groups of one node, on the dedicated [`crate::Threads`] or else on the current runtime.
 pub struct Node {
     store: Store,
     id: NodeId,
@@ -183,15 +183,15 @@ impl Node {
         let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, &self.settings);
         let control = self.group(GroupId::CONTROL).unwrap_or_else(|| opened.clone());
         let mut tasks = vec![
-            tokio::spawn(rollback::survey::run(opened.clone(), control, bootstrap)),
-            tokio::spawn(proposer.run()),
-            tokio::spawn(resolve::run(opened.clone())),
-            tokio::spawn(rebuild::run(opened.clone())),
-            tokio::spawn(compact(raft.clone(), Arc::clone(&shared))),
-            tokio::spawn(leader_state::track(raft, shared, leader_state)),
+            crate::spawn(rollback::survey::run(opened.clone(), control, bootstrap)),
+            crate::spawn(proposer.run()),
+            crate::spawn(resolve::run(opened.clone())),
+            crate::spawn(rebuild::run(opened.clone())),
+            crate::spawn(compact(raft.clone(), Arc::clone(&shared))),
+            crate::spawn(leader_state::track(raft, shared, leader_state)),
         ];
         if group == GroupId::CONTROL {
-            tasks.push(tokio::spawn(rollback::announce(opened.clone())));
+            tasks.push(crate::spawn(rollback::announce(opened.clone())));
         }
         Ok(Running { group: opened, tasks, gone })
     }

@@ -95,7 +95,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        Tokio::spawn(future)
+        crate::spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -92,6 +92,10 @@ pub(crate) const READ_ENTRIES: u64 = 256;
 pub(crate) const ROUND_COMMANDS: usize = 1024;
 /// An apply transaction ends after this many bytes of commands.
 pub(crate) const ROUND_BYTES: usize = 16 << 20;
+/// The size of the largest command that can be [brief](crate::Machine::is_brief).
+pub(crate) const BRIEF_COMMAND_BYTES: usize = 16 << 10;
+/// The time for which a round applies brief commands before it leaves the threads of Raft.
+pub(crate) const ROUND_SLICE: Duration = Duration::from_millis(5);
 /// The size above which durable but unapplied entries are evicted from the log cache.
 pub(crate) const LOG_CACHE_BYTES: usize = 64 << 20;
 /// The largest command without blobs that is accepted on a nearly full disk. It must allow deleting

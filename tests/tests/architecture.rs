@@ -44,9 +44,10 @@ const EDGES: &[(&str, &str)] = &[
     ("model", ""),
     ("api-types", "model"),
     // engine/io
+    ("watchdog", "metrics types"),
     ("egress", "metrics types"),
-    ("mesh", "metrics"),
-    ("reactor", "machine metrics proxy types"),
+    ("mesh", "metrics watchdog"),
+    ("reactor", "machine metrics proxy types watchdog"),
     ("s3", "egress"),
     // engine/state
     ("directory", "model raft record sieve storage types"),
@@ -57,11 +58,11 @@ const EDGES: &[(&str, &str)] = &[
     ("search-index", "mailbox message metrics mime record storage types"),
     ("tickets", "model record storage types"),
     // engine/cluster
-    ("node", "directory mesh metrics model raft record storage types"),
+    ("node", "directory mesh metrics model raft record storage types watchdog"),
     (
         "mailstore",
         "directory mailbox mesh message-log metrics mime model node queue raft record search-index storage \
-        tickets types",
+        tickets types watchdog",
     ),
     (
         "controller",
@@ -78,7 +79,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "cold-tier",
         "api-types directory egress mailbox mailstore message metrics mime node raft s3 search-index \
-        storage types",
+        storage types watchdog",
     ),
     ("domain-setup", "api-types directory egress model types"),
     ("import-export", "directory egress imap mailbox mailfile mailstore model node storage types"),
@@ -94,7 +95,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "outbound",
         "delivery directory dkim egress mailbox mailstore message metrics mime node queue raft record smtp \
-        srs storage types",
+        srs storage types watchdog",
     ),
     (
         "spam-filter",
@@ -138,7 +139,7 @@ const EDGES: &[(&str, &str)] = &[
     (
         "health",
         "acme api-types auth backup cold-tier controller delivery directory domain-setup egress listings \
-        mailstore metrics model node outbound queue raft spam-filter storage tickets types",
+        mailstore metrics model node outbound queue raft spam-filter storage tickets types watchdog",
     ),
     ("monitoring", "api-types health metrics node queue raft record spam-filter storage"),
     (
@@ -146,8 +147,8 @@ const EDGES: &[(&str, &str)] = &[
         "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index \
         dmarc-tlsrpt domain-setup egress erasure health http-proxy import-export jmap-server listings \
         mailbox mailfile mailstore message-log metrics mime model monitoring node outbound proxy queue \
-        raft reactor record sending-limits sieve smtp spam-checks spam-filter storage tickets types web \
-        webhooks",
+        raft reactor record sending-limits sieve smtp spam-checks spam-filter storage tickets types watchdog \
+        web webhooks",
     ),
     ("cli", "api-types mailfile sieve types"),
     // engine/main
@@ -156,7 +157,7 @@ const EDGES: &[(&str, &str)] = &[
         "acme api api-types auth backup cli cold-tier controller dav-server delivery directory \
         dmarc-tlsrpt domain-setup egress erasure health imap-pop3 import-export jmap-server listings \
         mailbox mailstore mesh message-log metrics monitoring node outbound queue raft reactor search-index \
-        sending-limits smtp-server spam-checks spam-filter storage types webhooks",
+        sending-limits smtp-server spam-checks spam-filter storage types watchdog webhooks",
     ),
 ];
 

@@ -48,7 +48,7 @@ impl Reloader {
     }
 
     fn reload_and_report(&mut self, source: &Source) {
-        let result = tokio::task::block_in_place(|| self.reload(source));
+        let result = estafette_watchdog::block_in_place(|| self.reload(source));
         metrics::gauge!("estafette_config_last_reload_successful").set(u8::from(result.is_ok()));
         match result {
             Ok(()) => tracing::info!("settings and certificates reloaded"),

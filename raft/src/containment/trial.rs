@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use super::Subject;
 use crate::blocking::blocking;
+use crate::threads::aside_if;
 use crate::types::{BoxedResult, Command};
 use crate::{Error, Group, Proposal};
 
@@ -76,7 +77,7 @@ impl Group {
             let Ok(Ok((mut scratch, turn))) = loaded else { return Err(Error::Unavailable { group }) };
             let trial = self.with_state(move |state| {
                 let _turn = turn;
-                state.passes_trial(&mut *scratch, &command)
+                aside_if(true, || state.passes_trial(&mut *scratch, &command))
             });
             if trial.await?? {
                 return Ok(());

@@ -13,6 +13,7 @@ use super::wire::Append;
 use crate::NodeId;
 use crate::codec::{self, LogIdRow, VoteRow};
 use crate::error::Error;
+use crate::threads::{aside_if, is_long_copy};
 use crate::types::{Entry, EntryData, LogId, Payload, PendingBlob, Types};
 
 /// A batch ends once its entries and inline blobs reach this size.
@@ -72,7 +73,9 @@ impl AppendBatches {
         let left = self.rpc.entries.get(self.packed..).unwrap_or_default();
         let before = self.packed.checked_sub(1).and_then(|last| self.rpc.entries.get(last));
         let prev = before.map_or(self.rpc.prev_log_id, |entry| Some(entry.log_id));
-        let batch = pack((client, to), &self.rpc, prev, left, self.follows || before.is_some());
+        let follows = self.follows || before.is_some();
+        let is_long = is_long_copy(left) || left.iter().any(lacks_blobs);
+        let batch = aside_if(is_long, || pack((client, to), &self.rpc, prev, left, follows));
         match &batch {
             Ok(batch) => {
                 self.packed += batch.append.entries.len();
@@ -82,6 +85,12 @@ impl AppendBatches {
         }
         Some(batch)
     }
+}
+
+/// Whether the blobs of an entry must be read from the store, as for a replica that is catching up.
+fn lacks_blobs(entry: &Entry) -> bool {
+    let Payload::Normal(data) = &entry.payload else { return false };
+    data.blobs.is_empty() && data.commands.list.iter().any(|command| !command.blobs.is_empty())
 }
 
 /// Encodes a prefix of `left`, including at least one entry if there is any.

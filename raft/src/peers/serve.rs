@@ -26,6 +26,7 @@ use crate::invariants;
 use crate::rollback::survey;
 use crate::snapshot::Reader;
 use crate::state::Source;
+use crate::threads::{LONG_COPY_BYTES, aside_if};
 use crate::types::{BoxedResult, LogId, SnapshotMeta, Vote};
 use crate::{Group, NodeId, Proposal, Reconfiguration};
 
@@ -157,8 +158,10 @@ async fn appended(client: &Arc<PeerClient>, inner: &Inner, append: Append, mut t
             rows.push((*index, wire::take(&mut tail, u64::from(*bytes))?));
         }
         let blobs = client.received(&append.blobs, tail).await?;
-        let entries: Result<Vec<_>, _> =
-            rows.iter().map(|(index, row)| network::entry(*index, row, &blobs)).collect();
+        let is_long = rows.iter().map(|(_, row)| row.len()).sum::<usize>() >= LONG_COPY_BYTES;
+        let entries: Result<Vec<_>, _> = aside_if(is_long, || {
+            rows.iter().map(|(index, row)| network::entry(*index, row, &blobs)).collect()
+        });
         Ok::<_, ReceiveError>(entries?)
     };
     let entries = match read.await {
@@ -322,7 +325,7 @@ async fn snapshot_part(
     let meta = SnapshotMeta { last_log_id: applied.log_id, last_membership: applied.membership };
     if part.rebuild {
         // A separate task completes the installation even if the request is cancelled.
-        let rebuilt = tokio::spawn(replica.clone().rebuild(Vote::from(part.vote).leader_id.term, meta, file));
+        let rebuilt = crate::spawn(replica.clone().rebuild(Vote::from(part.vote).leader_id.term, meta, file));
         rebuilt.await.map_err(|_| Refused::Stopped)?.map_err(|error| refused(&error))?;
         return Ok(Some(part.vote));
     }
@@ -330,7 +333,7 @@ async fn snapshot_part(
     let raft = replica.0.raft.clone();
     // A separate task keeps the file alive if the request is cancelled while openraft is using its
     // path.
-    let installing = tokio::spawn(async move {
+    let installing = crate::spawn(async move {
         let response = raft.install_full_snapshot(Vote::from(part.vote), snapshot).await;
         drop(file);
         response

@@ -4,6 +4,9 @@
 //! written in one transaction. It needs no fsync, because the log is replayed from the applied
 //! index after a crash. Responses are sent only after the transaction is written and the state
 //! machine has published it.
+//!
+//! A round holds a thread of Raft only for a few milliseconds of brief commands. All further work runs
+//! aside, while another thread serves the heartbeats and the other groups.
 
 mod stall;
 
@@ -12,7 +15,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use estafette_storage::{Batch, Family, Read, RowCache, Transaction, View};
 use futures_util::{Stream, TryStreamExt};
@@ -30,8 +33,9 @@ use crate::error::Error;
 use crate::invariants;
 use crate::keys::{self, Meta};
 use crate::log::{Alive, Shared};
-use crate::settings::{ROUND_BYTES, ROUND_COMMANDS, SPACE_RETRY_INTERVAL};
+use crate::settings::{ROUND_BYTES, ROUND_COMMANDS, ROUND_SLICE, SPACE_RETRY_INTERVAL};
 use crate::snapshot::{self, Ranges};
+use crate::threads::aside_if;
 use crate::types::{Commands, Entry, LogId, Payload, Responses, SnapshotMeta, StoredMembership, Types};
 use crate::{Context, Machine, MachineError};
 
@@ -75,6 +79,8 @@ pub(crate) enum Source {
 struct Round {
     tx: Transaction,
     started: Instant,
+    /// The time that its commands have taken.
+    spent: Duration,
     commands: usize,
     bytes: usize,
     last: Option<LogId>,
@@ -89,12 +95,17 @@ impl Round {
         Self {
             tx: shared.store.transaction_with_cache(row_cache),
             started: Instant::now(),
+            spent: Duration::ZERO,
             commands: 0,
             bytes: 0,
             last: None,
             responses: Vec::new(),
             changes_suspects: false,
         }
+    }
+
+    fn is_long(&self) -> bool {
+        self.spent >= ROUND_SLICE || self.bytes >= crate::threads::LONG_COPY_BYTES
     }
 
     fn is_full(&self) -> bool {
@@ -154,7 +165,7 @@ impl StateMachine {
             }
             None => Applied::default(),
         };
-        self.guard(0, |machine| machine.load(&view))?;
+        aside_if(true, || self.guard(0, |machine| machine.load(&view)))?;
         self.load_suspects()?;
         self.shared.readable.send_replace(self.applied.log_id.map_or(0, |id| id.index));
         Ok(())
@@ -273,13 +284,13 @@ impl StateMachine {
                 continue;
             }
             let context = Context::new(time_ms, index, ordinal, commands.seed);
-            match stall::attempt(
-                &self.shared,
-                &mut **self.machine.get_mut(),
-                &context,
-                command,
-                &mut round.tx,
-            ) {
+            let machine = &mut **self.machine.get_mut();
+            let is_long = round.is_long() || !stall::is_brief(machine, &command.payload);
+            let began = Instant::now();
+            let applied =
+                aside_if(is_long, || stall::attempt(&self.shared, machine, &context, command, &mut round.tx));
+            round.spent += began.elapsed();
+            match applied {
                 Ok(response) => responses.push(Some(response)),
                 Err(cause) => return self.describe(position, &command.payload, cause).map(Err),
             }
@@ -310,7 +321,7 @@ impl StateMachine {
             key
         };
         round.tx.put(Family::RaftMeta, key, codec::encode_applied(&self.applied));
-        let mut written = self.shared.store.try_apply(&round.tx);
+        let mut written = aside_if(round.is_long(), || self.shared.store.try_apply(&round.tx));
         while self.shared.waits_for_space(&written) {
             tokio::time::sleep(SPACE_RETRY_INTERVAL).await;
             written = self.shared.store.try_apply(&round.tx);
@@ -318,7 +329,7 @@ impl StateMachine {
         written?;
         let round = std::mem::replace(round, Round::new(&self.shared, &self.row_cache));
         let published = self.guard(last.index, |machine| {
-            machine.written();
+            aside_if(round.is_long(), || machine.written());
             Ok(())
         });
         if let Err(error) = published {
@@ -407,7 +418,7 @@ impl StateMachine {
         let name = reader.path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let mut begin = Batch::new();
         begin.put(Family::RaftMeta, keys::meta(group, Meta::Installing), name);
-        self.release_skipped(&applied, &mut begin)?;
+        aside_if(true, || self.release_skipped(&applied, &mut begin))?;
         durable(&self.shared, begin).await?;
         let ranges = self.ranges();
         let references = self.references();

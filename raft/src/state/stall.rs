@@ -17,6 +17,7 @@ use crate::containment::trial::Suspects;
 use crate::containment::{Failure, Position, Subject, rows};
 use crate::keys::{self, Meta};
 use crate::log::{Shared, next};
+use crate::settings::BRIEF_COMMAND_BYTES;
 use crate::types::{Command, SnapshotMeta};
 use crate::{Context, Error, Machine, MachineError};
 
@@ -52,6 +53,12 @@ pub(super) fn attempt(
         Ok(response)
     };
     catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Err(MachineError::Panicked))
+}
+
+/// Returns whether a command may be applied on a thread of Raft.
+pub(super) fn is_brief(machine: &dyn Machine, command: &[u8]) -> bool {
+    command.len() <= BRIEF_COMMAND_BYTES
+        && catch_unwind(AssertUnwindSafe(|| machine.is_brief(command))).unwrap_or(false)
 }
 
 /// Returns whether a test wants a panic after this command has made all its changes. The argument of

@@ -20,6 +20,7 @@ mod nodes;
 mod queue;
 mod records;
 mod server;
+mod stalls;
 #[cfg(test)]
 mod tests;
 
@@ -100,6 +101,7 @@ impl Health {
     /// Starts the jobs that feed the checks, and answers the other nodes until the jobs stop.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         nodes::serve(self);
+        stalls::serve(self);
         dns::start(self, jobs);
         jobs.add(Job::every("health-checks", INTERVAL), self, |health| async move {
             health.check_server().await;

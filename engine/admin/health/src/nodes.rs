@@ -28,6 +28,8 @@ pub(super) struct Report {
     pub(super) accepts_mail: bool,
     pub(super) is_writable: bool,
     pub(super) disk: Option<wire::DiskSpace>,
+    /// The description of a current or recent stall of a shared thread.
+    pub(super) stall: Option<String>,
     /// The groups of the node that have a leader, each with that leader.
     pub(super) leaders: Vec<(String, u64)>,
     /// The ID of each failed command, and whether it was set aside.
@@ -77,6 +79,7 @@ async fn report(health: &Arc<Health>) -> Report {
         accepts_mail: health.has_leaders() && health.mail.accepts_mail(),
         is_writable: health.mail.store().health() == estafette_storage::Health::Good,
         disk,
+        stall: estafette_watchdog::recent_stall().map(|stall| stall.to_string()),
         leaders: leaders.collect(),
         failed_commands: commands
             .map(|one| (one.id, one.state == wire::FailedCommandState::SetAside))

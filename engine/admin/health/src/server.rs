@@ -103,6 +103,8 @@ impl Cluster {
         list.add("stores", Critical, CLUSTER, self.nodes(|report| !report.is_writable));
         list.add("disk-reserve", Critical, CLUSTER, disks(|disk| disk.free_bytes < disk.min_free_bytes));
         list.add("nodes", Warning, CLUSTER, Outcome::naming(&self.silent));
+        let stall = self.reports.iter().find_map(|report| report.stall.as_ref());
+        list.add("threads", Warning, CLUSTER, self.nodes(|report| report.stall.is_some()).because(stall));
         list.add("commands", Warning, CLUSTER, commands(true));
         list.add(
             "disk-space",

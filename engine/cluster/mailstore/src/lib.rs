@@ -29,6 +29,7 @@
 
 mod account;
 mod blob_fetch;
+mod brevity;
 mod clearance;
 mod cold;
 mod declared_metrics;

@@ -36,7 +36,7 @@ pub(crate) const MAILBOXES: u8 = 3;
 pub(crate) const MESSAGE_LOG: u8 = 4;
 /// The tag of a record of the message log, with its length. A batch of deliveries or a queue command
 /// follows, with its own tag. The record is stored as far as that command takes effect.
-const LOGGED: u8 = 5;
+pub(crate) const LOGGED: u8 = 5;
 /// The tag of a command about support tickets.
 pub(crate) const TICKETS: u8 = 6;
 /// The maximum number of commands in a batch.
@@ -78,6 +78,7 @@ impl ShardMachine {
         tx: &mut Transaction,
     ) -> Result<(AccountId, Response), MachineError> {
         let command = Command::decode(command).map_err(|error| fatal(error.into()))?;
+        estafette_watchdog::describe("apply", Some(command.account));
         let context = MailboxContext { shard: self.shard, time_ms: context.time_ms };
         let response = estafette_mailbox::apply(&context, &command, tx, &mut self.notifications)
             .map_err(|error| fatal(error.into()))?;
@@ -192,6 +193,10 @@ impl Machine for ShardMachine {
             }
             other => Err(MachineError::BadCommand { tag: other.map_or(0, |(part, _)| *part) }),
         }
+    }
+
+    fn is_brief(&self, command: &[u8]) -> bool {
+        crate::brevity::is_brief(command)
     }
 
     fn subject(&self, command: &[u8], rows: &dyn Read) -> Subject {

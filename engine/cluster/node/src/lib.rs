@@ -19,6 +19,7 @@ mod addresses;
 pub mod admission;
 mod call;
 mod declared_metrics;
+mod dispatch;
 mod error;
 mod format;
 mod identity;

@@ -3,18 +3,19 @@
 //! A standalone node has no identity and no mesh; every call fails without being sent. The mesh is
 //! started at most once, because a node joins one cluster for ever.
 
+use crate::dispatch::Dispatcher;
 use crate::identity::{self, NodeIdentity};
 use crate::{Error, Handlers, Network, RAFT_PREFIX, StreamHead};
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use estafette_directory::DataKey;
-use estafette_mesh::{AcceptedStream, Authority, BoxFuture, Mesh, NodeName, PeerStatus, Serve, Stream};
+use estafette_mesh::{Authority, BoxFuture, Mesh, NodeName, PeerStatus, Stream};
 use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Transport, TransportError};
 use estafette_types::Endpoint;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -96,6 +97,8 @@ impl MeshNetwork {
     /// Starts the mesh with the nodes that were known at joining. Does nothing on a standalone node,
     /// or if the mesh is running.
     ///
+    /// The mesh runs on the threads of Raft, and the handlers of peer calls on the current runtime.
+    ///
     /// # Errors
     /// [`Error::Listen`], [`Error::Mesh`], [`Error::File`].
     #[crate::boxed]
@@ -103,27 +106,29 @@ impl MeshNetwork {
         let identity = self.identity.read().clone();
         let Some(identity) = identity.filter(|_| self.mesh.get().is_none()) else { return Ok(()) };
         identity::mark_started(&self.data)?;
-        let listener = self.bind().await?;
-        let dispatcher = Dispatcher { raft: Arc::downgrade(raft), handlers: Arc::clone(&self.handlers) };
+        let listen = self.listen;
+        let credentials = identity.credentials(&self.data_key)?;
+        let dispatcher = Arc::new(Dispatcher::new(raft, &self.handlers));
         let mut settings = estafette_mesh::Settings::default();
         settings.streams_max = settings.streams_max.min(self.streams_max);
-        let mesh =
-            Mesh::start(identity.credentials(&self.data_key)?, listener, settings, Arc::new(dispatcher))
-                .await?;
+        let started = estafette_raft::spawn(async move {
+            Ok::<_, Error>(Mesh::start(credentials, Self::bind(listen).await?, settings, dispatcher).await?)
+        });
+        let mesh = started.await.map_err(|_| Error::Cancelled)??;
         let _ = self.mesh.set(mesh);
         self.set_nodes(identity.peers.clone());
         Ok(())
     }
 
-    async fn bind(&self) -> Result<TcpListener, Error> {
+    async fn bind(listen: Endpoint) -> Result<TcpListener, Error> {
         let mut source = std::io::Error::from(std::io::ErrorKind::AddrNotAvailable);
-        for candidate in self.listen.candidates() {
+        for candidate in listen.candidates() {
             match TcpListener::bind(candidate).await {
                 Ok(listener) => return Ok(listener),
                 Err(error) => source = error,
             }
         }
-        Err(Error::Listen { address: self.listen, source })
+        Err(Error::Listen { address: listen, source })
     }
 
     /// The address on which the mesh listens, once it is running.
@@ -212,42 +217,5 @@ impl Network for MeshNetwork {
 impl Transport for MeshNetwork {
     fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
         self.send(to, lane, std::iter::once(Bytes::from_static(RAFT_PREFIX)).chain(request).collect())
-    }
-}
-
-/// Passes incoming Raft messages to the Raft node, and everything else to the registry.
-struct Dispatcher {
-    raft: Weak<RaftNode>,
-    handlers: Arc<Handlers>,
-}
-
-impl Serve for Dispatcher {
-    fn serve(
-        &self,
-        from: NodeName,
-        _: estafette_mesh::Channel,
-        mut request: Bytes,
-    ) -> BoxFuture<'static, Vec<Bytes>> {
-        let from = NodeId(from.0);
-        if !request.starts_with(RAFT_PREFIX) {
-            let response = self.handlers.dispatch(from, &request);
-            return Box::pin(async move { vec![response.await] });
-        }
-        request.advance(RAFT_PREFIX.len());
-        let raft = self.raft.upgrade();
-        Box::pin(async move {
-            match raft {
-                Some(raft) => vec![raft.serve(from, request).await],
-                None => Vec::new(),
-            }
-        })
-    }
-
-    fn join(&self, from: SocketAddr, request: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
-        self.handlers.dispatch_join(from, request)
-    }
-
-    fn stream(&self, from: NodeName, head: Bytes) -> BoxFuture<'static, Result<AcceptedStream, String>> {
-        self.handlers.dispatch_stream(NodeId(from.0), &head)
     }
 }

@@ -258,6 +258,11 @@ impl SessionLogin {
         Arc::clone(&self.signal)
     }
 
+    /// Returns the account as which the session has logged in.
+    pub fn account_id(&self) -> Option<AccountId> {
+        self.key.map(|key| key.0)
+    }
+
     /// Whether the session has logged in with a password that JMAP accepts too.
     pub fn is_valid_for_jmap(&self, directory: &Directory) -> bool {
         let Some(key) = self.key.filter(|key| directory.permissions(key.0).jmap) else { return false };

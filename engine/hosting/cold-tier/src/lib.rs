@@ -150,7 +150,7 @@ impl ColdTier {
 fn step(step: &'static str) -> Result<(), Error> {
     tracing::debug!(step, "cold tier step");
     // A failpoint may pause this thread.
-    tokio::task::block_in_place(|| {
+    estafette_watchdog::block_in_place(|| {
         fail::fail_point!(&format!("cold::{step}"), |_| Err(Error::Mail(
             estafette_mailstore::Error::Unexpected
         )));

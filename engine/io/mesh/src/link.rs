@@ -28,6 +28,8 @@ pub(crate) struct LocalNode {
     pub(crate) settings: Settings,
     pub(crate) tls: ArcSwap<Tls>,
     pub(crate) streams: Arc<Streams>,
+    /// The runtime on which the mesh was started, and on which all of its connections run.
+    pub(crate) runtime: tokio::runtime::Handle,
 }
 
 impl LocalNode {
@@ -118,10 +120,11 @@ impl Link {
             local,
         };
         let call_timeout = task.local.settings.channel(channel).call_timeout();
-        tokio::spawn(async move {
+        let runtime = task.local.runtime.clone();
+        runtime.spawn(estafette_watchdog::watch("mesh", async move {
             task.run(stops).await;
             drop(alive);
-        });
+        }));
         Arc::new(Link { to, channel, call_timeout, state: states, wanted, stop, meters, round_trip_ns })
     }
 

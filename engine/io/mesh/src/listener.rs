@@ -39,9 +39,9 @@ pub(crate) async fn listen(listener: TcpListener, shared: Arc<Shared>, alive: mp
                 let shared = Arc::clone(&shared);
                 let alive = alive.clone();
                 pending.enter(shared.local.settings.handshakes_max, |slot| {
-                    let task = tokio::spawn(async move {
+                    let task = tokio::spawn(estafette_watchdog::watch("mesh", async move {
                         handle_connection(&shared, stream, from, slot, alive).await;
-                    });
+                    }));
                     task.abort_handle()
                 });
             }

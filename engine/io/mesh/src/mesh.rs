@@ -88,8 +88,9 @@ impl Mesh {
     ) -> Result<Mesh, Error> {
         let address = listener.local_addr().map_err(|e| Error::Identity(e.to_string()))?;
         let streams = Streams::new(settings.streams_max);
+        let tls = ArcSwap::from_pointee(Tls::new(identity)?);
         let local =
-            Arc::new(LocalNode { settings, tls: ArcSwap::from_pointee(Tls::new(identity)?), streams });
+            Arc::new(LocalNode { settings, tls, streams, runtime: tokio::runtime::Handle::current() });
         let shared = Arc::new(Shared::new(local, serve));
         let (alive, ended) = mpsc::channel(1);
         let listening = tokio::spawn(listen(listener, Arc::clone(&shared), alive.clone())).abort_handle();

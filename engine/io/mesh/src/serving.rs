@@ -72,7 +72,7 @@ impl Serving {
             Entry::Occupied(_) => return Err(format!("request {number} was sent twice")),
         }
         let done = Done { in_flight: Arc::clone(&self.in_flight), number, out: out.clone() };
-        let task = tokio::spawn(async move {
+        let task = tokio::spawn(estafette_watchdog::watch("mesh-request", async move {
             let body = response.await;
             drop(done);
             let bytes: usize = body.iter().map(Bytes::len).sum();
@@ -84,7 +84,7 @@ impl Serving {
             };
             // Sending fails only if the connection has closed.
             _ = out.send(frame).await;
-        });
+        }));
         // The entry is gone if the task has already finished.
         if let Some(slot) = self.in_flight.lock().get_mut(&number) {
             *slot = Some(task.abort_handle());

@@ -179,7 +179,7 @@ async fn accept<P: Protocol>(serving: Arc<Serving<P>>, socket: TcpListener, aliv
             Ok((socket, remote)) => {
                 let serving = Arc::clone(&serving);
                 let alive = alive.clone();
-                core.spawn(async move {
+                core.spawn(serving.protocol.name(), async move {
                     connection(&serving, socket, remote, local).await;
                     drop(alive);
                 });

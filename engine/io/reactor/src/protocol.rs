@@ -3,6 +3,7 @@
 use crate::RevocationSignal;
 use bytes::Bytes;
 use estafette_machine::{Revocation, SessionMachine};
+use estafette_types::AccountId;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -59,6 +60,11 @@ pub trait Service<M: SessionMachine>: Send + 'static {
     /// Returns the index of a request's kind in [`Service::REQUEST_KINDS`]. A request with an index
     /// out of range is not counted.
     fn request_kind(ask: &M::Request) -> usize;
+    /// Tells the watchdog that the session now works on this request, and then on its response.
+    fn describe(ask: &M::Request, account: Option<AccountId>) {
+        let kind = Self::REQUEST_KINDS.get(Self::request_kind(ask));
+        estafette_watchdog::describe(kind.copied().unwrap_or("other"), account);
+    }
     /// Performs a request and returns its response.
     fn handle(&mut self, ask: M::Request) -> impl Future<Output = M::Response> + Send;
     /// Returns the backend to which the session is proxied from now on, if the last request chose

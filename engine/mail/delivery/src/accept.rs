@@ -33,6 +33,7 @@ use estafette_mailstore::{
 };
 use estafette_message_log::{Body, Record};
 use estafette_model::Phrase;
+use estafette_node::admission::metered;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
@@ -456,6 +457,13 @@ impl Acceptor {
     /// Delivers a message to its local recipients, and queues it for the others.
     #[crate::boxed]
     pub async fn accept(&self, incoming: Incoming) -> Accepted {
+        let first = incoming.envelope.recipients.first().map(|recipient| &recipient.path);
+        let claimant = self.claimant(incoming.author().account(), first);
+        let acceptor = self.clone();
+        metered(claimant, Box::pin(async move { acceptor.filter_and_accept(incoming).await })).await
+    }
+
+    async fn filter_and_accept(&self, incoming: Incoming) -> Accepted {
         let Some((filter, account)) = self.filter.as_ref().zip(self.filtered_as(&incoming)) else {
             return self.accept_received(incoming, &Reception::default()).await;
         };
@@ -577,6 +585,7 @@ impl Acceptor {
         let mut plan = Plan::new(recipients.len());
         plan.has_grace = options.generated && incoming.log.author.is_none();
         for (index, recipient) in recipients.iter().enumerate() {
+            self.meter_recipient(&recipient.path).await;
             let route = self.refresh(routes.next(), &recipient.path, options.relay);
             match self.for_poster(route, reception.poster(incoming)).targets {
                 Ok(targets) if targets.is_relayed && !options.place.is_quarantine() => {

@@ -150,6 +150,7 @@ impl Edits {
             if edited.blob.is_some() {
                 continue;
             }
+            estafette_node::admission::pace().await;
             let (message, body_start) =
                 edited.filtered.as_ref().map_or((message, body_start), |(copy, start)| (copy, *start));
             let header = Bytes::copy_from_slice(&edited.header);

@@ -12,6 +12,7 @@ use estafette_delivery::user_rules::{MessagePrefix, files, name_of};
 use estafette_delivery::{Author, Incoming, Problem};
 use estafette_mailbox::{AccountRef, Action, AutoReplyKey, Refusal, Response};
 use estafette_mailstore::{Clearance, NewQueueEntry, NewRecipient};
+use estafette_node::admission::{Claimant, offload_for};
 use estafette_queue::{AutoReply, Entry, EntryId, LastReply, LocalAction, Recipient, State};
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, Address, ReversePath};
@@ -72,6 +73,9 @@ impl Job<'_> {
             Some(files) => files?,
             None => return Ok(later("Auto-reply attachments are not available on this node")),
         };
+        // The reply parses the message, and encodes the attachments.
+        let claimant = Claimant::account(&self.context.acceptor.directory().read(), account.id);
+        offload_for(claimant).await;
         let reading = MessagePrefix::of(&NewBlob::stored(&self.body(entry)?))?;
         let mail = compose(Inputs {
             auto_reply,

@@ -10,7 +10,8 @@ use crate::convert::{self, Limits};
 use crate::message_reader::MessageReader;
 use crate::origin::Origin;
 use crate::signing::Keyring;
-use estafette_node::admission::{Claimant, Permit, Pool};
+use estafette_delivery::compose::BRIEF_HEADER_BYTES;
+use estafette_node::admission::{Claimant, Permit, Pool, offload};
 use estafette_queue::Rewrite;
 use estafette_smtp::Reply;
 use estafette_smtp::client::{Extensions, Outgoing, Scanned};
@@ -38,6 +39,9 @@ pub(super) async fn prepare(
     converting: (&Pool, Claimant),
     origin: Origin<'_>,
 ) -> Result<Prepared, Reply> {
+    if has_large_header(&message) {
+        offload().await;
+    }
     let unreadable = || Reply::new(451, (4, 3, 0), "Cannot read the queued message");
     let rewrite = origin.forwarders().and_then(|hops| hops.rewrite).filter(|_| !origin.keeps_sender);
     let may_sign = origin.may_sign();
@@ -64,6 +68,17 @@ pub(super) async fn prepare(
         return Err(Reply::new(550, (5, 7, 1), "Forwarding would authenticate an unverified From address"));
     }
     Ok(prepared)
+}
+
+/// Whether the header does not end within [`BRIEF_HEADER_BYTES`].
+fn has_large_header(message: &Outgoing) -> bool {
+    let mut last = [0; 4];
+    let mut beginning = message.body.iter().flatten().take(BRIEF_HEADER_BYTES);
+    let ends_header = |byte: &u8| {
+        last = [last[1], last[2], last[3], *byte];
+        last == *b"\r\n\r\n"
+    };
+    message.size() > BRIEF_HEADER_BYTES as u64 && !beginning.any(ends_header)
 }
 
 /// Gives a forwarded copy a From in the forwarding domain, and returns that domain.

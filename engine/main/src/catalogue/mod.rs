@@ -13,6 +13,7 @@ pub(crate) fn all() -> Vec<Metric> {
     [
         estafette_monitoring::METRICS,
         estafette_health::METRICS,
+        estafette_watchdog::METRICS,
         estafette_storage::METRICS,
         estafette_raft::METRICS,
         estafette_egress::METRICS,

@@ -7,7 +7,9 @@ use crate::reload::Source;
 use crate::signals::Signals;
 use clap::Args;
 use estafette_cli::CliError;
+use estafette_watchdog::{self as watchdog, ThreadKind};
 use std::path::{Path, PathBuf};
+use tokio::runtime::Runtime;
 
 /// Runs a node. An empty data directory is initialized, and a link that creates the first
 /// operator is printed. With --demo or --ready-file, the operator `admin` is created instead, and its
@@ -60,15 +62,34 @@ impl ServeArguments {
             demo_accounts: self.demo.then_some(self.demo_accounts),
             ready_file: self.ready_file.clone(),
         };
-        // Sessions run on their own threads. Raft, the queue and HTTP wake each other constantly,
-        // which costs less on few threads.
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(config.node.threads().div_ceil(2))
-            .enable_all()
-            .build()
+        let runtimes = Runtimes::start(config.node.threads())
             .map_err(|source| CliError::File { path: data.to_owned(), source })?;
         let source = Source { read: Box::new(move || self.settings()), log };
-        Ok(runtime.block_on(serve(config, source, options))?)
+        Ok(runtimes.services.block_on(serve(config, source, options))?)
+    }
+}
+
+/// The runtimes of a node, under the watchdog. Sessions have threads of their own.
+struct Runtimes {
+    /// Is dropped first, because its blocking threads may wait for Raft.
+    services: Runtime,
+    _raft: Runtime,
+}
+
+impl Runtimes {
+    fn start(session_threads: usize) -> std::io::Result<Runtimes> {
+        // The tasks of a runtime wake each other constantly, which costs less on few threads.
+        let workers = session_threads.div_ceil(2);
+        let services = watchdog::runtime(ThreadKind::Runtime, workers)?;
+        let raft = watchdog::runtime(ThreadKind::Raft, workers)?;
+        let threads = estafette_raft::Threads {
+            runtime: raft.handle().clone(),
+            on_poll: || watchdog::begin_run("raft"),
+            on_step_aside: watchdog::step_aside,
+        };
+        threads.dedicate();
+        watchdog::start(vec![services.handle().clone(), raft.handle().clone()])?;
+        Ok(Runtimes { services, _raft: raft })
     }
 }
 

@@ -98,6 +98,7 @@ impl Service<Session> for ManageSieveService {
     }
 
     async fn handle(&mut self, request: Request) -> Response {
+        Self::describe(&request, self.login.account_id());
         match request {
             Request::Authenticate(given) => {
                 let authzid = &given.authzid;

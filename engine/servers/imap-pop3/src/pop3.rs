@@ -87,6 +87,7 @@ impl Service<Session> for Pop3Service {
     }
 
     async fn handle(&mut self, request: Request) -> Response {
+        Self::describe(&request, self.login.account_id());
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await

@@ -62,7 +62,7 @@ async fn accept(inbound: &Inbound, account: AccountId, incoming: Incoming) -> Re
     text.remove_fields(|field| field.is("Return-Path"));
     pipeline.remove_forged(&mut text);
     let mut content = Content::Memory(text);
-    let recipients = pipeline.resolve(Vec::new());
+    let recipients = pipeline.resolve(Vec::new()).await.map_err(|_| Problem::Unfiltered)?;
     let indexes: Vec<usize> = (0..envelope.recipients.len()).collect();
     let has_author = incoming.log.author.is_some();
     let mut scan = if has_author { pipeline.scan(&mut content, &recipients).await } else { Ok(None) };

@@ -7,6 +7,7 @@ use crate::pipeline::{Channel, Content, Pipeline};
 use bytes::Bytes;
 use estafette_delivery::compose::{self, Text, Trace};
 use estafette_delivery::forwarding::signed_names;
+use estafette_node::admission::pace;
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_spam_checks::explain::tag_notice;
@@ -48,7 +49,12 @@ impl Pipeline<'_> {
     ) -> Result<Vec<Variant<'a>>, Reply> {
         let blobs = match (content, scan) {
             (Content::Memory(text), Some(scan)) => {
-                groups.iter().map(|group| self.with_results(text.clone(), scan, group, true)).collect()
+                let mut blobs = Vec::with_capacity(groups.len());
+                for group in groups {
+                    pace().await;
+                    blobs.push(self.with_results(text.clone(), scan, group, true));
+                }
+                blobs
             }
             (Content::Spooled(blob, Some(prefix)), Some(scan)) => {
                 self.rewrite_headers(blob, prefix, scan, groups).await?

@@ -123,7 +123,7 @@ impl Pipeline<'_> {
         }
         let mut decided = None;
         if self.is_filtered() {
-            let recipients = self.resolve_early(transaction);
+            let recipients = self.resolve_early(transaction).await?;
             let scan = self.scan_text(&text, &recipients, recipients.accounts.clone(), false).await;
             decided = Some((self.apply_policies(&scan, &recipients)?, scan));
         }

@@ -2,6 +2,9 @@
 //!
 //! Each step returns a value and calls no earlier step. A recipient is resolved once, at RCPT; its
 //! route is resolved again only if the directory has changed since.
+//!
+//! The pipeline is a [metered](estafette_node::admission::metered) future. It leaves its shared thread
+//! for a large header, a spooled message, many recipients or a large list, or after a few milliseconds.
 
 use crate::deliver::Delivered;
 use crate::large::{Partial, Prefix};
@@ -15,6 +18,7 @@ use estafette_delivery::compose::Text;
 use estafette_delivery::{Outcome, Route};
 use estafette_directory::Targets;
 use estafette_message_log::{Message, QueueId};
+use estafette_node::admission::{offload, pace};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_smtp::server::{Kind, Peer as Client};
@@ -30,6 +34,11 @@ use std::sync::OnceLock;
 /// The most targets whose routes a session keeps between RCPT and DATA. Further recipients are resolved
 /// again, so that a client cannot fill memory by naming large groups.
 const KEPT_TARGETS_MAX: usize = 4096;
+/// The most targets of all recipients of a transaction together, which bounds the product of recipients
+/// and members. A further recipient must be sent in another transaction (RFC 5321 §4.5.3.1.10).
+const TARGETS_MAX: usize = 50_000;
+/// The most recipients whose policies are applied on a shared thread.
+const BRIEF_RECIPIENTS_MAX: usize = 16;
 
 /// What a session remembers from MAIL to the end of the message (RFC 5321 §3.3).
 #[derive(Default)]
@@ -47,10 +56,14 @@ pub(crate) struct Transaction {
 }
 
 impl Transaction {
+    /// Whether the transaction can take another recipient with this route.
+    pub(crate) fn has_room_for(&self, route: &Route) -> bool {
+        self.targets.saturating_add(route.width()) <= TARGETS_MAX
+    }
+
     /// Keeps the route of an accepted recipient.
     pub(crate) fn accept(&mut self, path: &ForwardPath, route: Route) {
-        let count = |targets: &Targets| targets.mailboxes.len() + targets.outside.len();
-        self.targets = self.targets.saturating_add(route.targets.as_ref().map_or(0, count).max(1));
+        self.targets = self.targets.saturating_add(route.width());
         if self.targets <= KEPT_TARGETS_MAX {
             self.routes.push((path.clone(), route));
         }
@@ -131,8 +144,11 @@ impl Pipeline<'_> {
         rest: Vec<Bytes>,
         size: u64,
     ) -> Result<Vec<Reply>, Reply> {
+        if partial.is_some() {
+            offload().await;
+        }
         let mut content = self.receive(&transaction, partial, rest).await?;
-        let recipients = self.resolve(transaction.routes);
+        let recipients = self.resolve(transaction.routes).await?;
         let admission = self.admit(&content, &recipients, size).await?;
         let (scan, passed) = match self.scan(&mut content, &recipients).await {
             Ok(mut scan) => {
@@ -149,6 +165,7 @@ impl Pipeline<'_> {
             Err(Stop::Discard) => return Ok(self.discard(message).await),
         }
         let groups = self.decide(scan.as_deref(), &recipients, transaction.greylist)?;
+        pace().await;
         // LMTP has a reply for each recipient.
         let key = Some(message).filter(|_| self.kind != Kind::Lmtp).and_then(Fingerprint::of);
         let retriable = key.map(|key| (key, content.unmarked()));
@@ -195,6 +212,9 @@ impl Pipeline<'_> {
     /// Finds the end of the header, rejects a mail loop, checks and completes a submission, and
     /// removes forged result headers.
     pub(crate) async fn check_header(&self, mut text: Text) -> Result<Text, Reply> {
+        if text.has_large_header() {
+            offload().await;
+        }
         // The MTA in front of LMTP has had its say, so a header that it ended stays as it is.
         if self.kind != Kind::Lmtp || !text.has_separator() {
             text.end_header();
@@ -210,20 +230,39 @@ impl Pipeline<'_> {
     }
 
     /// [`Pipeline::resolve`] for a transaction that goes on.
-    pub(crate) fn resolve_early(&self, transaction: &Transaction) -> Recipients {
-        self.resolve(transaction.routes.clone())
+    pub(crate) async fn resolve_early(&self, transaction: &Transaction) -> Result<Recipients, Reply> {
+        self.resolve(transaction.routes.clone()).await
     }
 
     /// Pairs each recipient with its route from RCPT, and finds whose filter policy applies.
-    pub(crate) fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Recipients {
-        let paths = || self.envelope.recipients.iter().map(|recipient| &recipient.path);
+    ///
+    /// # Errors
+    /// A temporary failure if the lists behind the recipients have grown far beyond [`TARGETS_MAX`] since
+    /// RCPT. The client's retry is then divided.
+    pub(crate) async fn resolve(&self, known: Vec<(ForwardPath, Route)>) -> Result<Recipients, Reply> {
+        if self.envelope.recipients.len() > BRIEF_RECIPIENTS_MAX {
+            offload().await;
+        }
         let mut known = known.into_iter();
         let relay = self.client.identity.is_some();
-        let route = |path: &ForwardPath| {
+        let mut routes = Vec::with_capacity(self.envelope.recipients.len());
+        let mut targets = 0_usize;
+        for recipient in &self.envelope.recipients {
+            let path = &recipient.path;
+            self.inbound.acceptor.meter_recipient(path).await;
             let known = known.next().filter(|(of, _)| of == path).map(|(_, route)| route);
-            self.inbound.acceptor.refresh(known, path, relay)
-        };
-        let routes: Vec<Route> = paths().map(route).collect();
+            let route = self.inbound.acceptor.refresh(known, path, relay);
+            targets = targets.saturating_add(route.width());
+            if targets > 2 * TARGETS_MAX {
+                return Err(replies::temporary());
+            }
+            routes.push(route);
+        }
+        Ok(self.with_policy_owners(routes))
+    }
+
+    fn with_policy_owners(&self, routes: Vec<Route>) -> Recipients {
+        let paths = || self.envelope.recipients.iter().map(|recipient| &recipient.path);
         let nobody = Targets::default();
         let for_filter = |(path, route): (&ForwardPath, &Route)| {
             self.inbound.spam_filter.resolved_recipient(path, route.targets.as_ref().unwrap_or(&nobody))

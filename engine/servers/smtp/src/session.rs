@@ -12,6 +12,7 @@ use estafette_delivery::Route;
 use estafette_directory::{Poster, Targets};
 use estafette_machine::SpoolHandle;
 use estafette_message_log::QueueId;
+use estafette_node::admission::{Claimant, metered};
 use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
@@ -117,6 +118,47 @@ impl Service<Session> for SmtpService {
     }
 
     async fn handle(&mut self, request: Request) -> Response {
+        Self::describe(&request, self.login.account_id());
+        let Some(claimant) = self.claimant(&request) else { return Box::pin(self.respond(request)).await };
+        // The work may move to another thread, so it cannot borrow from the session.
+        let mut service = self.take_transaction();
+        let work = async move { (service.respond(request).await, service.transaction) };
+        let (response, transaction) = metered(claimant, Box::pin(work)).await;
+        self.transaction = transaction;
+        response
+    }
+}
+
+impl SmtpService {
+    /// Returns in whose share a request is metered; `None` if its cost depends on nobody's data.
+    fn claimant(&self, request: &Request) -> Option<Claimant> {
+        let (client, first) = match request {
+            Request::Mail { peer, .. } if peer.identity.is_some() => (peer, None),
+            Request::Rcpt { recipient, peer, .. } => (peer, Some(recipient)),
+            Request::Part(part) => (&part.peer, part.envelope.recipients.first()),
+            Request::Deliver(delivery) => (&delivery.peer, delivery.envelope.recipients.first()),
+            _ => return None,
+        };
+        let submitter = client.identity.as_ref().map(|identity| identity.account);
+        Some(self.inbound.acceptor.claimant(submitter, first.map(|recipient| &recipient.path)))
+    }
+
+    /// Moves the transaction into a service of its own, which has no login.
+    fn take_transaction(&mut self) -> SmtpService {
+        SmtpService {
+            name: self.name,
+            traffic: Arc::clone(&self.traffic),
+            kind: self.kind,
+            channel: self.channel,
+            inbound: Arc::clone(&self.inbound),
+            peer: self.peer,
+            login: self.inbound.auth.new_session(Purpose::Other),
+            transaction: std::mem::take(&mut self.transaction),
+            proxy_target: None,
+        }
+    }
+
+    async fn respond(&mut self, request: Request) -> Response {
         match request {
             Request::Authenticate { authzid, authcid, password, .. } => {
                 self.login(Credentials { authzid: &authzid, authcid: &authcid, password: &password.0 }).await
@@ -171,9 +213,7 @@ impl Service<Session> for SmtpService {
             }
         }
     }
-}
 
-impl SmtpService {
     /// Creates a submission session for a client that has authenticated elsewhere.
     pub(crate) fn without_connection(
         inbound: &Arc<Inbound>,
@@ -303,6 +343,7 @@ impl SmtpService {
         if self.kind == Kind::Mx && !relay {
             self.inbound.spam_filter.check_spamtrap(self.peer.remote.ip(), &recipient.path.to_string());
         }
+        self.inbound.acceptor.meter_recipient(&recipient.path).await;
         let mut route = self.inbound.acceptor.resolve(&recipient.path, relay);
         if route.targets.is_err() || route.needs_verification() {
             self.directory_barrier().await?;
@@ -319,6 +360,9 @@ impl SmtpService {
             targets.inspect_err(|reply| self.inbound.count_refusal(&recipient.path, client, reply))?;
         if self.inbound.acceptor.is_misused_srs(&envelope.reverse_path, &recipient.path) {
             return Err(replies::not_a_bounce());
+        }
+        if !self.transaction.has_room_for(&route) {
+            return Err(replies::separate_transaction());
         }
         self.inbound.check_declared_size(&recipient.path, envelope, (self.kind, client))?;
         self.check_restrictions(recipient, envelope, client, targets, refusal).await?;

@@ -34,9 +34,7 @@ impl Inbound {
         account: AccountId,
         addresses: &'a [Address],
     ) -> Result<Option<&'a Address>, Reply> {
-        let find =
-            || addresses.iter().find(|address| !self.mail.directory().read().may_send_as(account, address));
-        if find().is_none() {
+        if self.find_forbidden(account, addresses).await.is_none() {
             return Ok(None);
         }
         self.mail
@@ -44,7 +42,17 @@ impl Inbound {
             .directory_barrier()
             .await
             .map_err(|error| replies::directory_unavailable(&error))?;
-        Ok(find())
+        Ok(self.find_forbidden(account, addresses).await)
+    }
+
+    async fn find_forbidden<'a>(&self, account: AccountId, addresses: &'a [Address]) -> Option<&'a Address> {
+        for address in addresses {
+            self.acceptor.meter_expansion(address).await;
+            if !self.mail.directory().read().may_send_as(account, address) {
+                return Some(address);
+            }
+        }
+        None
     }
 }
 

@@ -20,6 +20,7 @@ mod members;
 mod old_server;
 pub(crate) mod restricted;
 mod targets;
+mod width;
 
 use crate::lists::gate::{Gate, Poster};
 use crate::lookup::folds_to;

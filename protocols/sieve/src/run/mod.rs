@@ -53,6 +53,10 @@ impl Script {
     #[must_use]
     pub fn run_within(&self, mail: &Mail<'_>, work: &mut usize) -> Outcome {
         let given = WORK_MAX.min(*work);
+        // The header is not parsed for each of the recipients that come after the end of the budget.
+        if given < mail.header.len() {
+            return Outcome::failed(Problem::TooMuchWork);
+        }
         let mut run = Run {
             mail,
             header: Rc::new(Header::of(mail.header)),

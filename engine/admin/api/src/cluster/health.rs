@@ -23,10 +23,11 @@ async fn live(State(api): State<ClusterApi>) -> Json<wire::Liveness> {
 
 /// Handles [`op::CheckReadiness`].
 async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wire::Readiness>) {
+    let stall = api.health.disabling_stall().await;
     let health = api.mail.store().health();
     let led = api.health.has_leaders();
-    let ready = led && health != Health::Failed;
+    let ready = led && health != Health::Failed && stall.is_none();
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.peers.waiting_for() }))
+    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.peers.waiting_for().or(stall) }))
 }

@@ -6,6 +6,7 @@
 use super::anonymous::AnonymousLimits;
 use super::drain::Drain;
 use super::socket;
+use super::stand_in::ProbedListener;
 use super::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, router};
 use crate::{Server, WebProtocols};
@@ -73,6 +74,7 @@ pub fn serve_network(
     jobs: &mut Jobs,
 ) {
     let router = router::build(server, ListenerKind::Network, Some(protocols));
+    let listener = ProbedListener::new(listener, &router, forwarded_from);
     jobs.add(
         Job::continuous("http-listener"),
         &(Arc::new(listener), router, Arc::clone(forwarded_from)),
@@ -113,10 +115,10 @@ where
         match accept().await {
             Ok((stream, peer)) => {
                 let router = router.clone();
-                connections.spawn(async move {
+                connections.spawn(estafette_watchdog::watch("http", async move {
                     connection(Box::new(stream), peer, router).await;
                     drop(permit);
-                });
+                }));
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot accept an API connection");

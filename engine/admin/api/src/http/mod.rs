@@ -14,6 +14,7 @@ pub(crate) mod paging;
 pub(crate) mod proxy;
 pub(crate) mod public;
 pub(crate) mod socket;
+mod stand_in;
 pub(crate) mod startup;
 pub(crate) mod typed;
 pub(crate) mod write_timeout;

@@ -106,8 +106,8 @@ impl PublicServer {
                     Ok((stream, peer)) => {
                         let proxied = server.proxy_from.contain(peer.ip().to_canonical());
                         if let Some(permits) = server.admit((!proxied).then_some(peer)) {
-                            connections
-                                .spawn(Arc::clone(&server).connection(stream, peer, proxied, tls, permits));
+                            let serving = Arc::clone(&server).connection(stream, peer, proxied, tls, permits);
+                            connections.spawn(estafette_watchdog::watch("https", serving));
                         }
                     }
                     Err(error) => {

@@ -40,6 +40,7 @@ async fn serve(dav: Arc<Dav>, api: Api, request: Request) -> Result<Response, Ap
     let request = Request::from_parts(parts, body);
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
+    estafette_watchdog::describe("dav", Some(account));
     // The contacts and the calendar of the webmail use DAV too.
     if caller.session().is_none() || !api.directory().permissions(account).webmail {
         api.directory().permit_feature(account, Feature::Dav)?;

@@ -47,6 +47,7 @@ impl Handler<Route, Api> for Route {
 
 async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, ApiError> {
     let declaration = route.declaration;
+    estafette_watchdog::describe(declaration.name, None);
     // This makes reads of the directory linearizable, including the checks before a change.
     if matches!(declaration.served, Served::AfterBarrier | Served::OnShard) {
         api.peers.directory_barrier().await?;
@@ -60,6 +61,7 @@ async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, 
     let call = Call::of(declaration, &mut parts).await?;
     let caller = authenticate(&mut parts, &api, Target::Operation(&call)).await?;
     let account = authorize(&api.directory(), caller, &call)?.account();
+    estafette_watchdog::describe(declaration.name, caller.own().or(account));
     let recording = audit::Recording::begin(&api, caller, declaration, account, &parts.uri);
     let response = serve(route, &api, caller, &call, Request::from_parts(parts, body)).await.into_response();
     recording.finish(response.status()).await;

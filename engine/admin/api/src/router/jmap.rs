@@ -88,6 +88,7 @@ async fn serve((jmap, streams): (Arc<Jmap>, Pool), api: Api, request: Request) -
     let request = Request::from_parts(parts, body);
     let verified = request.extensions().get::<VerifiedLogin>().cloned();
     let (account, verified) = caller.own().zip(verified).ok_or(ApiError::AuthenticationRequired)?;
+    estafette_watchdog::describe("jmap", Some(account));
     require_moved(&api.directory(), account)?;
     let feature = if caller.session().is_some() { Feature::Webmail } else { Feature::Jmap };
     let owner = api.clone();

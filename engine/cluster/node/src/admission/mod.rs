@@ -1,7 +1,8 @@
 //! The admission layer, which gives each customer a fair share of a node (decision 088).
 //!
 //! A [`Pool`] bounds places or memory, [`Workers`] bound blocking threads and their use of the
-//! processors, and a [`RateLimit`] bounds how often an account does something.
+//! processors, and a [`RateLimit`] bounds how often an account does something. A [`metered`] future
+//! begins on a shared thread, and moves to a worker if it proves costly.
 //!
 //! Invariants:
 //! - A [`Permit`] returns to its pool only when its holders have dropped it and all work that was
@@ -15,6 +16,7 @@ mod blocking;
 mod changes;
 mod claimant;
 mod ledger;
+mod metered;
 mod rate;
 #[cfg(test)]
 mod tests;
@@ -23,6 +25,7 @@ mod workers;
 pub use blocking::{ShuttingDown, block_on};
 pub(crate) use changes::ChangeLimits;
 pub use claimant::Claimant;
+pub use metered::{metered, offload, offload_for, pace};
 pub use rate::RateLimit;
 pub use workers::{Worker, Workers, processor_share, while_idle, yield_turn};
 

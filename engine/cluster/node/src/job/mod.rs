@@ -136,7 +136,9 @@ impl Jobs {
     fn spawn(&mut self, job: Job, is_per_shard: bool, new_worker: NewWorker) {
         let reporter = self.registry.register(&job);
         let leadership = Arc::clone(&self.leadership);
-        self.tasks.spawn(Runner { job, is_per_shard, new_worker, leadership, reporter }.run());
+        let name = job.name;
+        let runner = Runner { job, is_per_shard, new_worker, leadership, reporter };
+        self.tasks.spawn(estafette_watchdog::watch(name, runner.run()));
     }
 
     /// Keeps a value alive until the jobs stop, such as a handler that is registered weakly.

@@ -118,6 +118,7 @@ impl Threads {
             let (opened, outcome) = std::sync::mpsc::sync_channel(1);
             let run = move || {
                 let _context = runtime.enter();
+                estafette_watchdog::enroll(estafette_watchdog::ThreadKind::Session);
                 match open(io, &own, connections) {
                     Ok(sockets) => {
                         let _ = opened.send(Ok(()));
@@ -162,7 +163,7 @@ impl Threads {
         if let Some(remote) = self.remotes.get(thread % self.remotes.len().max(1)) {
             remote.run(Box::new(move || {
                 let core = Core::current();
-                core.spawn(make());
+                core.spawn("sessions", make());
             }));
         }
     }
@@ -209,9 +210,9 @@ impl Core {
             .unwrap_or_else(|| unreachable!("not a session thread"))
     }
 
-    /// Adds a task to this thread.
-    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + 'static) {
-        self.tasks.spawn(Box::pin(work));
+    /// Adds a task to this thread. The watchdog logs it as `name`.
+    pub(crate) fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + 'static) {
+        self.tasks.spawn(Box::pin(estafette_watchdog::watch(name, work)));
     }
 
     /// Whether the server is shutting down.

@@ -9,6 +9,7 @@ use super::{Accepted, Acceptor, Incoming, Place, Problem};
 use crate::forwarding::Protected;
 use crate::plan::Plan;
 use estafette_directory::{MailboxTarget, Poster, Targets, Via};
+use estafette_node::admission::pace;
 use estafette_raft::NewBlob;
 use estafette_types::{AccountId, ForwardPath};
 use futures_util::future::BoxFuture;
@@ -77,6 +78,7 @@ impl Reception<'_> {
     pub(crate) async fn filter_mailboxes(&self, body: &NewBlob, plan: &mut Plan) {
         let Some(filter) = self.filter else { return };
         while let Some((owner, account)) = plan.filter_pending.pop() {
+            pace().await;
             if filter.covers(owner, account) {
                 continue;
             }
@@ -122,6 +124,7 @@ impl Acceptor {
         let mut vias: Vec<Via> = targets.outside.iter().map(|target| target.via).collect();
         vias.dedup();
         for via in vias {
+            pace().await;
             let (Via::Forwarding(account) | Via::Copy(account)) = via else { continue };
             if filter.covers(owner, account) || filter.decide(owner, account).await?.place == Place::Inbox {
                 continue;

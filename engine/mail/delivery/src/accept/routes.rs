@@ -5,6 +5,7 @@
 use super::quota::is_postmaster;
 use super::{Acceptor, Problem};
 use estafette_directory::{Directory, Poster, Resolution, Targets};
+use estafette_node::admission::{Claimant, offload, offload_for, pace};
 use estafette_types::{AccountId, Address, Domain, ForwardPath, ReversePath};
 use futures_util::future::BoxFuture;
 
@@ -42,6 +43,12 @@ pub(super) enum Start {
 }
 
 impl Route {
+    /// Returns the number of mailboxes and remote addresses that the recipient leads to, and at least 1.
+    pub fn width(&self) -> usize {
+        let count = |to: &Targets| to.mailboxes.len() + to.outside.len() + to.repeated.len();
+        self.targets.as_ref().map_or(0, count).max(1)
+    }
+
     /// Returns whether the recipient is unknown here, and goes to the old server.
     pub fn is_relayed(&self) -> bool {
         self.targets.as_ref().is_ok_and(|targets| targets.is_relayed)
@@ -59,6 +66,42 @@ impl Route {
 }
 
 impl Acceptor {
+    /// Precedes any walk through the aliases, groups and forwards behind `address`. Within a
+    /// [metered](estafette_node::admission::metered) future, a long walk then runs on a worker, in the
+    /// share of the customer that has the address.
+    #[crate::boxed]
+    pub async fn meter_expansion(&self, address: &Address) {
+        let claimant = {
+            let directory = self.directory().read();
+            directory.expands_widely(address).then(|| Claimant::domain_named(&directory, &address.domain))
+        };
+        match claimant {
+            Some(claimant) => offload_for(claimant).await,
+            None => pace().await,
+        }
+    }
+
+    /// Like [`Acceptor::meter_expansion`], for a recipient of the envelope.
+    #[crate::boxed]
+    pub async fn meter_recipient(&self, path: &ForwardPath) {
+        let address = self.unless_postmaster(path, &self.directory().read());
+        match address {
+            Some(address) => self.meter_expansion(address).await,
+            None => offload().await,
+        }
+    }
+
+    /// Returns in whose share a message is processed: that of its submitter, or else that of the customer
+    /// to which its `first` recipient belongs.
+    pub fn claimant(&self, submitter: Option<AccountId>, first: Option<&ForwardPath>) -> Claimant {
+        let directory = self.directory().read();
+        match (submitter, first) {
+            (Some(account), _) => Claimant::account(&directory, account),
+            (None, Some(ForwardPath::Address(to))) => Claimant::domain_named(&directory, &to.domain),
+            (None, _) => Claimant::SERVER,
+        }
+    }
+
     /// Resolves a recipient through aliases, groups and forwards. `relay` permits other domains.
     pub fn resolve(&self, path: &ForwardPath, relay: bool) -> Route {
         self.resolve_from(Start::Address, path, relay)

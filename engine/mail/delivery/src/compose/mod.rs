@@ -6,7 +6,7 @@ mod tags;
 mod text;
 
 pub use tags::subject_tag;
-pub use text::{HEADER_MAX_BYTES, Text};
+pub use text::{BRIEF_HEADER_BYTES, HEADER_MAX_BYTES, Text};
 
 use bytes::Bytes;
 use estafette_machine::Tls;

@@ -9,6 +9,8 @@ use estafette_types::Address;
 /// The number of bytes that are searched for the end of the header. If the header is longer, only
 /// trace headers are added, nothing is removed, and only this prefix is inspected.
 pub const HEADER_MAX_BYTES: usize = 1024 * 1024;
+/// The size of the largest header that is examined on a shared thread.
+pub const BRIEF_HEADER_BYTES: usize = 32 * 1024;
 
 /// A message, split into its header and the rest.
 #[derive(Clone, Debug)]
@@ -77,6 +79,11 @@ impl Text {
     /// Returns whether the header is within [`HEADER_MAX_BYTES`], so that all fields are visible.
     pub fn has_whole_header(&self) -> bool {
         self.whole
+    }
+
+    /// Returns whether the header exceeds [`BRIEF_HEADER_BYTES`].
+    pub fn has_large_header(&self) -> bool {
+        self.header.len() > BRIEF_HEADER_BYTES
     }
 
     /// Returns whether an empty line follows the header.

@@ -4,7 +4,7 @@
 //! recipients get the message in their inboxes. The directory lock is never held while a script
 //! runs.
 
-use super::context::{Refusing, Runner};
+use super::context::{BRIEF_WORK, Refusing, Runner};
 use super::responders::{self, Addressed};
 use super::sieve::{Actions, Environment};
 use super::{MessagePrefix, notification, rejection};
@@ -17,6 +17,7 @@ use crate::loops::Forwarded;
 use crate::plan::Plan;
 use estafette_directory::{Destination, Poster, Resolution, Services, Targets, UserRules, Via};
 use estafette_mailbox::Target;
+use estafette_node::admission::{offload, pace};
 use estafette_queue::{AutoReply, FileTarget, LocalAction};
 use estafette_sieve::{Notification, Rejection};
 use estafette_spam_checks::{Message, backscatter};
@@ -28,6 +29,8 @@ use std::sync::Arc;
 const WORK_MAX: usize = 50_000_000;
 /// The cost of redirecting a message to one more mailbox or address.
 const TARGET_WORK: usize = 1000;
+/// The size of the largest message that is parsed for rules on a shared thread.
+const BRIEF_MESSAGE_BYTES: u64 = 64 * 1024;
 
 /// A candidate auto-reply or notification, with the index of the recipient that triggered it.
 #[derive(Clone, Debug)]
@@ -48,6 +51,9 @@ impl Acceptor {
         reception: &Reception<'_>,
         plan: &mut Plan,
     ) {
+        if incoming.body.len() > BRIEF_MESSAGE_BYTES {
+            offload().await;
+        }
         let reading = match MessagePrefix::of(&incoming.body) {
             Ok(reading) => reading,
             Err(error) => {
@@ -79,6 +85,7 @@ impl Acceptor {
             }
         }
         loop {
+            pace().await;
             reception.filter_mailboxes(&incoming.body, plan).await;
             if let Some(account) = plan.sieve_pending.pop() {
                 evaluation.run_sieve(account, plan).await;
@@ -171,21 +178,22 @@ impl Evaluation<'_> {
             return;
         }
         for (name, responder) in &user_rules.responders {
-            if !responder.is_due(self.now_ms) || !self.has_word(&responder.words) {
+            pace().await;
+            if !responder.is_due(self.now_ms) || !self.has_word(account, &responder.words).await {
                 continue;
             }
             if let Some(to) = responder.forward_to.as_ref().filter(|_| services.forward) {
                 let targets = self.redirect_targets(owner, account, to).await;
                 self.redirect(account, &[owner], targets, plan);
             }
-            if self.may_auto_reply(account, &[]) {
+            if self.may_auto_reply(account, &[]).await {
                 self.add_auto_reply(owner, account, responders::auto_reply_of(name, responder), plan);
             }
         }
     }
 
     /// Returns whether `words` is empty, or one of them occurs in the subject or the visible text.
-    fn has_word(&mut self, words: &[String]) -> bool {
+    async fn has_word(&mut self, account: AccountId, words: &[String]) -> bool {
         if words.is_empty() {
             return true;
         }
@@ -197,22 +205,24 @@ impl Evaluation<'_> {
         let cost = texts.iter().map(String::len).sum::<usize>().saturating_mul(words.len());
         let Some(left) = self.work.checked_sub(cost) else { return false };
         self.work = left;
+        if cost > BRIEF_WORK {
+            self.runner.offload(account).await;
+        }
         words.iter().any(|word| {
             let word = word.to_lowercase();
             texts.iter().any(|text| text.contains(&word))
         })
     }
 
-    fn may_auto_reply(&mut self, account: AccountId, more: &[String]) -> bool {
+    async fn may_auto_reply(&mut self, account: AccountId, more: &[String]) -> bool {
         if !self.incoming.may_auto_reply || !self.is_clean() {
             return false;
         }
-        let acceptor = self.acceptor;
-        let message = self.message;
-        let sender = &self.incoming.envelope.reverse_path;
-        let addressed =
-            self.addressed.get_or_insert_with(|| Addressed::of(acceptor.directory(), sender, message));
-        addressed.may_auto_reply(account, more)
+        if self.addressed.is_none() {
+            let sender = &self.incoming.envelope.reverse_path;
+            self.addressed = Some(Addressed::of(self.acceptor, sender, self.message).await);
+        }
+        self.addressed.as_ref().is_some_and(|addressed| addressed.may_auto_reply(account, more))
     }
 
     /// Adds an auto-reply, once per rule even if several addresses of the account were recipients.
@@ -263,6 +273,8 @@ impl Evaluation<'_> {
         by: AccountId,
         to: &Destination,
     ) -> Option<(Address, Targets)> {
+        let address = self.acceptor.directory().read().destination_address(to)?;
+        self.acceptor.meter_expansion(&address).await;
         let (address, mut targets) = self.resolved(by, to)?;
         if let Some(filter) = self.filter {
             self.acceptor.filter_forwards(filter, owner, &mut targets).await.ok()?;
@@ -348,7 +360,11 @@ impl Evaluation<'_> {
     /// Runs the Sieve script of a target account.
     async fn run_sieve(&mut self, account: AccountId, plan: &mut Plan) {
         let Some((user_rules, services)) = self.user_rules(account) else { return };
-        let Some(script) = user_rules.rules.as_ref().and_then(|rules| rules.script()) else { return };
+        let Some(rules) = &user_rules.rules else { return };
+        if !rules.is_parsed() {
+            self.runner.offload(account).await;
+        }
+        let Some(script) = rules.script() else { return };
         let mailbox = plan.mailbox_of(account).filter(|_| !plan.unmoved.contains_key(&account));
         let Some(mailbox) = mailbox else { return };
         let is_unfiltered = plan.unfiltered.iter().any(|(other, _)| *other == account);
@@ -463,11 +479,16 @@ impl Evaluation<'_> {
         plan.describe(&own.collect::<Vec<_>>(), &wanted.description());
         self.rejections.extend(wanted.rejection.map(|rejection| (account, rejection)));
         for asked in wanted.notifications.into_iter().filter(|_| services.forward) {
+            // Its sender and its recipient may both be large lists.
+            self.runner.offload(account).await;
             plan.auto_replies.extend(self.notification(first, account, asked));
         }
         if let Some((mut auto_reply, more)) = wanted.auto_reply.filter(|_| services.auto_reply)
-            && self.may_auto_reply(account, &more)
+            && self.may_auto_reply(account, &more).await
         {
+            if let Some(from) = &auto_reply.from {
+                self.acceptor.meter_expansion(from).await;
+            }
             let directory = self.acceptor.directory().read();
             auto_reply.from = auto_reply.from.filter(|from| directory.may_send_as(account, from));
             drop(directory);

@@ -3,15 +3,19 @@
 //! The interpreter cannot wait, and the account's shard may be on other nodes. A run therefore assumes
 //! that an unanswered lookup finds nothing, and notes it. All notes are then answered by one query, and
 //! the script runs again unless the assumptions were right. A script without lookups causes no query.
+//!
+//! A script first gets a trial with little work, which suffices for nearly all. If that runs out, the
+//! script starts again on a worker, in the share of its account's customer.
 
 use super::name_of;
 use super::sieve::{self, Environment};
 use crate::Acceptor;
 use estafette_directory::SieveScripts;
 use estafette_mailbox::{Lookup, MailboxName, SeenId, SpecialUse};
+use estafette_node::admission::{Claimant, offload_for};
 use estafette_sieve::{Context, Outcome, Problem, Script, TrackedId};
 use estafette_types::{AccountId, Domain, FolderNaming, ShardId};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -21,6 +25,8 @@ use tokio::time::{Instant, timeout_at};
 const LOOKUPS_MAX: usize = 100;
 /// The maximum number of times that a script runs for one message.
 const RUNS_MAX: usize = 8;
+/// The most work that rules do in one piece on a shared thread, in steps. It takes about a millisecond.
+pub(super) const BRIEF_WORK: usize = 500_000;
 /// The timeout of one query.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time after which the scripts of a message can make no further query.
@@ -82,16 +88,31 @@ impl Runner<'_> {
         // The runs share one allowance, so that repetitions do not spend that of other recipients.
         let mut allowance = estafette_sieve::WORK_MAX.min(*work);
         for _ in 0..RUNS_MAX {
-            let (outcome, open) = {
-                let facts = self.facts;
-                let host = self.acceptor.hostname();
-                let open = RefCell::default();
-                let context = Account { scripts, naming: &naming, facts, host, answers: &answers, open };
-                let before = allowance;
-                let outcome = sieve::run(script, environment, &context, &mut allowance);
-                *work -= before - allowance;
-                (outcome, context.open.into_inner())
+            let attempt = |given: usize, may_parse: bool| {
+                let context = Account {
+                    scripts,
+                    naming: &naming,
+                    facts: self.facts,
+                    host: self.acceptor.hostname(),
+                    answers: &answers,
+                    open: RefCell::default(),
+                    may_parse,
+                    needs_parsing: Cell::new(false),
+                };
+                let mut left = given;
+                let outcome = sieve::run(script, environment, &context, &mut left);
+                let ran_out = given < allowance && outcome.problem == Some(Problem::TooMuchWork);
+                let is_cut_short = ran_out || context.needs_parsing.get();
+                Attempt { outcome, open: context.open.into_inner(), spent: given - left, is_cut_short }
             };
+            let mut result = attempt(allowance.min(BRIEF_WORK), false);
+            if result.is_cut_short {
+                self.offload(account).await;
+                result = attempt(allowance, true);
+            }
+            let Attempt { outcome, open, spent, .. } = result;
+            allowance -= spent;
+            *work -= spent;
             let mut found = self.query(account, &open).await.map(Vec::into_iter);
             let mut was_right = true;
             for lookup in open {
@@ -111,6 +132,12 @@ impl Runner<'_> {
             }
         }
         (Outcome::failed(Problem::TooManyLookups), Vec::new())
+    }
+
+    /// Goes on with a turn of the account's customer on a worker.
+    pub(super) async fn offload(&self, account: AccountId) {
+        let claimant = Claimant::account(&self.acceptor.directory().read(), account);
+        offload_for(claimant).await;
     }
 
     /// Returns the answers, or `None` if there is no question or the shard does not respond.
@@ -135,6 +162,17 @@ fn seen(tracked: &TrackedId) -> SeenId {
     SeenId { hash, lifetime_ms: tracked.lifetime_ms, renews: tracked.renews }
 }
 
+/// The result of one run.
+struct Attempt {
+    outcome: Outcome,
+    /// The lookups for which the run has assumed that they find nothing.
+    open: Vec<Lookup>,
+    /// The work that it has done, in steps.
+    spent: usize,
+    /// Whether the run was a trial that did not suffice, so that its outcome means nothing.
+    is_cut_short: bool,
+}
+
 /// The context of one run.
 struct Account<'a> {
     scripts: &'a SieveScripts,
@@ -144,6 +182,9 @@ struct Account<'a> {
     answers: &'a Answers,
     /// The lookups for which this run has assumed that they find nothing.
     open: RefCell<Vec<Lookup>>,
+    /// Whether the run may parse the scripts that it includes. A trial only notes the need.
+    may_parse: bool,
+    needs_parsing: Cell<bool>,
 }
 
 impl Account<'_> {
@@ -166,7 +207,12 @@ impl Account<'_> {
 
 impl Context for Account<'_> {
     fn script(&self, name: &str) -> Option<&Script> {
-        self.scripts.get(name)?.script()
+        let included = self.scripts.get(name)?;
+        if !self.may_parse && !included.is_parsed() {
+            self.needs_parsing.set(true);
+            return None;
+        }
+        included.script()
     }
 
     fn environment(&self, item: &str) -> Option<String> {

@@ -1,7 +1,8 @@
 //! Converts an account's auto-reply settings, and decides who may get an auto-reply (RFC 3834 §2).
 
 use super::name_of;
-use estafette_directory::{AutoReplyRule, View};
+use crate::Acceptor;
+use estafette_directory::AutoReplyRule;
 use estafette_mailbox::AutoReplyLimits;
 use estafette_queue::{AutoReply, TextKind};
 use estafette_spam_checks::{Message, backscatter};
@@ -30,6 +31,12 @@ pub(super) fn auto_reply_of(name: &str, responder: &AutoReplyRule) -> AutoReply 
     }
 }
 
+fn addressees(message: &Message<'_>) -> Vec<String> {
+    let fields = TO_FIELDS.iter().flat_map(|name| message.raw_fields(name));
+    let written = fields.flat_map(|field| estafette_mime::addresses(field.value(), ADDRESSES_MAX));
+    written.take(ADDRESSES_MAX).collect()
+}
+
 /// The addressees in the header of a message, resolved once for all recipients.
 pub(super) struct Addressed {
     /// False for automatic and list mail, which never gets an auto-reply.
@@ -43,7 +50,7 @@ pub(super) struct Addressed {
 }
 
 impl Addressed {
-    pub(super) fn of(directory: &View, sender: &ReversePath, message: &Message<'_>) -> Addressed {
+    pub(super) async fn of(acceptor: &Acceptor, sender: &ReversePath, message: &Message<'_>) -> Addressed {
         let nobody = Addressed {
             may_auto_reply: false,
             senders: Vec::new(),
@@ -55,12 +62,15 @@ impl Addressed {
         if !backscatter::may_auto_reply(&sender.to_string(), message) {
             return nobody;
         }
-        let owners = |address: &Address| directory.read().owners(address);
-        let fields = TO_FIELDS.iter().flat_map(|name| message.raw_fields(name));
-        let written = fields.flat_map(|field| estafette_mime::addresses(field.value(), ADDRESSES_MAX));
-        let addresses: Vec<String> = written.take(ADDRESSES_MAX).collect();
-        let parsed = addresses.iter().filter_map(|address| Address::parse(address).ok());
-        let accounts = parsed.flat_map(|address| owners(&address)).collect();
+        let owners = |address: &Address| acceptor.directory().read().owners(address);
+        let addresses = addressees(message);
+        let mut accounts = HashSet::new();
+        for address in &addresses {
+            let Ok(address) = Address::parse(address) else { continue };
+            acceptor.meter_expansion(&address).await;
+            accounts.extend(owners(&address));
+        }
+        acceptor.meter_expansion(sender).await;
         Addressed {
             may_auto_reply: true,
             senders: owners(sender),

@@ -5,6 +5,7 @@ use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::{Author, Incoming, Problem};
 use estafette_mailbox::{AccountRef, Target, ThreadLinks};
+use estafette_node::admission::{offload, pace};
 use estafette_queue::{
     Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State, WaitingCopy,
 };
@@ -28,6 +29,7 @@ impl Job<'_> {
         let has_grace = entry.control.generated;
         for (index, recipient) in self.order.recipients() {
             let Some(account) = recipient.local else { continue };
+            pace().await;
             let (state, reply) = match entry.local_actions.get(&index) {
                 None | Some(LocalAction::Forward(_) | LocalAction::Relay(_)) => {
                     self.deliver(entry, account, &FileTarget::default(), has_grace).await?
@@ -130,6 +132,8 @@ impl Job<'_> {
 
     /// A DSN that is repeated after a crash has the same ID, and so arrives once.
     async fn send_pending_dsns(&self, entry: &Entry) -> Result<Vec<Command>, Error> {
+        // A DSN quotes the header of the message, and reports on all of its recipients.
+        offload().await;
         let mut commands = Vec::new();
         for kind in [DsnKind::Failure, DsnKind::Success] {
             let mut indexes = entry.next_dsn(kind);

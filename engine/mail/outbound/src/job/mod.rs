@@ -119,6 +119,21 @@ impl Context {
         Context { store, acceptor, settings, memory, converting }
     }
 
+    /// Returns the task for an order. Its costly steps count in the share of the message's submitter.
+    pub(crate) fn task(
+        self: &Arc<Context>,
+        order: Order,
+        link: Option<Link>,
+    ) -> impl Future<Output = Done> + Send + use<> {
+        let submitter = order.entry.submitter;
+        let claimant = self.acceptor.claimant(submitter, None);
+        let work = Box::pin(Arc::clone(self).work(order, link));
+        estafette_watchdog::watch("queue", async move {
+            estafette_watchdog::describe("send", submitter);
+            estafette_node::admission::metered(claimant, work).await
+        })
+    }
+
     /// Carries out an order, on a cached connection if there is one.
     pub(crate) async fn work(self: Arc<Context>, order: Order, link: Option<Link>) -> Done {
         let mut job = Job {

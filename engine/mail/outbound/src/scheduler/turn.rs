@@ -315,7 +315,7 @@ impl Scheduler {
         }
         let link = self.sites.begin(&order.place, target.1.as_ref(), now);
         let context = Arc::clone(&self.context);
-        let job = self.jobs.spawn(Arc::clone(&context).work(order, link));
+        let job = self.jobs.spawn(context.task(order, link));
         let is_probe = matches!(verdict, Verdict::Probe);
         self.running.insert(job.id(), Running { ticket, target, is_probe, context });
     }

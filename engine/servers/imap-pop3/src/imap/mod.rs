@@ -175,6 +175,7 @@ impl Service<Session> for ImapService {
     }
 
     async fn handle(&mut self, request: Request) -> Response {
+        Self::describe(&request, self.login.account_id());
         let outcome = match (request, &mut self.session) {
             (Request::Authenticate { authorization, user, password, .. }, _) => {
                 Box::pin(self.login(&authorization, &user, &password.0)).await

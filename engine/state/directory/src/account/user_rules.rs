@@ -120,6 +120,11 @@ impl SieveScript {
         &self.text
     }
 
+    /// Whether [`SieveScript::script`] has been called. The first call can take tens of milliseconds.
+    pub fn is_parsed(&self) -> bool {
+        self.script.get().is_some()
+    }
+
     /// The parsed script; `None` if this version cannot parse it.
     pub fn script(&self) -> Option<&Script> {
         self.script.get_or_init(|| self.text.parse().ok()).as_ref()

@@ -23,7 +23,8 @@ operations! {
 
     /// Returns 200 if a leader reaches the node, its directory is current, all groups have a leader
     /// and the store has not failed, and 503 otherwise. A full disk does not make the node unready,
-    /// because reads still work.
+    /// because reads still work. A thread that has stalled for 30 seconds does, but only while another
+    /// node serves without a stall.
     CheckReadiness() {
         route: GET "/health/ready",
         query: none,

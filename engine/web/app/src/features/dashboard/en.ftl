@@ -74,6 +74,11 @@ health-disk-reserve-failed = { $count ->
     [one] The disk of node { $names } is full. Free some space.
    *[other] The disks of nodes { $names } are full. Free some space.
 }
+health-threads = No thread has stalled in the last five minutes.
+health-threads-failed = { $count ->
+    [one] A thread of node { $names } has stalled, and has kept clients waiting.
+   *[other] Threads of nodes { $names } have stalled, and have kept clients waiting.
+}
 health-disk-space = At least a tenth of each disk is free.
 health-disk-space-failed = { $count ->
     [one] Node { $names } has less than a tenth of its disk free.

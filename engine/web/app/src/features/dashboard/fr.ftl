@@ -73,6 +73,11 @@ health-disk-reserve-failed = { $count ->
     [one] Le disque du nœud { $names } est plein. Libérez de l’espace.
    *[other] Les disques des nœuds { $names } sont pleins. Libérez de l’espace.
 }
+health-threads = Aucun fil d’exécution n’est resté bloqué depuis cinq minutes.
+health-threads-failed = { $count ->
+    [one] Un fil d’exécution du nœud { $names } est resté bloqué et a fait attendre des clients.
+   *[other] Des fils d’exécution des nœuds { $names } sont restés bloqués et ont fait attendre des clients.
+}
 health-disk-space = Au moins un dixième de chaque disque est libre.
 health-disk-space-failed = { $count ->
     [one] Il reste moins d’un dixième d’espace libre sur le nœud { $names }.
