@@ -120,11 +120,13 @@ impl Service<Session> for SmtpService {
     async fn handle(&mut self, request: Request) -> Response {
         Self::describe(&request, self.login.account_id());
         let Some(claimant) = self.claimant(&request) else { return Box::pin(self.respond(request)).await };
-        // The work may move to another thread, so it cannot borrow from the session.
-        let mut service = self.take_transaction();
-        let work = async move { (service.respond(request).await, service.transaction) };
-        let (response, transaction) = metered(claimant, Box::pin(work)).await;
-        self.transaction = transaction;
+        // The work may move to another thread, so it must own the service. A session that drops this
+        // future ends, and so never uses the placeholder.
+        let placeholder = self.placeholder();
+        let mut service = std::mem::replace(self, placeholder);
+        let work = async move { (service.respond(request).await, service) };
+        let (response, service) = metered(claimant, Box::pin(work)).await;
+        *self = service;
         response
     }
 }
@@ -143,8 +145,8 @@ impl SmtpService {
         Some(self.inbound.acceptor.claimant(submitter, first.map(|recipient| &recipient.path)))
     }
 
-    /// Moves the transaction into a service of its own, which has no login.
-    fn take_transaction(&mut self) -> SmtpService {
+    /// Returns a service for the same connection, without a login or a transaction.
+    fn placeholder(&self) -> SmtpService {
         SmtpService {
             name: self.name,
             traffic: Arc::clone(&self.traffic),
@@ -153,7 +155,7 @@ impl SmtpService {
             inbound: Arc::clone(&self.inbound),
             peer: self.peer,
             login: self.inbound.auth.new_session(Purpose::Other),
-            transaction: std::mem::take(&mut self.transaction),
+            transaction: Transaction::default(),
             proxy_target: None,
         }
     }
