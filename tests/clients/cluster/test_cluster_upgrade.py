@@ -20,7 +20,9 @@ from nodes import PROGRAM, Cluster
 pytestmark = pytest.mark.tier("full", "cluster")
 
 PREVIOUS = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM")
-OLD_FORMAT, NEW_FORMAT = 2, 3
+OLD_FORMAT = 2
+COLD_TIER_FORMAT = 3
+NEW_FORMAT = 4
 # The newest cluster format that the program of deploy/previous knows.
 PREVIOUS_FORMAT = 3
 # The leader asks for the formats of all nodes twice in this time.
@@ -76,7 +78,7 @@ def upgrade(cluster, bucket, previous):
         restart(second, is_new=True)
         first.command("store", "compact")
         refused = first.command("cold-tier", "run", check=False)
-        assert f"format {NEW_FORMAT}" in refused.stderr, refused
+        assert f"format {COLD_TIER_FORMAT}" in refused.stderr, refused
         restart(first, is_new=False)
         assert read(first, owner) == old and dict(listing(first, owner)) == listed
         restart(third, is_new=True)
