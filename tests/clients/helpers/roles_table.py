@@ -331,6 +331,7 @@ TABLE = [
     ("GET /customers/{domain}/branding", "administrator"),
     ("PATCH /customers/{domain}/branding", "administrator", {}),
     ("GET /customers/{domain}/sending", "administrator"),
+    ("PUT /customers/{domain}/budgets", "operator", {}),
     ("PATCH /customers/{domain}/sending", "operator", {}),
     ("POST /customers", "operator reseller", {"name": "{new}", "plan": "large"}),
     ("PATCH /customers/{domain}", "operator reseller", {}),

@@ -44,6 +44,13 @@ pub enum CustomerCommand {
         #[command(flatten)]
         extras: Extras,
     },
+    /// Change the budgets of a customer; omitted options are unchanged
+    Budgets {
+        /// The name of the customer
+        name: String,
+        #[command(flatten)]
+        choices: BudgetChoices,
+    },
     /// Defer the mail, reject the logins and end the sessions of all domains of a customer
     Suspend {
         /// The name of the customer
@@ -71,6 +78,17 @@ pub struct Extras {
     extra_mailboxes: Option<u32>,
 }
 
+#[derive(Args, Debug)]
+#[group(required = true)]
+pub struct BudgetChoices {
+    /// The most bytes of its aliases, lists, rules and other settings in the directory, or `default`
+    #[arg(long, value_name = "SIZE", value_parser = units::size_or_default)]
+    directory: Option<units::Choice>,
+    /// The most messages of each of its accounts, or `default`
+    #[arg(long, value_name = "N", value_parser = units::count_or_default)]
+    messages: Option<units::Choice>,
+}
+
 const COLUMNS: [Column<wire::CustomerInfo>; 6] = [
     ("NAME", |v| v.name.clone()),
     ("PLAN", |v| v.plan.clone()),
@@ -80,7 +98,7 @@ const COLUMNS: [Column<wire::CustomerInfo>; 6] = [
     ("SUSPENDED", |v| yes_no(v.suspended)),
 ];
 
-const FIELDS: [Column<wire::CustomerInfo>; 15] = [
+const FIELDS: [Column<wire::CustomerInfo>; 18] = [
     ("name", |v| v.name.clone()),
     ("plan", |v| v.plan.clone()),
     ("extra storage", |v| bytes(v.extra_storage_bytes)),
@@ -96,6 +114,13 @@ const FIELDS: [Column<wire::CustomerInfo>; 15] = [
     ("aliases", |v| count(v.aliases)),
     ("storage", |v| usage(v.storage_bytes, bytes)),
     ("storage used up", |v| yes_no(v.storage_full)),
+    ("directory", |v| usage(v.directory_bytes, bytes)),
+    ("largest account", |v| {
+        optional(v.largest_account.as_ref().map(|one| format!("{} ({})", one.username, bytes(one.bytes))))
+    }),
+    ("messages per account", |v| {
+        v.budgets.account_messages.map_or("default".to_owned(), |max| max.to_string())
+    }),
 ];
 
 fn count(used: wire::PlanUsage) -> String {
@@ -133,6 +158,14 @@ impl CustomerCommand {
                     suspended: None,
                 };
                 (client.send(&op::ChangeCustomer { customer: name }, &update)?, "changed")
+            }
+            CustomerCommand::Budgets { name, choices } => {
+                let old = client.call(&op::ShowCustomer { customer: name.clone() })?.budgets;
+                let budgets = wire::CustomerBudgets {
+                    directory_bytes: choices.directory.map_or(old.directory_bytes, |choice| choice.0),
+                    account_messages: choices.messages.map_or(old.account_messages, |choice| choice.0),
+                };
+                (client.send(&op::SetCustomerBudgets { customer: name }, &budgets)?, "changed")
             }
             CustomerCommand::Suspend { name } => {
                 (client.send(&op::ChangeCustomer { customer: name }, &suspended(true))?, "suspended")

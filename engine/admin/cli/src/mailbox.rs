@@ -46,6 +46,7 @@ impl MailboxCommand {
         context.output.list(&list.items, &COLUMNS)?;
         let used = bytes(list.used_bytes);
         let quota = limit(list.quota_bytes.map(bytes));
-        context.output.line(&format!("{} messages, {used} of {quota}", list.messages))
+        let at_most = list.max_messages.map(|max| format!("; at most {max} messages")).unwrap_or_default();
+        context.output.line(&format!("{} messages, {used} of {quota}{at_most}", list.messages))
     }
 }

@@ -41,6 +41,24 @@ pub(crate) fn count_limit(text: &str) -> Result<Limit<u32>, std::num::ParseIntEr
     limit(text, u32::from_str)
 }
 
+/// An amount, where `None` means the default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Choice(pub(crate) Option<u64>);
+
+fn choice<E>(text: &str, parse: fn(&str) -> Result<u64, E>) -> Result<Choice, E> {
+    (!text.eq_ignore_ascii_case("default")).then(|| parse(text)).transpose().map(Choice)
+}
+
+/// Parses a size or `default`.
+pub(crate) fn size_or_default(text: &str) -> Result<Choice, String> {
+    choice(text, size)
+}
+
+/// Parses a number or `default`.
+pub(crate) fn count_or_default(text: &str) -> Result<Choice, std::num::ParseIntError> {
+    choice(text, u64::from_str)
+}
+
 /// Parses a duration such as `90s` or `2days` into milliseconds. A bare number counts `unit_ms`.
 fn duration_ms(text: &str, unit_ms: u64) -> Result<u64, humantime::DurationError> {
     match text.parse::<u64>() {

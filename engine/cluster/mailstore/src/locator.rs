@@ -262,6 +262,7 @@ impl AccountLocator {
         let mut command = self.shards.command(at, action)?;
         command.request = request.or(command.request);
         command.retention = command.action.concerns_history().then(|| self.retention(at.account));
+        command.max_messages = crate::max_messages(&self.directory.read(), at.account, &command.action);
         loop {
             // Avoid a proposal that the local rows show would be rejected.
             if !self.is_closed(at)? || backoff >= BACKOFF_MAX {

@@ -191,6 +191,11 @@ impl MailStore {
         self.directory().read().account(account).and_then(|account| account.quota_bytes)
     }
 
+    /// The most messages that an account may have; `None` if there is no limit.
+    pub fn message_limit(&self, account: AccountId) -> Option<u64> {
+        self.directory().read().message_limit(account)
+    }
+
     /// Waits until the local rows of an account have every change committed before the call, and
     /// returns the account's current shard.
     ///

@@ -240,8 +240,8 @@ impl Peers {
     pub async fn change(&self, actor: Actor, origin: Origin, change: Change) -> Result<Reply, Error> {
         let by_person = actor != Actor::System;
         let command = Command { actor, origin, change };
-        self.directory.read().validate(&command)?;
-        self.changes.admit(&self.directory, &command).await?;
+        let bytes = self.directory.read().weigh(&command)?;
+        self.changes.admit(&self.directory, &command, bytes).await?;
         let proposal = Proposal { command: Bytes::from(command.encode()), blobs: Vec::new() };
         // A retry of a committed change would be rejected as a conflict, which would mislead its author.
         let response = self.control.propose(proposal, Retry::NotIdempotent).await?;

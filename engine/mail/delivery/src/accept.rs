@@ -24,9 +24,7 @@ use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use estafette_directory::{Directory, View};
-use estafette_mailbox::{
-    AccountRef, Action, Command, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks,
-};
+use estafette_mailbox::{AccountRef, Action, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks};
 use estafette_mailstore::{
     AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, RateLimits,
     Shards,
@@ -665,8 +663,7 @@ impl Acceptor {
         if mailboxes.iter().any(|mailbox| self.locator.awaits_data(mailbox.account)) {
             return join_all(mailboxes.into_iter().map(|one| self.deliver_after(job, shard, one))).await;
         }
-        let commands =
-            mailboxes.iter().map(|mailbox| Command::new(mailbox.account, job.delivery(mailbox))).collect();
+        let commands = mailboxes.iter().map(|to| self.limited(to.account, job.delivery(to))).collect();
         let bodies = vec![job.body(version).clone()];
         let record = job.receipt(version, job.log.of_mailboxes(&mailboxes));
         let responses =
@@ -816,7 +813,7 @@ pub(crate) fn low(account: AccountId) -> u32 {
 /// Why a shard rejected a delivery; `None` if it succeeded.
 pub fn problem(response: &Response) -> Option<Problem> {
     match response {
-        Response::Refused(Refusal::OverQuota) => Some(Problem::OverQuota),
+        Response::Refused(Refusal::OverQuota | Refusal::TooManyMessages) => Some(Problem::OverQuota),
         Response::Refused(Refusal::NoAccount) => Some(Problem::Unknown),
         Response::Refused(_) => Some(Problem::MailboxFull),
         _ => None,

@@ -149,13 +149,13 @@ impl SpamFilter {
 
     /// Returns the entry of the cluster's allowlist that matches the client's IP address.
     pub(crate) fn allowlisted_client(&self, client: IpAddr) -> Option<String> {
-        entry_for(client, &self.directory.read().filter_policy(FilterScope::Cluster)?.allow).cloned()
+        entry_for(client, self.directory.read().filter_policy(FilterScope::Cluster)?.allow).cloned()
     }
 
     /// Returns a rejection if the cluster's denylist matches the client's IP address.
     fn denylisted_client(&self, client: IpAddr) -> Option<Rejection> {
         let directory = self.directory.read();
-        let entry = entry_for(client, &directory.filter_policy(FilterScope::Cluster)?.deny)?;
+        let entry = entry_for(client, directory.filter_policy(FilterScope::Cluster)?.deny)?;
         let description = phrase!("denied-client", entry = entry);
         Some(Rejection::by_denylist(description, format!("[{}]: Client host", client.to_canonical())))
     }
@@ -207,14 +207,14 @@ impl SpamFilter {
         let allows = |list: &BTreeSet<String>| policy.counts("allowlist") && entry_of(list).is_some();
         let directory = self.directory.read();
         let own = owner.account().and_then(|account| directory.filter_policy(FilterScope::Account(account)));
-        if own.is_some_and(|own| !allows(&own.allow) && entry_of(&own.deny).is_some()) {
+        if own.is_some_and(|own| !allows(own.allow) && entry_of(own.deny).is_some()) {
             return SenderStatus::None;
         }
         for (policy, has_allowlist) in crate::options::with_allowlists(owner.policies(&directory)) {
-            if has_allowlist && allows(&policy.allow) {
+            if has_allowlist && allows(policy.allow) {
                 return SenderStatus::Allowlisted;
             }
-            if let Some(entry) = entry_of(&policy.deny) {
+            if let Some(entry) = entry_of(policy.deny) {
                 return SenderStatus::Denylisted(entry);
             }
         }

@@ -3,7 +3,7 @@
 
 use crate::{PolicyOwner, SpamFilter};
 use estafette_delivery::compose::subject_tag;
-use estafette_directory::{FilterOptions, FilterPolicy};
+use estafette_directory::{FilterOptions, PolicyView};
 use estafette_spam_checks::state::DAY_MS;
 use estafette_types::AccountId;
 
@@ -23,7 +23,7 @@ pub struct Marking {
 }
 
 /// Pairs each policy, the most specific first, with whether its allowlist applies.
-pub(crate) fn with_allowlists(policies: Vec<&FilterPolicy>) -> impl Iterator<Item = (&FilterPolicy, bool)> {
+pub(crate) fn with_allowlists(policies: Vec<PolicyView<'_>>) -> impl Iterator<Item = (PolicyView<'_>, bool)> {
     policies.into_iter().scan(true, |applies, policy| {
         let next = *applies && !policy.options.ignore_inherited_allowlists;
         Some((policy, std::mem::replace(applies, next)))

@@ -108,7 +108,7 @@ impl SpamFilter {
         }
         // The scores stay, so that no account can make phishing fit for forwarding.
         let is_dismissed = |finding: &Finding| {
-            let entries = || owner.policies(&directory).into_iter().flat_map(|policy| &policy.no_warning);
+            let entries = || owner.policies(&directory).into_iter().flat_map(|policy| policy.no_warning);
             finding.is_dismissible()
                 && scan.is_author_authenticated
                 && entries().any(|entry| matches_entry(entry, &scan.author))

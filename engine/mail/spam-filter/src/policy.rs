@@ -10,7 +10,7 @@ use super::stats::Run;
 use crate::SpamFilter;
 use estafette_delivery::Place;
 use estafette_directory::{
-    Directory, FilterPolicy, FilterScope, Resolution, Services, SpamMode, Targets, Via, matches_entry,
+    Directory, FilterScope, PolicyView, Resolution, Services, SpamMode, Targets, Via, matches_entry,
 };
 use estafette_mailbox::{MailboxName, SpecialUse, Target};
 use estafette_model::{Phrase, phrase};
@@ -111,7 +111,7 @@ impl PolicyOwner {
     }
 
     /// Returns the applicable policies, the most specific first.
-    pub(crate) fn policies(self, directory: &Directory) -> Vec<&FilterPolicy> {
+    pub(crate) fn policies(self, directory: &Directory) -> Vec<PolicyView<'_>> {
         match self {
             PolicyOwner::Account(account) => directory.filter_policies(account).collect(),
             PolicyOwner::Domain(domain) => {
@@ -196,7 +196,7 @@ fn counts_for(result: &StageResult, services: Services) -> bool {
 }
 
 /// Merges policies. For each setting, the first policy that defines it wins.
-fn merge_policies(policies: &[&FilterPolicy]) -> EffectivePolicy {
+fn merge_policies(policies: &[PolicyView<'_>]) -> EffectivePolicy {
     let mut policy = EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() };
     if let Some(tenths) = policies.iter().find_map(|policy| policy.threshold_tenths) {
         policy.threshold = f64::from(tenths) / 10.0;
@@ -424,11 +424,11 @@ impl SpamFilter {
         for (policy, has_allowlist) in with_allowlists(owner.policies(&directory)) {
             if may_allow
                 && has_allowlist
-                && let Some(entry) = run.timed("allowlist", || entry_of(&policy.allow, credible))
+                && let Some(entry) = run.timed("allowlist", || entry_of(policy.allow, credible))
             {
                 return Some(ListMatch::Allowed(entry));
             }
-            if let Some(entry) = run.timed(DENYLIST, || entry_of(&policy.deny, &addresses)) {
+            if let Some(entry) = run.timed(DENYLIST, || entry_of(policy.deny, &addresses)) {
                 return Some(ListMatch::Denied(entry));
             }
         }

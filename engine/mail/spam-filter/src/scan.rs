@@ -262,8 +262,7 @@ impl SpamFilter {
     /// Returns the attachment hashes on the cluster's denylist.
     pub(crate) fn denied_hashes(&self) -> Vec<String> {
         let directory = self.directory.read();
-        let denied =
-            directory.filter_policy(FilterScope::Cluster).into_iter().flat_map(|policy| &policy.deny);
+        let denied = directory.filter_policy(FilterScope::Cluster).into_iter().flat_map(|policy| policy.deny);
         denied.filter_map(|entry| entry.strip_prefix(FILE_ENTRY)).map(str::to_owned).collect()
     }
 

@@ -247,7 +247,9 @@ fn failure(error: Error) -> Response {
         Refusal::Owner(OwnerRefusal::ScriptExists { .. }) => Some(Code::AlreadyExists),
         Refusal::Owner(OwnerRefusal::ScriptActive { .. }) => Some(Code::Active),
         Refusal::Owner(OwnerRefusal::ScriptLimit { .. }) => Some(Code::MaxScripts),
-        Refusal::Owner(OwnerRefusal::ScriptQuota { .. }) | Refusal::TooMany { .. } => Some(Code::Quota),
+        Refusal::Owner(OwnerRefusal::ScriptQuota { .. }) | Refusal::TooMany { .. } | Refusal::Budget(_) => {
+            Some(Code::Quota)
+        }
         _ => None,
     };
     Response::Refused(code, refusal.to_string())

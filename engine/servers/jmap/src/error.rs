@@ -20,9 +20,11 @@ pub(crate) fn refused(refusal: Refusal, mailbox_property: &str) -> Error {
         Refusal::BadName => return Error::property("name", refusal),
         Refusal::Exists => "alreadyExists",
         Refusal::UseTaken => return Error::property("role", refusal),
-        Refusal::OverQuota | Refusal::TooManyMailboxes | Refusal::TooManyObjects | Refusal::MailboxFull => {
-            "overQuota"
-        }
+        Refusal::OverQuota
+        | Refusal::TooManyMessages
+        | Refusal::TooManyMailboxes
+        | Refusal::TooManyObjects
+        | Refusal::MailboxFull => "overQuota",
         Refusal::NotFound => "notFound",
         Refusal::StateMismatch => "stateMismatch",
         Refusal::NoAccount => "accountNotFound",
@@ -35,6 +37,12 @@ pub(crate) fn refused(refusal: Refusal, mailbox_property: &str) -> Error {
         _ => return unavailable(refusal),
     };
     Error::new(kind, refusal)
+}
+
+/// The error for a rejected change of the directory.
+pub(crate) fn change_refused(refusal: &estafette_directory::Refusal) -> Error {
+    let is_budget = matches!(refusal, estafette_directory::Refusal::Budget(_));
+    Error::new(if is_budget { "overQuota" } else { "forbidden" }, refusal)
 }
 
 /// Logs a failure, and hides its details from the client.

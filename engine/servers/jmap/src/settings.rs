@@ -54,7 +54,7 @@ pub(crate) fn change_directory(context: &Context, change: Change) -> Result<(), 
     let origin = Origin::Client(context.user.client);
     match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
         Ok(_) => Ok(()),
-        Err(estafette_node::Error::Refused(refusal)) => Err(Error::new("forbidden", refusal)),
+        Err(estafette_node::Error::Refused(refusal)) => Err(crate::error::change_refused(&refusal)),
         Err(estafette_node::Error::Raft(error)) => Err(error).or_fail(),
         Err(error) => Err(unavailable(error)),
     }

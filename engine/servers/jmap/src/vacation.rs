@@ -112,7 +112,7 @@ fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
             let property = if field == "subject" { "subject" } else { body };
             Err(Error::property(property, "too long, or has control characters"))
         }
-        Err(estafette_node::Error::Refused(refusal)) => Err(Error::new("forbidden", refusal)),
+        Err(estafette_node::Error::Refused(refusal)) => Err(crate::error::change_refused(&refusal)),
         Err(estafette_node::Error::Raft(error)) => Err(error).or_fail(),
         Err(error) => Err(unavailable(error)),
     }

@@ -81,7 +81,7 @@ cluster_formats!(CredentialEdit {
 
 cluster_formats!(ColdTierChange { FORMAT_COLD_TIER: [Init, Run, Recall, Resume] });
 
-cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete] });
+cluster_formats!(CustomerChange { FORMAT_FIRST: [Create, Update, Delete], FORMAT_V0_2: [SetBudgets] });
 
 cluster_formats!(DkimChange { FORMAT_FIRST: [Initialize, Add, Confirm, Activate, Remove] });
 

@@ -36,6 +36,7 @@ impl Directory {
         let overcommit = self.use_limit_bytes(customer.id).is_some();
         let administrator = self.customer_administrator(customer.id).and_then(|id| self.account(id));
         let shown = self.customer_entries(customer.id).filter(|entry| visible(entry.record.id));
+        let directory_bytes = self.directory_usage(customer);
         CustomerInfo {
             id: customer.id.0,
             name: customer.name.clone(),
@@ -57,6 +58,9 @@ impl Directory {
             mailboxes: PlanUsage::new(used.mailboxes, limits.mailboxes.map(u64::from)),
             storage_bytes: PlanUsage::new(used.quota_bytes, limits.storage_bytes),
             aliases: PlanUsage::new(used.aliases, limits.aliases.map(u64::from)),
+            directory_bytes,
+            largest_account: self.largest_account(customer.id, directory_bytes, &visible),
+            budgets: self.chosen_budgets(customer.id),
             created_ms: customer.created_ms,
             created_by: customer.created_by.clone(),
         }

@@ -28,6 +28,7 @@
 
 mod account;
 mod audit;
+mod budget;
 mod cluster;
 mod command;
 mod customer;
@@ -73,6 +74,7 @@ pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptC
 pub use account::send_as::SenderPattern;
 pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
+pub use budget::{BudgetRefusal, CustomerBudgets};
 pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
 pub use cluster::decide::nodes::check_node_address;
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
@@ -139,6 +141,7 @@ pub use openid::{
 };
 pub use policy::features::{Feature, FeatureRefusal, PlanRates};
 pub use policy::filter::{FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, SpamMode, matches_entry};
+pub use policy::filter_lists::PolicyView;
 pub use policy::filter_options::{
     FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, QUOTA_WARNING_PERCENT, SUBJECT_TAG_MAX_BYTES,
     WARNING_TEXT_MAX_BYTES,

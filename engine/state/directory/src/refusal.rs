@@ -418,6 +418,9 @@ pub enum Refusal {
     /// A field of a branding is invalid.
     #[error(transparent)]
     #[n(70)] Branding(#[n(0)] crate::BrandingRefusal),
+    /// The change would exceed a budget of bytes in the directory.
+    #[error(transparent)]
+    #[n(80)] Budget(#[n(0)] crate::BudgetRefusal),
 }
 
 fn advice(suggestion: Option<&str>) -> String {
@@ -465,6 +468,7 @@ impl Refusal {
             Refusal::PasswordHash => "password-hash",
             Refusal::Credential(refusal) => refusal.code(),
             Refusal::Customer(refusal) => refusal.code(),
+            Refusal::Budget(refusal) => refusal.code(),
             Refusal::Role(refusal) => refusal.code(),
             Refusal::Migration(refusal) => refusal.code(),
             Refusal::Ldap(refusal) => refusal.code(),

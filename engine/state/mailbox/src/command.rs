@@ -123,6 +123,9 @@ pub struct Command {
     #[n(2)] pub request: Option<RequestId>,
     /// The limits of the account's history. Without them, the command records none.
     #[n(3)] pub retention: Option<Retention>,
+    /// The most messages that the account may have. The command is rejected if it would add some beyond
+    /// them. It must be `None` before the cluster format of version 0.2 is active.
+    #[n(4)] pub max_messages: Option<u64>,
     /// The account.
     #[n(0)] pub account: AccountId,
     /// The operation.
@@ -443,6 +446,25 @@ impl Action {
         )
     }
 
+    /// The quota in bytes under which the action adds messages, or `u64::MAX` if it has none. The result
+    /// is `None` for an action that never raises their number.
+    pub fn quota_for_messages(&self) -> Option<u64> {
+        let quota = match self {
+            Action::Deliver { quota, .. }
+            | Action::Append { quota, .. }
+            | Action::Import { quota, .. }
+            | Action::Copy { quota, .. }
+            | Action::Edit { quota, .. }
+            | Action::History(HistoryAction::Restore { quota, .. }) => quota,
+            Action::Mirror(mirror) => match &mirror.step {
+                crate::MirrorStep::Add { quota, .. } => quota,
+                _ => return None,
+            },
+            _ => return None,
+        };
+        Some(quota.unwrap_or(u64::MAX))
+    }
+
     /// Whether an immediate retry is safe: it has no further effect and returns no misleading
     /// response. Other actions need a [`Command::request`] to be retried.
     pub fn is_idempotent(&self) -> bool {
@@ -673,12 +695,15 @@ pub enum Refusal {
     /// [`crate::OBJECTS_MAX`], [`crate::OBJECTS_MAX_BYTES`], [`crate::OBJECT_BLOBS_MAX_BYTES`].
     #[error("the account has too many objects of this kind; remove some")]
     #[n(24)] TooManyObjects,
+    /// 452 4.2.2, `NO [OVERQUOTA]`: [`Command::max_messages`].
+    #[error("the account has reached its limit on the number of messages; delete some")]
+    #[n(25)] TooManyMessages,
 }
 
 impl Command {
-    /// Creates a command without a request ID and without a retention.
+    /// Creates a command without a request ID, a retention and a limit on messages.
     pub fn new(account: AccountId, action: Action) -> Command {
-        Command { request: None, retention: None, account, action }
+        Command { request: None, retention: None, max_messages: None, account, action }
     }
 
     /// Encodes the command for the Raft log.

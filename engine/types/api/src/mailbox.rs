@@ -19,6 +19,8 @@ pub struct MailboxList {
     pub messages: u64,
     /// The quota in bytes; `null` means unlimited.
     pub quota_bytes: Option<u64>,
+    /// The most messages that the account may have; `null` means unlimited.
+    pub max_messages: Option<u64>,
 }
 
 /// The body of `POST /accounts/{account}/mailboxes`.

@@ -1,6 +1,7 @@
 //! Customers: `/customers`.
 
 use crate::PlanUsage;
+use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -42,10 +43,37 @@ pub struct CustomerInfo {
     pub storage_bytes: PlanUsage,
     /// Aliases, not counting the default addresses.
     pub aliases: PlanUsage,
+    /// The bytes of its accounts, aliases, lists, rules and other settings in the directory.
+    pub directory_bytes: PlanUsage,
+    /// The account with the most of those bytes; `null` while less than half of the budget is used.
+    pub largest_account: Option<LargestAccount>,
+    /// The budgets that an operator has chosen.
+    pub budgets: CustomerBudgets,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
     /// The username of the creator, or `console` or `system`.
     pub created_by: String,
+}
+
+/// An account and its part of the directory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct LargestAccount {
+    /// The login name of the account.
+    pub username: String,
+    /// Its bytes in the directory.
+    pub bytes: u64,
+}
+
+/// The budgets that replace the defaults of a customer, and the body of
+/// `PUT /customers/{customer}/budgets`. A member that is omitted or `null` has its default.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, Encode, Decode)]
+#[serde(default, deny_unknown_fields)]
+pub struct CustomerBudgets {
+    /// The most bytes in the directory. The default is 16 MiB, and 256 KiB for each mailbox.
+    #[n(0)] pub directory_bytes: Option<u64>,
+    /// The most messages of each account. The default is 10,000, and one for each 4 KiB of its quota.
+    #[n(1)] pub account_messages: Option<u64>,
 }
 
 /// The body of `POST /customers`.

@@ -231,6 +231,8 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::WholeMailboxRights => (Code::Cannot, "A grant on the whole mailbox gives these rights"),
         Failure::NoPrivateEntries => (Code::MetadataNoPrivate, "Shared mailboxes have no private entries"),
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
+        Failure::TooManyMessages => (Code::OverQuota, "Quota exceeded: limit on the number of messages"),
+        Failure::DirectoryBudget => (Code::Limit, "The directory budget is used up"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
         Failure::EmptyMessage => return Outcome::no(None, "Cannot save a zero byte message"),
         Failure::ValueTooLarge { max_bytes } => (Code::MetadataMaxSize(max_bytes), "Value too large"),

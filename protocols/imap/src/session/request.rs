@@ -574,6 +574,10 @@ pub enum Failure {
     #[n(21)] MessageUnavailable,
     /// An ACL command would remove rights that a grant on the whole mailbox gives: CANNOT.
     #[n(22)] WholeMailboxRights,
+    /// The account has reached its limit on the number of messages: OVERQUOTA.
+    #[n(30)] TooManyMessages,
+    /// A grant would exceed the customer's budget in the directory: LIMIT.
+    #[n(31)] DirectoryBudget,
 }
 
 /// A mailbox in a list.

@@ -42,6 +42,7 @@ async fn list(
         used_bytes: bytes,
         messages,
         quota_bytes: account.quota_bytes,
+        max_messages: api.mail.message_limit(account.id),
     }))
 }
 

@@ -21,6 +21,7 @@ pub(crate) fn routes() -> Vec<Route> {
         op::ShowCustomer => show,
         op::CreateCustomer => create,
         op::ChangeCustomer => change,
+        op::SetCustomerBudgets => set_budgets,
         op::DeleteCustomer => delete,
     ]
 }
@@ -114,6 +115,18 @@ async fn change(
     let plan = plan.map(|plan| caller.plan(&api.directory(), &plan)).transpose()?.map(|plan| plan.id);
     let update = CustomerFields { name, plan, extra_storage_bytes, extra_mailboxes, suspended };
     let change = Change::Customer(CustomerChange::Update { customer, update });
+    api.peers.change(caller.actor, caller.origin, change).await?;
+    details(&api, caller, customer).map(Json)
+}
+
+/// Handles [`op::SetCustomerBudgets`].
+async fn set_budgets(
+    State(api): State<Api>,
+    caller: Caller,
+    Authorized(customer): Authorized<CustomerId>,
+    JsonBody(budgets): JsonBody<wire::CustomerBudgets>,
+) -> Result<Json<wire::CustomerInfo>, ApiError> {
+    let change = Change::Customer(CustomerChange::SetBudgets(customer, budgets));
     api.peers.change(caller.actor, caller.origin, change).await?;
     details(&api, caller, customer).map(Json)
 }

@@ -359,6 +359,7 @@ fn mail_status(refusal: MailRefusal) -> (StatusCode, &'static str) {
         MailRefusal::NoAccount => (StatusCode::NOT_FOUND, "unknown-account"),
         MailRefusal::NoMailbox => (StatusCode::NOT_FOUND, "unknown-mailbox"),
         MailRefusal::OverQuota => (StatusCode::UNPROCESSABLE_ENTITY, "over-quota"),
+        MailRefusal::TooManyMessages => (StatusCode::UNPROCESSABLE_ENTITY, "too-many-messages"),
         MailRefusal::TooManyMailboxes => (StatusCode::UNPROCESSABLE_ENTITY, "too-many-mailboxes"),
         MailRefusal::MailboxFull => (StatusCode::UNPROCESSABLE_ENTITY, "mailbox-full"),
         MailRefusal::TooMuch => (StatusCode::UNPROCESSABLE_ENTITY, "too-many"),

@@ -132,6 +132,9 @@ impl AccountSession {
                 return Err(Refusal::OverQuota.into());
             }
         }
+        if !options.remove && uids.len() > BATCH_MESSAGES {
+            self.check_message_limit(&snapshot, from, to.mailbox, &uids, quota)?;
+        }
         let copied = Copied {
             uid_validity: target.uid_validity,
             source: UidSet::new(),
@@ -140,6 +143,23 @@ impl AccountSession {
             interrupted: false,
         };
         Ok(Plan { to, uids, quota, copied })
+    }
+
+    fn check_message_limit(
+        &self,
+        snapshot: &Snapshot<'_>,
+        from: MailboxRef,
+        to: MailboxId,
+        uids: &UidSet,
+        quota: Option<u64>,
+    ) -> Result<(), Error> {
+        let action = Action::Copy { from: from.mailbox, to, uids: UidSet::new(), quota, require_all: false };
+        let limit = crate::max_messages(&self.mail.directory().read(), from.account, &action);
+        let (_, messages) = read::usage(&snapshot.view, from.owner())?;
+        if limit.is_some_and(|limit| messages.saturating_add(uids.len().into()) > limit) {
+            return Err(Refusal::TooManyMessages.into());
+        }
+        Ok(())
     }
 }
 

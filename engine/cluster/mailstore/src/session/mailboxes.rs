@@ -53,6 +53,8 @@ pub struct Quota {
     pub used_messages: u64,
     /// `None` if it is unlimited.
     pub limit_bytes: Option<u64>,
+    /// The most messages that it may have; `None` if there is no limit.
+    pub limit_messages: Option<u64>,
 }
 
 impl AccountSession {
@@ -183,6 +185,7 @@ impl AccountSession {
             used_bytes: row.bytes,
             used_messages: row.messages,
             limit_bytes: self.mail.quota(at.account),
+            limit_messages: self.mail.message_limit(at.account),
         })
     }
 }

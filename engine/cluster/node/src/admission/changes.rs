@@ -19,6 +19,10 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// The changes that are being slowed down, and the time for which each keeps its place.
 const PAUSES: Shares = Shares::new(1024, 4).per_account(1);
 const PAUSE: Duration = Duration::from_millis(20);
+/// A change counts once more for so many bytes that it writes, up to a maximum. A small command can
+/// rewrite a large record, such as a group with all its members.
+const BYTES_PER_CHANGE: u64 = 64 * 1024;
+const WEIGHT_MAX: u32 = 16;
 
 fn may_be_refused(change: &Change) -> bool {
     match change {
@@ -53,9 +57,10 @@ impl ChangeLimits {
         }
     }
 
-    /// Waits until the command may be proposed.
-    pub(crate) async fn admit(&self, directory: &View, command: &Command) -> Result<(), Error> {
+    /// Waits until the command may be proposed. It would write `bytes` to the directory.
+    pub(crate) async fn admit(&self, directory: &View, command: &Command, bytes: u64) -> Result<(), Error> {
         let Actor::Account(account) = command.actor else { return Ok(()) };
+        let weight = u32::try_from(1 + bytes / BYTES_PER_CHANGE).unwrap_or(u32::MAX).min(WEIGHT_MAX);
         let claimant = {
             let directory = directory.read();
             if directory.account(account).is_some_and(|own| own.role == Role::Operator) {
@@ -64,13 +69,17 @@ impl ChangeLimits {
             // A refusal would drop the record of what support has opened.
             let is_support = directory.account(account).is_some_and(|own| own.role == Role::Support);
             if may_be_refused(&command.change) && !is_support && !directory.is_staff(account) {
-                return if self.refused.admit(account) { Ok(()) } else { Err(Error::TooManyChanges) };
+                return if self.refused.admit_many(account, weight) {
+                    Ok(())
+                } else {
+                    Err(Error::TooManyChanges)
+                };
             }
             Claimant::account(&directory, account)
         };
-        if !self.paced.admit(account) {
+        if !self.paced.admit_many(account, weight) {
             let _place = self.pauses.acquire(claimant).await;
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(PAUSE * weight).await;
         }
         Ok(())
     }

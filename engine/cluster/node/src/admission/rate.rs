@@ -24,9 +24,14 @@ impl RateLimit {
     /// Counts an action and returns true, unless the account has reached the limit.
     #[must_use]
     pub fn admit(&self, account: AccountId) -> bool {
+        self.admit_many(account, 1)
+    }
+
+    /// Like [`RateLimit::admit`], for `count` events that are admitted together or not at all.
+    pub fn admit_many(&self, account: AccountId, count: u32) -> bool {
         let mut buckets = self.full_at.lock();
         let now = Instant::now();
-        let full_at = buckets.get(&account).map_or(now, |time| now.max(*time)) + self.interval;
+        let full_at = buckets.get(&account).map_or(now, |time| now.max(*time)) + self.interval * count;
         if full_at > now + self.interval * self.burst {
             metrics::counter!("estafette_admission_refused_total", "pool" => self.name).increment(1);
             return false;

@@ -2,6 +2,7 @@
 //!
 //! Invariants:
 //! - Only the mailbox state machine makes the binding check. The checks here may read stale rows.
+//! - The limit on the number of messages is treated like the quota.
 //! - A copy that a mailbox refuses for its quota either defers its recipient or is queued.
 //! - Mail to `postmaster` is deferred only if no copy of it can wait (RFC 5321 §4.5.1).
 //! - A waiting copy is queued in the shard of its account, which bounds their number (decision 086).
@@ -11,8 +12,8 @@ use crate::edits::Version;
 use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::report_address::ReportAddress;
 use estafette_directory::{Account, Directory, Targets};
-use estafette_mailbox::AccountRef;
-use estafette_mailstore::{Clearance, NewRecipient};
+use estafette_mailbox::{AccountRef, Action, Command};
+use estafette_mailstore::{Clearance, NewRecipient, max_messages};
 use estafette_queue::{LocalAction, WaitingCopy};
 use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
 use std::collections::BTreeMap;
@@ -54,6 +55,19 @@ fn exceeds(used: u64, size: u64, quota: u64) -> bool {
 }
 
 impl Acceptor {
+    /// Builds the command of a delivery, with the account's limit on messages.
+    pub(super) fn limited(&self, account: AccountId, action: Action) -> Command {
+        let max_messages = max_messages(&self.directory().read(), account, &action);
+        Command { max_messages, ..Command::new(account, action) }
+    }
+
+    /// Returns whether an account that has these bytes and messages cannot take `size` more bytes.
+    fn is_full(&self, account: AccountId, (bytes, messages): (u64, u64), size: u64) -> bool {
+        let directory = self.directory().read();
+        delivery_quota(&directory, account, false).is_some_and(|quota| exceeds(bytes, size, quota))
+            || directory.message_limit(account).is_some_and(|limit| messages >= limit)
+    }
+
     /// Checks that some destination of a recipient can take a message of `size` bytes, which is 0 if
     /// unknown. Bcc recipients do not count.
     ///
@@ -100,8 +114,7 @@ impl Acceptor {
     /// counts as having room.
     async fn had_room_recently(&self, account: AccountId, size: u64) -> bool {
         let Some((mail, at)) = self.mail_store().zip(self.locator.of(account)) else { return true };
-        let usage = mail.recent_usage(at).await;
-        usage.zip(mail.quota(account)).is_none_or(|((used, _), quota)| !exceeds(used, size, quota))
+        mail.recent_usage(at).await.is_none_or(|usage| !self.is_full(account, usage, size))
     }
 
     /// Returns whether a copy can wait for any of `accounts`.
@@ -150,8 +163,7 @@ impl Acceptor {
         let Some(mail) = self.mail_store().filter(|_| !elsewhere.is_empty()) else { return full };
         let usage = mail.usage(&elsewhere).await;
         for (at, usage) in elsewhere.iter().zip(usage) {
-            if usage.zip(mail.quota(at.account)).is_some_and(|((used, _), quota)| exceeds(used, size, quota))
-            {
+            if usage.is_some_and(|usage| self.is_full(at.account, usage, size)) {
                 full.push(at.account);
             }
         }
@@ -160,9 +172,18 @@ impl Acceptor {
 
     /// Returns `None` if only another node can tell.
     fn is_full_here(&self, account: AccountId, size: u64) -> Option<bool> {
-        let quota = delivery_quota(&self.directory().read(), account, false);
-        let Some(quota) = quota else { return Some(false) };
-        self.exceeds_here(self.locator.of(account)?, size, quota)
+        // The limits alone decide if an empty account would be full, or if the largest one would not be.
+        if self.is_full(account, (0, 0), size) {
+            return Some(true);
+        }
+        if !self.is_full(account, (u64::MAX, u64::MAX), size) {
+            return Some(false);
+        }
+        let at = self.locator.of(account)?;
+        self.shards().is_local(at.shard).then(|| {
+            estafette_mailbox::read::usage(self.locator.store(), at)
+                .is_ok_and(|usage| self.is_full(account, usage, size))
+        })
     }
 
     fn exceeds_here(&self, at: AccountRef, size: u64, quota: u64) -> Option<bool> {

@@ -41,9 +41,13 @@ pub(super) async fn execute(session: &mut AccountSession, request: Request) -> R
         }
         Request::Quota { of_mailbox } => {
             let name = of_mailbox.as_ref().map(existing_name).transpose()?;
-            let estafette_mailstore::Quota { used_bytes, used_messages, limit_bytes } =
+            let estafette_mailstore::Quota { used_bytes, used_messages, limit_bytes, limit_messages } =
                 session.quota(name.as_ref()).await?;
-            Response::Quota(Quota { used_bytes, limit_bytes, used_messages, limit_messages: None })
+            // Clients show a gauge for any quota root, so an unlimited account has none while it is far
+            // from its limit on messages.
+            let limit_messages =
+                limit_messages.filter(|limit| limit_bytes.is_some() || used_messages >= limit / 2);
+            Response::Quota(Quota { used_bytes, limit_bytes, used_messages, limit_messages })
         }
         Request::Select { name, claim_recent, .. } => {
             // A failed SELECT closes the previous mailbox too (RFC 9051 §6.3.2).

@@ -138,6 +138,7 @@ pub(super) fn selected(name: Mailbox, selection: Selection, recent: UidSet) -> S
 pub(super) fn refusal(refusal: Refusal) -> Failure {
     match refusal {
         Refusal::OverQuota => Failure::OverQuota,
+        Refusal::TooManyMessages => Failure::TooManyMessages,
         Refusal::NoAccount
         | Refusal::Moved
         | Refusal::NoShardMove

@@ -26,6 +26,7 @@ impl Draft<'_> {
                 let customer = self.edit_customer(*customer)?;
                 self.update_customer(customer, update)?;
             }
+            CustomerChange::SetBudgets(id, budgets) => return self.set_budgets(*id, *budgets),
             CustomerChange::Delete(id) => {
                 self.edit_customer(*id)?;
                 if let Some(domain) = self.directory.kept_domains(*id).next() {

@@ -62,6 +62,8 @@ pub enum CustomerChange {
     },
     /// Deletes a customer that has no domain, not even one that can be restored.
     #[n(2)] Delete(#[n(0)] CustomerId),
+    /// Replaces the budgets that are chosen for a customer. Only operators may.
+    #[n(3)] SetBudgets(#[n(0)] CustomerId, #[n(1)] crate::CustomerBudgets),
 }
 
 impl CustomerChange {
@@ -70,6 +72,7 @@ impl CustomerChange {
             CustomerChange::Create(_) => "customer.create",
             CustomerChange::Update { .. } => "customer.change",
             CustomerChange::Delete(_) => "customer.delete",
+            CustomerChange::SetBudgets(..) => "customer.budgets",
         }
     }
 }

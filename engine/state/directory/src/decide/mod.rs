@@ -158,6 +158,15 @@ impl Directory {
         self.decide(0, command).map(drop)
     }
 
+    /// Like [`Directory::validate`], but also returns the bytes of the rows of customers that the
+    /// command would write.
+    ///
+    /// # Errors
+    /// The [`Refusal`] that the command would get now.
+    pub fn weigh(&self, command: &Command) -> Result<u64, Refusal> {
+        self.decide(0, command).map(|(draft, _)| draft.written_bytes())
+    }
+
     /// Applies a committed command, or refuses it and changes nothing. The result is deterministic.
     ///
     /// # Errors
@@ -343,6 +352,7 @@ impl Directory {
         draft.track_old_logins();
         draft.retire_logins();
         draft.end_idle_finishing();
+        draft.check_budget(command)?;
         Ok((draft, reply))
     }
 

@@ -190,6 +190,11 @@ impl<'a> Draft<'a> {
                     matches!(owner, Owner::Domain(_)) && directory.alias(*id).is_none()
                 }
                 Record::Disposable(_, one) => owner == Owner::Account(one.owner),
+                // An older replica cannot read such a row.
+                Record::FilterEntry(..) if directory.format() < crate::FORMAT_V0_2 => {
+                    return Err(Refusal::FormatNotActive { format: crate::FORMAT_V0_2 });
+                }
+                Record::FilterEntry(entry, ()) => entry.scope.owner() == Some(owner),
                 Record::Detached(id, _) => owner == Owner::Account(*id),
                 _ => keys.contains(&name),
             })?;

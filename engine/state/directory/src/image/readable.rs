@@ -9,7 +9,8 @@ use crate::account::user_rules::{AutoReplyRule, UserRules};
 use crate::login::credentials::AccountCredentials;
 use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Destination, Forwarding};
-use crate::policy::filter::FilterPolicy;
+use crate::policy::filter::FilterScope;
+use crate::policy::filter_lists::PolicyView;
 use crate::policy::sending::SendingLimit;
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record};
@@ -39,7 +40,7 @@ fn limits(limits: &BTreeMap<SendingLimit, u64>) -> Value {
     limits.iter().map(|(limit, value)| (format!("{limit:?}"), *value)).collect()
 }
 
-fn filter(policy: &FilterPolicy) -> Value {
+fn filter(policy: PolicyView<'_>) -> Value {
     let options = &policy.options;
     json!({
         "mode": policy.mode, "threshold_tenths": policy.threshold_tenths, "level": policy.level,
@@ -103,13 +104,15 @@ impl Directory {
                 tables.entry(record.table_name()).or_default().push(value);
             }
         }
+        tables.extend(self.filter_policy(FilterScope::Account(id)).map(|one| ("Filter", vec![filter(one)])));
         tables
     }
 
     fn record_json(&self, record: &Record) -> Option<Value> {
         Some(match record {
             Record::Account(_, account) => self.account_json(account),
-            Record::Filter(_, policy) => filter(policy),
+            // The settings and the lists are exported as one object.
+            Record::Filter(..) | Record::FilterEntry(..) => return None,
             Record::OwnerSettings(_, own) => json!({
                 "preferences": own.preferences, "webmail": own.webmail,
                 "folder_separator": own.folder_naming.as_ref().map(|naming| naming.separator()),

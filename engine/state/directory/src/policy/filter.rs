@@ -5,7 +5,7 @@
 
 use crate::policy::filter_options::{FilterOptions, FilterOptionsChange};
 use crate::store::references::{IdMap, References};
-use crate::store::table::Key;
+use crate::store::table::{Key, Owner};
 pub use estafette_model::SpamMode;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::{AccountId, DomainId};
@@ -33,7 +33,19 @@ pub enum FilterScope {
     #[n(2)] Account(#[n(0)] AccountId),
 }
 
-/// A spam filter policy. Fields that are `None` are inherited.
+impl FilterScope {
+    /// The domain or the account; `None` for the cluster.
+    pub(crate) fn owner(self) -> Option<Owner> {
+        match self {
+            FilterScope::Cluster => None,
+            FilterScope::Domain(id) => Some(Owner::Domain(id)),
+            FilterScope::Account(id) => Some(Owner::Account(id)),
+        }
+    }
+}
+
+/// The settings of a spam filter policy. Fields that are `None` are inherited. [`crate::PolicyView`]
+/// adds the lists.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FilterPolicy {
@@ -45,14 +57,14 @@ pub struct FilterPolicy {
     #[n(2)] pub level: Option<u8>,
     /// Filter stages that are explicitly enabled or disabled, by name.
     #[n(3)] pub stages: BTreeMap<String, bool>,
-    /// The allowlist: sender addresses, domains and patterns with `*`.
-    #[n(4)] pub allow: BTreeSet<String>,
-    /// The denylist, in the same form.
-    #[n(5)] pub deny: BTreeSet<String>,
+    /// The allowlist, if it is still stored as version 0.1.0 did.
+    #[n(4)] pub(crate) inline_allow: BTreeSet<String>,
+    /// The denylist, likewise.
+    #[n(5)] pub(crate) inline_deny: BTreeSet<String>,
     /// The settings that do not influence the score.
     #[n(6)] pub options: FilterOptions,
-    /// The senders whose authenticated mail gets no impersonation warning, in the form of the allowlist.
-    #[cbor(n(7), default)] pub no_warning: BTreeSet<String>,
+    /// The senders whose authenticated mail gets no impersonation warning, likewise.
+    #[cbor(n(7), default)] pub(crate) inline_no_warning: BTreeSet<String>,
 }
 
 /// The fields of a policy to update. `None` leaves a field unchanged.
@@ -75,9 +87,9 @@ pub struct FilterChange {
     #[n(6)] pub unlist: Vec<String>,
     /// The options to update.
     #[n(7)] pub options: FilterOptionsChange,
-    /// Entries to add to [`FilterPolicy::no_warning`].
+    /// Entries to add to [`crate::PolicyView::no_warning`].
     #[cbor(n(8), default)] pub no_warning: Vec<String>,
-    /// Entries to remove from [`FilterPolicy::no_warning`].
+    /// Entries to remove from [`crate::PolicyView::no_warning`].
     #[cbor(n(9), default)] pub warn: Vec<String>,
 }
 

@@ -1,7 +1,8 @@
 //! The settings of a filter policy that do not influence the verdict's score: how spam is marked,
 //! when it is rejected, how long it is kept, and when a mailbox counts as nearly full.
 
-use crate::policy::filter::{FilterPolicy, FilterScope};
+use crate::policy::filter::FilterScope;
+use crate::policy::filter_lists::PolicyView;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode, nested_option};
 use estafette_types::AccountId;
@@ -15,7 +16,7 @@ pub const JUNK_DAYS_MAX: u16 = 3650;
 /// The share of the quota at which an owner is warned, unless a policy says otherwise.
 pub const QUOTA_WARNING_PERCENT: u8 = 90;
 
-/// The options of a [`FilterPolicy`]. Fields that are `None` are inherited.
+/// The options of a [`crate::FilterPolicy`]. Fields that are `None` are inherited.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct FilterOptions {
@@ -64,13 +65,8 @@ pub struct FilterOptionsChange {
 }
 
 impl Directory {
-    /// The filter policy that is set at exactly this scope.
-    pub fn filter_policy(&self, scope: FilterScope) -> Option<&FilterPolicy> {
-        self.filters.get(&scope).map(AsRef::as_ref)
-    }
-
     /// The policies of an account, its domain and the cluster, in that order of precedence.
-    pub fn filter_policies(&self, account: AccountId) -> impl Iterator<Item = &FilterPolicy> {
+    pub fn filter_policies(&self, account: AccountId) -> impl Iterator<Item = PolicyView<'_>> {
         let domain = self.account(account).and_then(|account| account.domain);
         let scopes = [
             Some(FilterScope::Account(account)),

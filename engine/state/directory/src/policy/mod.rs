@@ -4,6 +4,7 @@ pub(crate) mod closed;
 pub(crate) mod decide;
 pub(crate) mod features;
 pub(crate) mod filter;
+pub(crate) mod filter_lists;
 pub(crate) mod filter_options;
 pub(crate) mod imposed;
 pub(crate) mod permissions;

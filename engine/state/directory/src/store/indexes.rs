@@ -153,10 +153,11 @@ impl Indexing {
     }
 
     fn domain_name(self, directory: &mut Directory, name: &Domain, id: DomainId) {
-        match self {
+        let former = match self {
             Indexing::Add => directory.names.insert(name.clone(), id),
             Indexing::Remove => directory.names.remove(name),
         };
+        directory.recharge_name(name, former);
     }
 
     fn member<T: Ord>(self, members: &mut IdSet<T>, id: T) {

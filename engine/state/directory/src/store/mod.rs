@@ -3,6 +3,7 @@
 //! Invariant: applying a command and loading rows change the memory through the same functions.
 
 pub(crate) mod compact;
+pub(crate) mod cost;
 pub(crate) mod encoding;
 pub(crate) mod image;
 pub(crate) mod indexes;
@@ -77,9 +78,13 @@ impl Directory {
         ]
     }
 
-    /// Writes a record to its row and to memory, replacing the previous version.
+    /// Writes a record to its row and to memory, replacing the previous version. A command may put
+    /// all records that it might have changed, because one that is unchanged is not written again.
     pub(crate) fn put(&mut self, record: Record, rows: &mut impl Rows) -> Result<(), Error> {
         let (key, value) = record.row();
+        if self.is_stored(&record, &value) {
+            return Ok(());
+        }
         self.set(record, &value)?;
         rows.put(key, value)
     }
@@ -95,6 +100,7 @@ impl Directory {
             return Err(Error::Dangling { what: "a record of domain", id: id.0 });
         }
         self.note_set(&record);
+        self.ledger.link(&record);
         self.insert(record, row);
         Ok(())
     }
@@ -124,6 +130,7 @@ impl Directory {
         rows.delete(name.key())?;
         self.note_removal(name);
         self.erase(name);
+        self.unlink(name);
         Ok(())
     }
 }

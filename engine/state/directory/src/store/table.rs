@@ -95,6 +95,9 @@ pub(crate) struct Table<D, K, V> {
     pub(crate) owner: fn(&D, Owner) -> Vec<K>,
     pub(crate) lifetime: Lifetime,
     pub(crate) restore: Restore,
+    /// Returns the owner in whose budget a row counts. It must not depend on other records; see
+    /// [`super::cost`].
+    pub(crate) cost: fn(&D, &K, &V) -> Option<Owner>,
     /// Translates the IDs in a value; see [`super::references::References::translate`].
     pub(crate) references: Option<Translate<V>>,
     pub(crate) index: Option<Index<D, K, V>>,
@@ -110,6 +113,7 @@ impl<D, K, V: Clone> Table<D, K, V> {
         owner: |_, _| Vec::new(),
         lifetime: Lifetime::UntilPurge,
         restore: Restore::WithServer,
+        cost: |_, _, _| None,
         references: None,
         index: None,
         secrets: None,
@@ -139,6 +143,10 @@ impl<D, K, V: Clone> Table<D, K, V> {
 pub(crate) trait Memory<K, V> {
     fn has(&self, key: &K) -> bool;
     fn read(&self, key: &K) -> Option<V>;
+    /// Examines a value. Unlike `read`, this copies it only if the table has no decoded one.
+    fn inspect<T>(&self, key: &K, examine: impl FnOnce(&V) -> T) -> Option<T> {
+        self.read(key).as_ref().map(examine)
+    }
     /// Stores a value, whose encoding is `row`.
     fn write(&mut self, key: K, value: V, row: &[u8]);
     fn erase(&mut self, key: &K);
@@ -177,6 +185,10 @@ impl<K: Ord, V: Clone, S: Slot<V>> Memory<K, V> for BTreeMap<K, S> {
 
     fn read(&self, key: &K) -> Option<V> {
         self.get(key).map(<S as Slot<V>>::value).cloned()
+    }
+
+    fn inspect<T>(&self, key: &K, examine: impl FnOnce(&V) -> T) -> Option<T> {
+        self.get(key).map(<S as Slot<V>>::value).map(examine)
     }
 
     fn write(&mut self, key: K, value: V, _: &[u8]) {
@@ -262,13 +274,16 @@ macro_rules! tables {
             }
         )*}
 
-        /// Updates the index of references and the own indexes of each table.
+        /// Updates the ledger, the index of references and the own indexes of each table.
         struct Indexed;
 
         #[allow(clippy::ptr_arg, reason = "the types are those of the declaration")]
         impl Indexed {$(
             fn $field(directory: &mut Directory, key: &$Key, value: &$Value, step: Indexing) {
                 let table = Declared::$field();
+                if let Some(payer) = (table.cost)(directory, key, value) {
+                    directory.ledger.charge(Some(payer), row_cost(key, value), step);
+                }
                 for id in table.named_accounts(value) {
                     step.apply(&mut directory.references, [(id, RecordName::$Name(Clone::clone(key)))]);
                 }
@@ -378,6 +393,35 @@ macro_rules! tables {
                 match name {$(RecordName::$Name(key) => {
                     Memory::<$Key, $Value>::read(&self.$field, &key).map(|value| Record::$Name(key, value))
                 })*}
+            }
+
+            /// The owner that pays for a record, and the bytes; `None` if no owner does.
+            pub(crate) fn cost_of(&self, record: &Record) -> Option<(Owner, u64)> {
+                match record {
+                    $(Record::$One(_))|* => None,
+                    $(Record::$Name(key, value) => {
+                        (Declared::$field().cost)(self, key, value).map(|payer| (payer, row_cost(key, value)))
+                    })*
+                }
+            }
+
+            /// [`Directory::cost_of`] the stored record that has a name.
+            pub(crate) fn stored_cost(&self, name: &RecordName) -> Option<(Owner, u64)> {
+                match name {$(RecordName::$Name(key) => {
+                    Memory::<$Key, $Value>::inspect(&self.$field, key, |value| {
+                        (Declared::$field().cost)(self, key, value).map(|payer| (payer, row_cost(key, value)))
+                    })?
+                })*}
+            }
+
+            /// Whether a table already holds a record, whose encoded value is `row`.
+            pub(super) fn is_stored(&self, record: &Record, row: &[u8]) -> bool {
+                match record {
+                    $(Record::$One(_))|* => false,
+                    $(Record::$Name(key, _) => {
+                        Memory::<$Key, $Value>::inspect(&self.$field, key, |old| encode(old) == row) == Some(true)
+                    })*
+                }
             }
 
             /// A record after its table's `review`, which may also create or drop it.

@@ -12,6 +12,7 @@ use crate::account::owner::{Disposable, OwnerSettings};
 use crate::account::scripts::ScriptLibrary;
 use crate::account::send_as::{Grants, translate_grants};
 use crate::account::user_rules::UserRules;
+use crate::budget::CustomerBudgets;
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::customer::Customer;
 use crate::destinations::names::{self, FormerName, FormerNamesByAge, LocalName};
@@ -41,6 +42,7 @@ use crate::migration::{AccountMigration, OldPassword, OldServer, retired_in};
 use crate::model::{Account, Alias, AliasId, Counters, HostedDomain, Plan, PlanId, Prefix, Settings};
 use crate::openid::{self, OpenIdBinding, OpenIdProvider};
 use crate::policy::filter::{FilterPolicy, FilterScope};
+use crate::policy::filter_lists::{FilterEntries, FilterEntry};
 use crate::policy::imposed::Restriction;
 use crate::policy::permissions::{Delegated, DomainAccess, PermissionChoices};
 use crate::policy::sending::{AccountSending, DomainSending, SendingLimits};
@@ -48,6 +50,7 @@ use crate::resolve::Node;
 use crate::roles::{Allowance, Resale};
 use crate::seal::Sealed;
 use crate::store::compact::{NameIndex, Packed};
+use crate::store::cost::{Ledger, row_cost, to_key, to_name_holder, to_nobody};
 use crate::store::indexes::{self as index, DomainEntry, Referrer};
 use crate::store::journal::Journal;
 use crate::store::references::{IdMap, References, fields};
@@ -67,6 +70,8 @@ tables! {
     #[derive(Debug, Default, PartialEq)]
     pub struct Directory {
         pub(crate) journal: Journal,
+        /// The bytes that each owner has in the directory.
+        pub(crate) ledger: Ledger,
         /// The domains that a command in slices has only partly written. Their mail is deferred.
         pub(crate) changing: Vec<DomainId>,
         pub(crate) plan_customers: BTreeMap<PlanId, BTreeSet<CustomerId>>,
@@ -168,13 +173,13 @@ tables! {
         }
 
         30 Customer(CustomerId => Customer) by id in customers: BTreeMap<CustomerId, Customer> {
-            owner: customer, lifetime: UntilPurge, restore: Recreated,
+            owner: customer, lifetime: UntilPurge, restore: Recreated, cost: to_key,
             references: fields!(id), index: Some(index::customer),
             secrets: None, review: Some(review::customer),
         }
         /// An image must not choose a reseller, so a customer that returns from one has none.
         31 Resale(CustomerId => Resale) in resales: BTreeMap<CustomerId, Resale> {
-            owner: customer, lifetime: UntilPurge, restore: WithServer,
+            owner: customer, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: Some(Resale::index), secrets: None, review: None,
         }
         35 Webhook(String => Webhook) by id in webhooks: Shared<String, Webhook> {
@@ -183,199 +188,209 @@ tables! {
         37 ServerOpenId(() => OpenIdProvider) in server_openid: Shared<(), OpenIdProvider> { ..Table::SERVER }
         40 CustomerSending(CustomerId => SendingLimits)
         in customer_sending: BTreeMap<CustomerId, SendingLimits> {
-            owner: customer, lifetime: UntilPurge, restore: Copied,
+            owner: customer, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::customer_sending),
         }
         41 CustomerBranding(CustomerId => Branding) in customer_brandings: BTreeMap<CustomerId, Branding> {
-            owner: customer, lifetime: UntilPurge, restore: Copied,
+            owner: customer, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(sender), index: None, secrets: None, review: None,
+        }
+        /// An image must not choose its own budgets, so a customer that returns from one has the defaults.
+        42 Budgets(CustomerId => CustomerBudgets) in budgets: BTreeMap<CustomerId, CustomerBudgets> {
+            owner: customer, lifetime: UntilPurge, restore: WithServer, cost: to_key,
+            references: None, index: None, secrets: None, review: None,
         }
         45 CustomerOpenId(CustomerId => OpenIdProvider)
         in customer_openid: Shared<CustomerId, OpenIdProvider> {
-            owner: customer, lifetime: UntilPurge, restore: Copied,
+            owner: customer, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: Some(OpenIdProvider::translate), index: Some(openid::index_provider),
             secrets: Some(without_client_secret), review: Some(review_provider),
         }
         47 LdapSource(CustomerId => LdapSource) in ldap_sources: BTreeMap<CustomerId, LdapSource> {
             owner: customer, lifetime: UntilPurge, restore: Copied, references: None, index: None,
+            cost: to_key,
             secrets: Some(ldap::without_password), review: Some(ldap::review_source),
         }
 
         /// An undo takes the record from [`DeletedDomain::domain`].
         60 Domain(DomainId => HostedDomain) by id in domains: BTreeMap<DomainId, DomainEntry> {
-            owner: domain, lifetime: UntilDeletion, restore: Recreated,
+            owner: domain, lifetime: UntilDeletion, restore: Recreated, cost: to_key,
             references: fields!(id, customer, parent, administrator, catch_all), index: Some(index::domain),
             secrets: None, review: Some(review::domain),
         }
         61 DomainAlias(Domain => DomainId) in domain_aliases: BTreeMap<Domain, DomainId> {
             owner: domain_by_name, lifetime: SetAside, restore: Copied,
+            cost: |_, _, id| Some(Owner::Domain(*id)),
             references: Some(DomainId::translate), index: Some(index::domain_alias),
             secrets: None, review: Some(review::domain_alias),
         }
         /// The keys of each domain and domain alias, oldest first.
         62 Dkim(Domain => Vec<DkimKey>) in dkim: BTreeMap<Domain, Vec<DkimKey>> {
-            owner: domain_by_name, lifetime: SetAside, restore: Copied,
+            owner: domain_by_name, lifetime: SetAside, restore: Copied, cost: to_name_holder,
             references: None, index: None, secrets: Some(only_secrets), review: Some(review::dkim),
         }
         63 Alias(AliasId => Alias) by id in aliases: Packed<Alias> {
             owner: domain_by_alias, lifetime: SetAside, restore: Recreated,
+            cost: |_, _, alias| Some(Owner::Domain(alias.domain)),
             references: fields!(id, domain, destinations), index: Some(index::alias),
             secrets: None, review: Some(review::alias),
         }
         64 DomainAccess(DomainId => DomainAccess) in domain_access: BTreeMap<DomainId, DomainAccess> {
-            owner: domain, lifetime: UntilPurge, restore: Copied,
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(administrators, delegates), index: None,
             secrets: None, review: Some(review::access),
         }
         65 DomainSending(DomainId => DomainSending) in domain_sending: BTreeMap<DomainId, DomainSending> {
-            owner: domain, lifetime: UntilPurge, restore: Copied,
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::domain_sending),
         }
         /// The references of a deleted object are examined when the deletion is undone.
         66 DeletedDomain(DomainId => DeletedDomain) by domain.id
         in deleted_domains: Shared<DomainId, DeletedDomain> {
-            owner: domain, lifetime: UntilPurge, restore: WithServer,
+            owner: domain, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: Some(only_secrets), review: None,
         }
         /// The permissions of the accounts that set none of their own.
         67 PermissionDefaults(DomainId => PermissionChoices)
         in permission_defaults: BTreeMap<DomainId, PermissionChoices> {
-            owner: domain, lifetime: UntilPurge, restore: Copied,
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::permissions),
         }
         /// The free names that an account or alias has had. They outlast the purge of that account.
         68 FormerName(LocalName => FormerName) in former_names: BTreeMap<LocalName, FormerName> {
-            owner: names::of_domain, lifetime: UntilPurge, restore: Copied,
+            owner: names::of_domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(names::index), secrets: None, review: None,
         }
         69 OldServer(DomainId => OldServer) in old_servers: Shared<DomainId, OldServer> {
-            owner: domain, lifetime: UntilPurge, restore: Copied,
+            owner: domain, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: Some(without_master), review: Some(review_server),
         }
         /// The names of deleted accounts, whose logins no longer go to the old server.
         70 RetiredLogin(LocalName => ()) in retired_logins: BTreeMap<LocalName, ()> {
-            owner: retired_in, lifetime: UntilPurge, restore: Copied,
+            owner: retired_in, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
-        /// The aliases that the sync with an LDAP server maintains.
+        /// The aliases that the sync with an LDAP server maintains. The cost of each alias covers its mark.
         73 LdapAlias(AliasId => LdapAliasKind) in ldap_aliases: BTreeMap<AliasId, LdapAliasKind> {
-            owner: domain_by_alias, lifetime: SetAside, restore: Copied,
+            owner: domain_by_alias, lifetime: SetAside, restore: Copied, cost: to_nobody,
             references: None, index: None, secrets: None, review: None,
         }
 
         /// An undo takes the record from [`DeletedAccount::account`].
         100 Account(AccountId => Account) by id in accounts: Packed<Account> {
-            owner: account, lifetime: UntilDeletion, restore: Recreated,
+            owner: account, lifetime: UntilDeletion, restore: Recreated, cost: to_key,
             references: Some(Account::translate), index: Some(index::account),
             secrets: Some(secrets::account), review: Some(review::account),
         }
         /// The server, each domain and each account can have a policy.
         101 Filter(FilterScope => FilterPolicy) in filters: Shared<FilterScope, FilterPolicy> {
             owner: filter_scope, lifetime: UntilPurge, restore: Copied,
+            cost: |_, scope, _| scope.owner(),
             references: None, index: None, secrets: None, review: None,
         }
         102 OwnerSettings(AccountId => OwnerSettings) in owner_settings: BTreeMap<AccountId, OwnerSettings> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(paused_forwarding), index: None, secrets: None, review: None,
         }
         103 UserRules(AccountId => UserRules) in user_rules: Shared<AccountId, UserRules> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: Some(UserRules::translate), index: Some(index::user_rules),
             secrets: None, review: Some(review::user_rules),
         }
         104 ScriptLibrary(AccountId => ScriptLibrary) in libraries: Shared<AccountId, ScriptLibrary> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::library),
         }
         105 Permissions(AccountId => PermissionChoices)
         in permissions: BTreeMap<AccountId, PermissionChoices> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::permissions),
         }
         106 AccountSending(AccountId => AccountSending)
         in account_sending: BTreeMap<AccountId, AccountSending> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::account_sending),
         }
         107 Delegated(AccountId => Delegated) in delegated: BTreeMap<AccountId, Delegated> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(forwards), index: None, secrets: None, review: None,
         }
         108 SendAs(AccountId => Grants) in send_as: BTreeMap<AccountId, Grants> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: Some(translate_grants), index: None, secrets: None, review: Some(review::send_as),
         }
         /// The move of an account to another domain ends some grants; see `Draft::move_grants`.
         109 Acl(AccountId => AclRecord) by owner in acls: BTreeMap<AccountId, AclRecord> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(owner, domain, grants), index: Some(index::acl),
             secrets: None, review: Some(review::acl),
         }
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(crate::login::passkeys::index),
             secrets: Some(secrets::credentials), review: Some(review::credentials),
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.
         111 Scram(AccountId => ScramVerifiers) in scram: BTreeMap<AccountId, ScramVerifiers> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: Some(only_secrets), review: Some(review::scram),
         }
         112 SignIn(AccountId => SignInRecord) in sign_ins: Shared<AccountId, SignInRecord> {
-            owner: account, lifetime: SetAside, restore: Copied,
+            owner: account, lifetime: SetAside, restore: Copied, cost: to_key,
             references: Some(SignInRecord::translate), index: Some(index::sign_in),
             secrets: Some(secrets::sign_in), review: Some(review::sign_in),
         }
         113 Disposable(AliasId => Disposable) by alias in disposables: BTreeMap<AliasId, Disposable> {
             owner: account_by_disposable, lifetime: UntilPurge, restore: Copied,
+            cost: |_, _, one| Some(Owner::Account(one.owner)),
             references: fields!(alias, owner), index: Some(index::disposable),
             secrets: None, review: Some(review::disposable),
         }
         114 ImapImport(AccountId => ImapImport) by account in imap_imports: BTreeMap<AccountId, ImapImport> {
-            owner: account, lifetime: UntilDeletion, restore: WithServer,
+            owner: account, lifetime: UntilDeletion, restore: WithServer, cost: to_key,
             references: fields!(account), index: None, secrets: Some(secrets::imap_import), review: None,
         }
         115 ShardMove(AccountId => ShardMove) by account in shard_moves: BTreeMap<AccountId, ShardMove> {
-            owner: account, lifetime: UntilDeletion, restore: Never,
+            owner: account, lifetime: UntilDeletion, restore: Never, cost: to_key,
             references: fields!(account), index: None, secrets: None, review: None,
         }
         116 DeletedAccount(AccountId => DeletedAccount) by account.id
         in deleted_accounts: Shared<AccountId, DeletedAccount> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: Some(index::deleted_account), secrets: Some(only_secrets), review: None,
         }
         /// The places from which a deletion has taken an account.
         117 Detached(AccountId => Vec<Reference>) in detached: BTreeMap<AccountId, Vec<Reference>> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
         118 Announcements(AccountId => Announcements) in announcements: BTreeMap<AccountId, Announcements> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(Announcements::index), secrets: None, review: None,
         }
         119 Redirects(AccountId => Redirects) in redirects: BTreeMap<AccountId, Redirects> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: Some(redirects::translate), index: Some(index::redirects),
             secrets: None, review: None,
         }
         /// The things that an operator has switched off in an account or a domain.
         120 Restrictions(Owner => BTreeSet<Restriction>)
         in restrictions: BTreeMap<Owner, BTreeSet<Restriction>> {
-            owner: any, lifetime: UntilPurge, restore: Copied,
+            owner: any, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::restrictions),
         }
         /// The permissions that an operator has chosen, which an administrator can only lower.
         121 PermissionCeiling(Owner => PermissionChoices)
         in permission_ceilings: BTreeMap<Owner, PermissionChoices> {
-            owner: any, lifetime: UntilPurge, restore: Copied,
+            owner: any, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::ceiling),
         }
         /// The state of each owner at its latest deletion. It is the server's, and outlasts the purge.
         122 Tombstone(Owner => Tombstone) in tombstones: BTreeMap<Owner, Tombstone> { ..Table::SERVER }
         /// The accounts whose mail has yet to be installed in their shards.
         123 AwaitsData(AccountId => ()) in awaiting_data: BTreeMap<AccountId, ()> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
         /// The source of each owner that came from elsewhere. It is the server's, and outlasts an erasure.
@@ -386,46 +401,53 @@ tables! {
             index: Some(Erasure::index), ..Table::SERVER
         }
         127 Migration(AccountId => AccountMigration) in migrations: BTreeMap<AccountId, AccountMigration> {
-            owner: account, lifetime: UntilMove, restore: Copied,
+            owner: account, lifetime: UntilMove, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review_move),
         }
         /// A password must not return on its own, because the domain may have another old server by then.
         128 OldPassword(AccountId => OldPassword) in old_passwords: BTreeMap<AccountId, OldPassword> {
-            owner: account, lifetime: UntilMove, restore: WithServer,
+            owner: account, lifetime: UntilMove, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: Some(only_secrets), review: None,
         }
         129 LoginNames(AccountId => LoginNames) in login_names: BTreeMap<AccountId, LoginNames> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(login_names::index),
             secrets: None, review: Some(review::login_names),
         }
         132 OpenIdBinding(AccountId => OpenIdBinding) in openid_bindings: BTreeMap<AccountId, OpenIdBinding> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: Some(openid::index_binding), secrets: None, review: Some(review_binding),
         }
         134 LdapLink(AccountId => LdapLink) in ldap_links: BTreeMap<AccountId, LdapLink> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: fields!(customer), index: Some(crate::ldap::index),
             secrets: None, review: Some(ldap::review_link),
         }
         /// Every reseller has one.
         136 Allowance(AccountId => Allowance) in allowances: BTreeMap<AccountId, Allowance> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
         /// The allowed senders of each alias and group that has a list of them.
         137 AllowedSenders(Node => AllowedSenders) in allowed_senders: BTreeMap<Node, AllowedSenders> {
             owner: list, lifetime: SetAside, restore: Copied,
+            cost: |_, _, all| Some(all.holder),
             references: fields!(holder, entries), index: None,
             secrets: None, review: Some(review::allowed_senders),
         }
         138 GroupPolicy(AccountId => GroupPolicy) in group_policies: BTreeMap<AccountId, GroupPolicy> {
-            owner: account, lifetime: UntilPurge, restore: Copied,
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: Some(review::group_policy),
         }
         /// The mailboxes that were last reported to webhooks as nearly full, or as full.
         139 QuotaState(AccountId => QuotaState) in quota_states: BTreeMap<AccountId, QuotaState> {
-            owner: account, lifetime: UntilPurge, restore: WithServer,
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
+            references: None, index: None, secrets: None, review: None,
+        }
+        /// The entries of the lists of each filter policy.
+        140 FilterEntry(FilterEntry => ()) in filter_entries: FilterEntries {
+            owner: filter_entries, lifetime: UntilPurge, restore: Copied,
+            cost: |_, entry, ()| entry.scope.owner(),
             references: None, index: None, secrets: None, review: None,
         }
     }
@@ -477,4 +499,8 @@ fn filter_scope(_: &Directory, owner: Owner) -> Vec<FilterScope> {
         Owner::Account(id) => vec![FilterScope::Account(id)],
         Owner::Customer(_) => Vec::new(),
     }
+}
+
+fn filter_entries(directory: &Directory, owner: Owner) -> Vec<FilterEntry> {
+    filter_scope(directory, owner).into_iter().flat_map(|scope| directory.filter_entries.of(scope)).collect()
 }

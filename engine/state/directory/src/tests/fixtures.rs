@@ -5,6 +5,7 @@
 
 mod administration;
 mod branding;
+mod budgets;
 mod cold_tier;
 mod customers;
 mod erasure;
@@ -373,9 +374,9 @@ fn filter_policy() -> FilterPolicy {
         threshold_tenths: Some(300),
         level: Some(7),
         stages: [("bulk".to_owned(), false)].into(),
-        allow: ["a@example.org".to_owned()].into(),
-        deny: ["*.example".to_owned()].into(),
-        no_warning: ["c.example".to_owned()].into(),
+        inline_allow: ["a@example.org".to_owned()].into(),
+        inline_deny: ["*.example".to_owned()].into(),
+        inline_no_warning: ["c.example".to_owned()].into(),
         ..FilterPolicy::default()
     }
 }
@@ -401,6 +402,7 @@ fn all_records() -> Vec<Record> {
         webhooks::records(),
         lists::records(),
         openid::records(),
+        budgets::records(),
     ]
     .concat()
 }
@@ -682,6 +684,7 @@ fn commands() {
         lists::changes(),
         openid::changes(),
         cold_tier::changes(),
+        budgets::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

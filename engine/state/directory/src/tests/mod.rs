@@ -4,6 +4,7 @@ mod accounts;
 mod acl;
 mod audit;
 mod boundaries;
+mod budgets;
 mod certificates;
 mod cluster;
 mod cluster_properties;

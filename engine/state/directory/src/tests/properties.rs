@@ -120,6 +120,10 @@ fn steps(kinds: u8) -> impl Strategy<Value = Vec<Step>> {
 
 fn run(steps: &[Step]) -> Bench {
     let mut bench = Bench::new();
+    // Half of the runs decide as version 0.1.0 does.
+    if steps.len().is_multiple_of(2) {
+        bench.done(Change::ActivateFormat { format: crate::FORMAT_NEWEST });
+    }
     bench.domain("x.test");
     for step in steps {
         if let Some(change) = change(&bench.directory, *step) {

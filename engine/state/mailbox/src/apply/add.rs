@@ -229,6 +229,20 @@ impl Applier<'_> {
         if quota.is_some_and(|quota| after > quota) { Err(Refusal::OverQuota.into()) } else { Ok(()) }
     }
 
+    /// Runs `work`, and rejects it if it has added messages beyond the limit. An account that is over the
+    /// limit can still move and replace its mail.
+    pub(super) fn within_message_limit<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<T, Abort>,
+    ) -> Result<T, Abort> {
+        let before = self.account.messages;
+        let result = work(self)?;
+        if self.max_messages.is_some_and(|max| self.account.messages > max.max(before)) {
+            return Err(Refusal::TooManyMessages.into());
+        }
+        Ok(result)
+    }
+
     /// Assigns the EMAILID and keyword numbers. Keywords beyond the limit are dropped, so that they
     /// never fail a delivery.
     pub(super) fn arriving(&mut self, open: &mut Open, message: &NewMessage) -> Result<MessageState, Abort> {

@@ -84,7 +84,7 @@ impl Applier<'_> {
         let changes = self.changes.len();
         let notifications = self.notifications.len();
         let versions = self.versions.len();
-        match edit(self) {
+        match self.within_message_limit(edit) {
             Ok(outcome) => self.settle().map(|()| outcome),
             Err(Abort::Refused(refusal)) => {
                 self.tx.rollback_to(savepoint);

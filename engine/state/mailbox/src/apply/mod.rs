@@ -111,16 +111,17 @@ fn run(
         (_, row) => Applier::begin(*context, at, row, tx, notifications)?,
     };
     applier.retention = command.retention;
+    applier.max_messages = command.max_messages;
     if let Some(id) = command.request {
         if let Some(before) = applier.stored_response(id)? {
             return Ok(before);
         }
-        let response = applier.execute(&command.action)?;
+        let response = applier.within_message_limit(|applier| applier.execute(&command.action))?;
         applier.remember_request(id, &response);
         applier.finish()?;
         return Ok(response);
     }
-    let response = applier.execute(&command.action)?;
+    let response = applier.within_message_limit(|applier| applier.execute(&command.action))?;
     applier.finish()?;
     Ok(response)
 }
@@ -171,6 +172,7 @@ pub(crate) struct Applier<'a> {
     /// The number of messages that the command may still purge.
     purge_budget: usize,
     retention: Option<Retention>,
+    max_messages: Option<u64>,
     /// The creation time and the keywords of the mailboxes that the command has deleted.
     deleted_mailboxes: BTreeMap<MailboxId, (u64, KeywordTable)>,
 }
@@ -223,6 +225,7 @@ impl<'a> Applier<'a> {
             has_cold_changes: false,
             purge_budget: COMMAND_MESSAGES_MAX,
             retention: None,
+            max_messages: None,
             deleted_mailboxes: BTreeMap::new(),
         };
         if row.is_none() {

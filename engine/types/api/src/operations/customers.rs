@@ -71,6 +71,23 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Replaces the budgets of a customer. A budget may be lower than its use; the customer then keeps
+    /// everything, and only cannot add more.
+    SetCustomerBudgets(customer: String) {
+        route: PUT "/customers/{customer}/budgets",
+        query: none,
+        request: json(CustomerBudgets),
+        response: 200 json(CustomerInfo),
+        subject: Customer,
+        who: Operator,
+        token: Area(Domains),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
     /// Deletes a customer whose domains have all been purged.
     DeleteCustomer(customer: String) {
         route: DELETE "/customers/{customer}",

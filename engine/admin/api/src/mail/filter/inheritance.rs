@@ -2,7 +2,7 @@
 
 use crate::MailApi;
 use estafette_api_types::{self as wire, PolicySource};
-use estafette_directory::{FILE_ENTRY, FilterPolicy, FilterScope, QUOTA_WARNING_PERCENT};
+use estafette_directory::{FILE_ENTRY, FilterPolicy, FilterScope, PolicyView, QUOTA_WARNING_PERCENT};
 use estafette_spam_checks::stages::{CHALLENGE, POLICY_STAGES, STAGES};
 use estafette_spam_checks::state::DAY_MS;
 use estafette_spam_checks::verdict::{DENYLIST, LEVEL, THRESHOLD};
@@ -10,18 +10,17 @@ use estafette_spam_filter::Settings;
 use estafette_types::Network;
 
 /// Policies with their scopes, the nearest first.
-type Levels<'a> = [(PolicySource, &'a FilterPolicy)];
+type Levels<'a> = [(PolicySource, PolicyView<'a>)];
 
 pub(super) fn policy(api: &MailApi, scope: FilterScope) -> wire::FilterPolicy {
     let directory = api.directory();
-    let unset = FilterPolicy::default();
     let level = |scope| {
         let source = match scope {
             FilterScope::Cluster => PolicySource::Cluster,
             FilterScope::Domain(_) => PolicySource::Domain,
             FilterScope::Account(_) => PolicySource::Account,
         };
-        (source, directory.filter_policy(scope).unwrap_or(&unset))
+        (source, directory.filter_policy(scope).unwrap_or_default())
     };
     let domain = match scope {
         FilterScope::Account(account) => directory.account(account).and_then(|account| account.domain),
@@ -66,7 +65,7 @@ fn nearest<T>(
     default: T,
     field: impl Fn(&FilterPolicy) -> Option<T>,
 ) -> (T, PolicySource) {
-    let set = levels.iter().find_map(|(source, policy)| Some((field(policy)?, *source)));
+    let set = levels.iter().find_map(|(source, policy)| Some((field(policy.settings)?, *source)));
     set.unwrap_or((default, PolicySource::Default))
 }
 
@@ -113,12 +112,12 @@ fn effective(levels: &Levels<'_>, settings: &Settings) -> wire::EffectivePolicy 
 }
 
 /// Networks and attachment hashes are left out: they concern only the operator.
-fn entries(own: &FilterPolicy, above: &Levels<'_>) -> Vec<wire::InheritedEntry> {
+fn entries(own: PolicyView<'_>, above: &Levels<'_>) -> Vec<wire::InheritedEntry> {
     let is_sender = |entry: &&String| !entry.starts_with(FILE_ENTRY) && Network::parse(entry).is_err();
     let mut entries = Vec::new();
     let mut is_ignored = own.options.ignore_inherited_allowlists;
     for (source, policy) in above {
-        for (list, allows) in [(&policy.allow, true), (&policy.deny, false)] {
+        for (list, allows) in [(policy.allow, true), (policy.deny, false)] {
             entries.extend(list.iter().filter(is_sender).map(|entry| wire::InheritedEntry {
                 entry: entry.clone(),
                 allows,

@@ -61,6 +61,7 @@ impl Router<'_> {
         match self.mail.peers().change(actor, origin, Change::Owner { account: share.owner, change }).await {
             Ok(_) => Ok(Response::Done),
             Err(estafette_node::Error::Refused(Refusal::TooMany { .. })) => Err(Failure::Limit),
+            Err(estafette_node::Error::Refused(Refusal::Budget(_))) => Err(Failure::DirectoryBudget),
             Err(estafette_node::Error::Refused(_)) => Err(Failure::NoPermission),
             Err(error) => {
                 tracing::warn!(%error, "cannot change an access control list");

@@ -5,11 +5,13 @@ use crate::decide::{Draft, check_range, check_text};
 use crate::policy::filter::{
     ENTRY_MAX_BYTES, FILE_ENTRY, FilterChange, FilterPolicy, FilterScope, LIST_MAX, STAGES_MAX, SpamMode,
 };
+use crate::policy::filter_lists::{FilterEntry, FilterList};
 use crate::policy::filter_options::{
     FilterOptions, FilterOptionsChange, JUNK_DAYS_MAX, SUBJECT_TAG_MAX_BYTES, WARNING_TEXT_MAX_BYTES,
 };
 use crate::refusal::Refusal;
 use crate::store::tables::{Record, RecordName};
+use std::collections::BTreeSet;
 
 impl Draft<'_> {
     pub(crate) fn change_filter(
@@ -22,8 +24,9 @@ impl Draft<'_> {
             FilterScope::Domain(domain) => drop(self.directory.need_domain(domain)?),
             FilterScope::Account(account) => drop(self.directory.need_mailbox(account)?),
         }
-        let before = self.directory.filter_policy(scope).cloned().unwrap_or_default();
-        let mut policy = before.clone();
+        let directory = self.directory;
+        let before = directory.filter_policy(scope).unwrap_or_default();
+        let mut policy = before.settings.clone();
         if let Some(mode) = change.mode {
             if mode == Some(SpamMode::Delete) && !matches!(scope, FilterScope::Account(_)) {
                 return Err(Refusal::InvalidText { field: "mode".to_owned() });
@@ -51,9 +54,17 @@ impl Draft<'_> {
         if change.deny.iter().any(|entry| !may_be_denied(entry, scope)) {
             return Err(Refusal::InvalidText { field: "deny".to_owned() });
         }
-        change_lists(&mut policy, change)?;
+        let edits = FilterList::ALL.into_iter().map(|list| ListEdit::new(list, before.list(list), change));
+        let edits = edits.collect::<Result<Vec<ListEdit>, Refusal>>()?;
+        if policy.stages.len() > STAGES_MAX {
+            return Err(Refusal::TooMany { field: "stages".to_owned(), max: STAGES_MAX as u64 });
+        }
         change_options(&mut policy.options, &change.options)?;
-        self.note_policy(&before, &policy);
+        self.note_policy(before.settings, &policy);
+        for edit in edits {
+            self.note_list(&edit);
+            self.edit_list(scope, policy.inline_list(edit.list), edit);
+        }
         self.note_options(&before.options, &policy.options);
         if policy == FilterPolicy::default() {
             self.remove(RecordName::Filter(scope));
@@ -91,20 +102,37 @@ impl Draft<'_> {
             Some(words.join(" ")).filter(|words| !words.is_empty())
         };
         self.audit.changed("stages", stages(before), stages(after));
-        for (name, before, after) in [
-            ("allow", &before.allow, &after.allow),
-            ("deny", &before.deny, &after.deny),
-            ("no-warning", &before.no_warning, &after.no_warning),
-        ] {
-            let words = |list: Vec<&String>| {
-                let words: Vec<&str> = list.into_iter().map(String::as_str).collect();
-                Some(words.join(" ")).filter(|words| !words.is_empty())
-            };
-            self.audit.changed(
-                name,
-                words(before.difference(after).collect()),
-                words(after.difference(before).collect()),
-            );
+    }
+
+    fn note_list(&mut self, edit: &ListEdit) {
+        let words = |entries: &BTreeSet<String>| {
+            let words: Vec<&str> = entries.iter().map(String::as_str).collect();
+            Some(words.join(" ")).filter(|words| !words.is_empty())
+        };
+        let name = match edit.list {
+            FilterList::Allow => "allow",
+            FilterList::Deny => "deny",
+            FilterList::NoWarning => "no-warning",
+        };
+        self.audit.changed(name, words(&edit.removed), words(&edit.added));
+    }
+
+    /// Writes the changed entries of a list. `inline` is that list in the row of the policy, which the
+    /// caller writes afterwards, so that readers never miss an entry that is moving out of it.
+    fn edit_list(&mut self, scope: FilterScope, inline: &mut BTreeSet<String>, edit: ListEdit) {
+        let ListEdit { list, added, removed } = edit;
+        for text in &removed {
+            inline.remove(text);
+        }
+        if self.directory.format() < crate::FORMAT_V0_2 {
+            inline.extend(added);
+            return;
+        }
+        for text in removed {
+            self.remove(RecordName::FilterEntry(FilterEntry { scope, list, text }));
+        }
+        for text in std::mem::take(inline).into_iter().chain(added) {
+            self.put(Record::FilterEntry(FilterEntry { scope, list, text }, ()));
         }
     }
 }
@@ -154,37 +182,39 @@ fn may_be_denied(entry: &str, scope: FilterScope) -> bool {
     scope == FilterScope::Cluster && hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-fn change_lists(policy: &mut FilterPolicy, change: &FilterChange) -> Result<(), Refusal> {
-    for entry in &change.unlist {
-        let entry = entry.trim().to_lowercase();
-        policy.allow.remove(&entry);
-        policy.deny.remove(&entry);
-    }
-    for entry in &change.warn {
-        policy.no_warning.remove(&entry.trim().to_lowercase());
-    }
-    let lists = [
-        (&mut policy.allow, &change.allow, "allow"),
-        (&mut policy.deny, &change.deny, "deny"),
-        (&mut policy.no_warning, &change.no_warning, "no_warning"),
-    ];
-    for (list, added, field) in lists {
-        for entry in added {
-            let entry = entry.trim().to_lowercase();
-            if entry.is_empty()
-                || entry.len() > ENTRY_MAX_BYTES
-                || entry.chars().any(|c| c.is_control() || c.is_whitespace())
-            {
-                return Err(Refusal::InvalidText { field: field.to_owned() });
-            }
-            list.insert(entry);
+/// The entries that a change really adds to one list, and removes from it.
+struct ListEdit {
+    list: FilterList,
+    added: BTreeSet<String>,
+    removed: BTreeSet<String>,
+}
+
+impl ListEdit {
+    /// An entry that the change both adds and removes is in the list afterwards.
+    fn new(list: FilterList, present: &BTreeSet<String>, change: &FilterChange) -> Result<ListEdit, Refusal> {
+        let (field, to_add, to_remove) = match list {
+            FilterList::Allow => ("allow", &change.allow, &change.unlist),
+            FilterList::Deny => ("deny", &change.deny, &change.unlist),
+            FilterList::NoWarning => ("no_warning", &change.no_warning, &change.warn),
+        };
+        let normalized = |entries: &[String]| -> BTreeSet<String> {
+            entries.iter().map(|entry| entry.trim().to_lowercase()).collect()
+        };
+        let mut added = normalized(to_add);
+        if added.iter().any(|entry| !is_valid_entry(entry)) {
+            return Err(Refusal::InvalidText { field: field.to_owned() });
         }
-        if list.len() > LIST_MAX {
+        let mut removed = normalized(to_remove);
+        removed.retain(|entry| present.contains(entry) && !added.contains(entry));
+        added.retain(|entry| !present.contains(entry));
+        if present.len() - removed.len() + added.len() > LIST_MAX {
             return Err(Refusal::TooMany { field: field.to_owned(), max: LIST_MAX as u64 });
         }
+        Ok(ListEdit { list, added, removed })
     }
-    if policy.stages.len() > STAGES_MAX {
-        return Err(Refusal::TooMany { field: "stages".to_owned(), max: STAGES_MAX as u64 });
-    }
-    Ok(())
+}
+
+fn is_valid_entry(entry: &str) -> bool {
+    (1..=ENTRY_MAX_BYTES).contains(&entry.len())
+        && !entry.contains(|c: char| c.is_control() || c.is_whitespace())
 }

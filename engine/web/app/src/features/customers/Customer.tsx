@@ -8,6 +8,7 @@ import { Alert, Button, Card, Details, Grid, Link, Loaded, Page, Row, Stack, con
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { ResellerChoice } from './allowance';
+import { Budgets } from './Budgets';
 import { Pool } from './Pool';
 import { CustomerDialog, ofCustomer, suspendCustomer, type Customer } from './shared';
 
@@ -54,6 +55,7 @@ export default function CustomerScreen() {
                 </Stack>
               </Card>
             </Grid>
+            <Budgets customer={customer} />
             {(access.operator || access.role === 'support') && (
               <>
                 <CustomerLimits customer={customer.name} />

@@ -4,7 +4,19 @@ import { ExportCard } from '@/features/import/cards';
 import { DavImportCard } from '@/features/import/DavImport';
 import { FileImportCard } from '@/features/import/FileImport';
 import { useFormat, useT } from '@/i18n';
-import { Alert, Button, Card, confirm, DataTable, Empty, Loaded, Page, Row, toast } from '@/ui';
+import {
+  Alert,
+  Button,
+  Card,
+  confirm,
+  DataTable,
+  Empty,
+  Loaded,
+  Meter,
+  Page,
+  Row,
+  toast,
+} from '@/ui';
 import { Trash2 } from 'lucide-react';
 import {
   emptyMail,
@@ -24,10 +36,13 @@ export default function Storage() {
   return (
     <Page title={t('own-storage')} help={t('own-storage-help')}>
       <Loaded query={mailboxes}>
-        {({ items, used_bytes, quota_bytes }) => (
+        {({ items, used_bytes, quota_bytes, messages, max_messages }) => (
           <>
             <Card>
               <StorageMeter used={used_bytes} quota={quota_bytes} />
+              {max_messages != null && messages >= max_messages / 2 && (
+                <Meter label={t('own-messages')} value={messages} max={max_messages} />
+              )}
               <Row>
                 <EmptyButton target="trash" name="Trash" folders={items} />
                 <EmptyButton target="junk" name="Junk" folders={items} />

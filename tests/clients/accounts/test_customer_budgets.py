@@ -1,0 +1,147 @@
+"""Tests a customer's budget of bytes in the directory, the limit on messages, and the cost of a change."""
+
+import json
+import smtplib
+
+import pytest
+from sievelib.managesieve import Client
+
+import mail
+from api import metrics
+from jmap import Jmap
+from nodes import Server
+from stalls import no_stall
+from tenants import Tenant, call, console, home
+
+pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
+
+LONG_DOMAIN = ".".join(["d" * 59] * 3) + ".example"
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    made = Server(tmp_path_factory.mktemp("customer-budgets"), accounts=1).start()
+    yield made
+    made.stop()
+
+
+@pytest.fixture
+def tenant(server):
+    return Tenant(server)
+
+
+def addresses(count, first=0):
+    return [f"{number:060}@{LONG_DOMAIN}" for number in range(first, first + count)]
+
+
+def customer(server, name):
+    return json.loads(server.command("customer", "show", name, "--json").stdout)
+
+
+def code(server, account, method, path, body=None):
+    status, response = call(server, account, method, path, body)
+    return status if status < 400 else response["code"]
+
+
+@pytest.mark.tier("full", "any_nodes", "any_driver")
+def test_the_smallest_plan_cannot_fill_the_memory_with_aliases(server):
+    admin = console(server, "POST", "/domains", {"name": "small.test", "plan": "simple"})["administrator"]
+    for number in range(300):
+        status, response = call(server, admin, "POST", "/aliases", {"address": f"a{number}@small.test", "destinations": addresses(1000)})
+        if status != 201:
+            break
+    assert (status, response.get("code")) == (422, "directory-budget") and "directory budget" in response["message"]
+    usage = customer(server, "small.test")["directory_bytes"]
+    assert 16_000_000 < usage["used"] <= usage["allowed"] == (16 << 20) + (256 << 10)
+
+
+def test_a_customer_over_its_budget_loses_nothing_and_only_cannot_add(server, tenant, monkeypatch):
+    ann, policy = tenant.ann, home(tenant.ann) + "/filter"
+    assert code(server, ann, "PATCH", policy, {"deny": addresses(100)}) == 200
+    assert code(server, tenant.admin, "PUT", f"/customers/{tenant.name}/budgets", {}) == "not-allowed"
+    server.command("customer", "budgets", tenant.name, "--directory", "10K")
+    shown = call(server, tenant.admin, "GET", f"/customers/{tenant.name}")[1]
+    assert shown["directory_bytes"]["left"] == 0 and shown["largest_account"]["username"] == ann["username"]
+
+    assert code(server, ann, "PATCH", policy, {"allow": ["one@more.example"]}) == "directory-budget"
+    assert "directory budget" in server.command("account", "create", f"new@{tenant.name}", check=False).stderr
+    monkeypatch.setenv("SSL_CERT_FILE", server.ca)
+    monkeypatch.setattr(Client, "read_timeout", 30)
+    sieve = Client(*server.address("managesieve"), srvhostname="localhost")
+    assert sieve.connect(ann["username"], ann["password"], starttls=True, authmech="PLAIN")
+    assert not sieve.putscript("more", "keep;") and b"directory budget" in sieve.errmsg
+    with mail.imap(server, ann) as client:
+        status, (text,) = client.setacl("INBOX", tenant.bob["address"], "lr")
+        assert status == "NO" and b"directory budget" in text
+    refused = Jmap(server, ann)("VacationResponse/set", update={"singleton": {"isEnabled": True, "textBody": "Away"}})
+    assert refused["notUpdated"]["singleton"]["type"] == "overQuota"
+
+    status, kept = call(server, ann, "PATCH", policy, {"threshold": 7, "unlist": addresses(1)})
+    assert status == 200 and kept["deny"] == addresses(99, first=1)
+    server.command("account", "take-back", ann["username"])
+    assert code(server, tenant.admin, "DELETE", home(tenant.bob)) == 200
+    server.command("customer", "budgets", tenant.name, "--directory", "default")
+    server.command("account", "create", f"new@{tenant.name}")
+
+
+def test_messages_are_limited_in_number(server, tenant):
+    ann = tenant.ann
+    assert console(server, "GET", home(ann) + "/mailboxes")["max_messages"] == 10_000 + (3 << 30) // 4096
+    server.command("customer", "budgets", tenant.name, "--messages", "8")
+    with mail.imap(server, ann) as client:
+        client.append("INBOX", None, None, b"x")
+        client.select()
+        for _ in range(3):
+            assert client.copy("1:*", "INBOX")[0] == "OK"
+        for status, (text,) in (client.copy("1", "INBOX"), client.append("INBOX", None, None, b"x")):
+            assert status == "NO" and b"[OVERQUOTA]" in text and b"number of messages" in text
+        assert b"MESSAGE 8 8" in client.getquota('""')[1][0]
+        jmap = Jmap(server, ann)
+        refused = jmap("Email/set", create={"new": {"mailboxIds": {jmap.mailbox("drafts"): True}, "subject": "s"}})
+        assert refused["notCreated"]["new"]["type"] == "overQuota"
+        with mail.lmtp(server) as lmtp, pytest.raises(smtplib.SMTPRecipientsRefused) as deferred:
+            lmtp.sendmail("a@remote.example", [ann["address"]], "Subject: s\r\n\r\ntext\r\n")
+        assert deferred.value.recipients[ann["address"]][0] == 452
+
+        # A full account can move its mail, and can delete it by way of Trash.
+        assert client.uid("MOVE", "8", "Sent")[0] == "OK"
+        assert client.copy("1:2", "Trash")[0] == "OK"
+        client.store("1:7", "+FLAGS", r"(\Deleted)")
+        client.expunge()
+        assert client.append("INBOX", None, None, b"x")[0] == "OK"
+
+
+def written_bytes(server):
+    return metrics(server)["estafette_storage_written_bytes_total"]
+
+
+@pytest.mark.parametrize("entries", [1_000, pytest.param(9_900, marks=pytest.mark.tier("full", "any_driver"))])
+def test_a_change_of_a_filter_policy_writes_only_what_it_changes(server, tenant, entries):
+    policy = home(tenant.ann) + "/filter"
+    for name in ("allow", "deny", "no_warning"):
+        for first in range(0, entries, 1_000):
+            assert code(server, tenant.ann, "PATCH", policy, {name: addresses(min(1_000, entries - first), first)}) == 200
+    for change in ({"threshold": 7}, {"deny": ["one@more.example"]}, {"unlist": addresses(1)}):
+        before = written_bytes(server)
+        with no_stall(server):
+            assert code(server, tenant.ann, "PATCH", policy, change) == 200
+        # The margin covers the background jobs. The lists have at least 750 kB.
+        assert written_bytes(server) - before < 100_000
+
+
+def test_a_change_of_an_inactive_script_does_not_rewrite_the_active_one(server, tenant):
+    scripts = home(tenant.ann) + "/sieve-scripts"
+    console(server, "PUT", home(tenant.ann) + "/sieve", {"script": "# a comment\r\n" * 15_000 + "keep;"})
+    before = written_bytes(server)
+    console(server, "PUT", f"{scripts}/small", {"script": "keep;"})
+    assert written_bytes(server) - before < 100_000
+
+
+@pytest.mark.tier("full", "any_driver")
+def test_the_largest_group_stalls_no_thread(server, tenant):
+    members = home(tenant.bob) + "/members"
+    for first in range(0, 4_990, 499):
+        console(server, "PATCH", members, {"add": [f"{number:060}@{number:030}.example" for number in range(first, first + 499)]})
+    with no_stall(server):
+        console(server, "PATCH", members, {"add": ["one@more.example"]})
+        console(server, "PATCH", home(tenant.bob), {"real_name": "Everybody"})
