@@ -83,7 +83,9 @@ impl Serve for Dispatcher {
                     Ok(response) => vec![response],
                     // The handler has panicked, which the mesh reports to the caller. An empty response
                     // would say that the request was not served.
-                    Err(_) if is_queued => resume_unwind(Box::new("the handler has ended without a response")),
+                    Err(_) if is_queued => {
+                        resume_unwind(Box::new("the handler has ended without a response"))
+                    }
                     Err(_) => Vec::new(),
                 }
             });

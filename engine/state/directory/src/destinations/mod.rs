@@ -141,6 +141,9 @@ impl Directory {
         list: &mut Vec<Destination>,
         typed: &[Destination],
     ) {
+        if typed.is_empty() {
+            return;
+        }
         let bound: Vec<Destination> = typed.iter().map(|to| self.stored_form(customer, to)).collect();
         let names: BTreeSet<String> =
             typed.iter().chain(&bound).map(|to| self.destination_name(to)).collect();

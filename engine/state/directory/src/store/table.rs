@@ -143,7 +143,7 @@ impl<D, K, V: Clone> Table<D, K, V> {
 pub(crate) trait Memory<K, V> {
     fn has(&self, key: &K) -> bool;
     fn read(&self, key: &K) -> Option<V>;
-    /// Examines a value. Unlike `read`, this copies it only if the table has no decoded one.
+    /// Examines a value. The large tables do so without a copy.
     fn inspect<T>(&self, key: &K, examine: impl FnOnce(&V) -> T) -> Option<T> {
         self.read(key).as_ref().map(examine)
     }
@@ -219,6 +219,10 @@ impl<K: Serial, V: Record> Memory<K, V> for Packed<V> {
 
     fn read(&self, key: &K) -> Option<V> {
         self.peek(key.number())
+    }
+
+    fn inspect<T>(&self, key: &K, examine: impl FnOnce(&V) -> T) -> Option<T> {
+        self.get(key.number()).map(|value| examine(value))
     }
 
     fn write(&mut self, key: K, _: V, row: &[u8]) {

@@ -55,6 +55,10 @@ impl Draft<'_> {
                     children.iter().flat_map(|child| inherited.iter().map(move |grant| (*child, *grant)))
                 {
                     grants.entry((Shared::Mailbox(child), to)).or_insert(rights);
+                    // The product of children and grants can be far beyond the limit.
+                    if grants.len() > ACL_ENTRIES_MAX {
+                        break;
+                    }
                 }
             }
             AclChange::Forget(gone) => {

@@ -6,7 +6,7 @@ use crate::destinations::listed_in_own_right;
 use crate::model::{Destination, Forwarding};
 use crate::refusal::Refusal;
 use estafette_types::{AccountId, Address, CustomerId, Username};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most destinations of one alias or forward.
 const DESTINATIONS_MAX: usize = 1_000;
@@ -145,7 +145,11 @@ impl Draft<'_> {
         let group = account.group.get_or_insert_default();
         self.directory.remove_destinations(customer, &mut group.members, remove);
         // A new member replaces a dead one or a successor of the same name.
-        let new: Vec<Destination> = add.iter().filter(|to| !group.members.contains(to)).cloned().collect();
+        let mut absent: BTreeSet<&Destination> = add.iter().collect();
+        for member in &group.members {
+            absent.remove(member);
+        }
+        let new: Vec<Destination> = add.iter().filter(|to| absent.contains(to)).cloned().collect();
         self.directory.remove_destinations(customer, &mut group.members, &new);
         group.members.extend(new);
         if group.members.len() > MEMBERS_MAX {
