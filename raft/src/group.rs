@@ -271,9 +271,15 @@ impl Group {
         let group = self.id();
         let within = self.0.limits.read_index_timeout;
         let until = Instant::now() + within;
-        let request = self.0.read_index.get(|| self.read_index_from_leader(until));
-        let index =
-            tokio::time::timeout(within, request).await.unwrap_or(Err(Error::Unavailable { group }))?;
+        // The callers of a group wait for each other's requests. Each is therefore a task, which goes on
+        // while its caller waits for a processor.
+        let own = self.clone();
+        let mut request = tokio::task::JoinSet::new();
+        request.spawn(async move { own.0.read_index.get(|| own.read_index_from_leader(until)).await });
+        let index = match tokio::time::timeout(within, request.join_next()).await {
+            Ok(Some(Ok(response))) => response?,
+            _ => return Err(Error::Unavailable { group }),
+        };
         let left = until.saturating_duration_since(Instant::now());
         if self.readable(index, left).await {
             Ok(())

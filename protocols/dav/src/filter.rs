@@ -1,9 +1,11 @@
 //! The filters of `calendar-query` (RFC 4791 §9.7) and `addressbook-query` (RFC 6352 §10.5).
 //!
 //! An object whose recurrence takes too long to follow matches every time range after its start, so that it
-//! is never hidden from a client.
+//! is never hidden from a client. For the same reason, an object matches if comparing its properties with the
+//! filter takes too long.
 
 use crate::recurrence::{Instance, Timeline};
+use crate::rule::Budget;
 use crate::time::{DAY, Duration, Time, TimeRange};
 use crate::xml::{CALDAV, CARDDAV, Element};
 use crate::{COMPONENTS, Calendar, Component, Condition, Error, Extent, Property, Zone};
@@ -13,6 +15,8 @@ use unicode_normalization::UnicodeNormalization;
 
 /// The maximum number of elements in a filter.
 const ELEMENTS_MAX: usize = 200;
+/// The bytes of a value whose comparison costs one step of a [`Budget`].
+const STEP_BYTES: usize = 64;
 
 #[derive(Clone, Debug)]
 struct TextMatch {
@@ -75,6 +79,11 @@ fn combine(needs_all: bool, results: impl Iterator<Item = bool>) -> bool {
     if needs_all || results.peek().is_none() { results.all(|one| one) } else { results.any(|one| one) }
 }
 
+/// Pays for one comparison with `value`, and returns whether the budget is spent.
+fn exhausts(budget: &Budget, value: &str) -> bool {
+    budget.spend(1 + value.len() / STEP_BYTES).is_break()
+}
+
 impl TextMatch {
     fn parse(element: &Element, namespace: &'static str) -> Result<TextMatch, Error> {
         let default = if namespace == CARDDAV { "i;unicode-casemap" } else { "i;ascii-casemap" };
@@ -121,24 +130,29 @@ impl PropertyFilter {
         parent.all(namespace, name).map(parse).collect()
     }
 
-    fn matches_parameter(&self, property: &Property) -> bool {
+    fn matches_parameter(&self, property: &Property, budget: &Budget) -> bool {
         let mut values = property.parameters(&self.name).flat_map(|list| list.split(',').chain([list]));
         match self.is_not_defined {
             true => values.next().is_none(),
-            false => values.any(|value| self.texts.iter().all(|text| text.matches(value))),
+            false => values
+                .any(|value| self.texts.iter().all(|text| exhausts(budget, value) || text.matches(value))),
         }
     }
 
-    fn matches(&self, component: &Component, timeline: Option<&Timeline<'_>>) -> bool {
+    fn matches(&self, component: &Component, timeline: Option<&Timeline<'_>>, budget: &Budget) -> bool {
         if self.is_not_defined {
             return component.get(&self.name).is_none();
         }
         component.all(&self.name).any(|property| {
             let in_range = self.range.zip(timeline).map(|(range, timeline)| {
-                timeline.moments(property).any(|(moment, _)| range.contains(timeline.utc(moment)))
+                exhausts(budget, property.value())
+                    || timeline.moments(property).any(|(moment, _)| range.contains(timeline.utc(moment)))
             });
-            let texts = self.texts.iter().map(|text| text.matches(&property.unescaped()));
-            let parameters = self.parameters.iter().map(|filter| filter.matches_parameter(property));
+            let texts = self
+                .texts
+                .iter()
+                .map(|text| exhausts(budget, property.value()) || text.matches(&property.unescaped()));
+            let parameters = self.parameters.iter().map(|filter| filter.matches_parameter(property, budget));
             combine(self.needs_all, in_range.into_iter().chain(texts).chain(parameters))
         })
     }
@@ -153,7 +167,9 @@ impl CardFilter {
 
     /// Whether a vCard matches.
     pub fn matches(&self, card: &Component) -> bool {
-        combine(self.needs_all, self.properties.iter().map(|filter| filter.matches(card, None)))
+        let budget = Budget::default();
+        let results = self.properties.iter().map(|filter| filter.matches(card, None, &budget));
+        combine(self.needs_all, results) || budget.is_spent()
     }
 }
 
@@ -189,20 +205,34 @@ impl CalendarFilter {
     /// Whether an object matches. `floating` is the zone of dates and floating times.
     pub fn matches(&self, calendar: &Calendar, floating: Option<&Zone>) -> bool {
         let timeline = Timeline::new(calendar, floating);
+        // It is apart from that of the timeline, so that times stay right when it is spent.
+        let budget = Budget::default();
         // RFC 4791 has no time range on VCALENDAR, but clients send one to search all types at once.
         let items = || calendar.items().enumerate().collect::<Vec<_>>();
         !self.is_not_defined
-            && self.matches_content(&timeline, calendar.root(), None)
+            && (self.matches_content(&timeline, &budget, calendar.root(), None) || budget.is_spent())
             && self.range.is_none_or(|range| items_overlap(&timeline, &items(), range))
     }
 
     /// `index` is that of `component` among the items, if it is one.
-    fn matches_content(&self, timeline: &Timeline<'_>, component: &Component, index: Option<usize>) -> bool {
-        self.properties.iter().all(|filter| filter.matches(component, Some(timeline)))
-            && self.components.iter().all(|filter| filter.matches_child(timeline, component, index))
+    fn matches_content(
+        &self,
+        timeline: &Timeline<'_>,
+        budget: &Budget,
+        component: &Component,
+        index: Option<usize>,
+    ) -> bool {
+        self.properties.iter().all(|filter| filter.matches(component, Some(timeline), budget))
+            && self.components.iter().all(|filter| filter.matches_child(timeline, budget, component, index))
     }
 
-    fn matches_child(&self, timeline: &Timeline<'_>, parent: &Component, index: Option<usize>) -> bool {
+    fn matches_child(
+        &self,
+        timeline: &Timeline<'_>,
+        budget: &Budget,
+        parent: &Component,
+        index: Option<usize>,
+    ) -> bool {
         let mut named = parent.children.iter().filter(|child| child.name == self.name).enumerate().peekable();
         if self.is_not_defined {
             return named.peek().is_none();
@@ -210,7 +240,7 @@ impl CalendarFilter {
         // All items have one type, so their places among those of that name are their indexes.
         let are_items = parent.name == "VCALENDAR" && COMPONENTS.contains(&self.name.as_str());
         let found: Vec<_> = named
-            .filter(|(i, child)| self.matches_content(timeline, child, are_items.then_some(*i)))
+            .filter(|(i, child)| self.matches_content(timeline, budget, child, are_items.then_some(*i)))
             .collect();
         match (self.range, index) {
             _ if found.is_empty() => false,

@@ -4,6 +4,7 @@ use crate::xml::{CALDAV, CALENDAR_SERVER, CARDDAV, DAV, Element};
 use crate::{
     Calendar, CalendarFilter, CardFilter, Component, Condition, Error, PrincipalSearch, TimeRange, Zone, card,
 };
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of properties that a request names.
 const PROPERTIES_MAX: usize = 200;
@@ -169,23 +170,39 @@ pub fn report(body: &[u8]) -> Result<(Report, Wanted), Error> {
     Ok((report, wanted))
 }
 
-/// Keeps the properties and components that a `comp` or an `address-data` lists.
-fn select(component: &mut Component, list: &Element) {
-    let namespace = list.namespace.as_str();
-    let find = |kind, name: &str| {
-        list.all(namespace, kind)
-            .find(|one| one.attribute("name").is_some_and(|n| n.eq_ignore_ascii_case(name)))
-    };
-    if list.children.is_empty() {
-        return;
+/// The upper-case names that a `comp` or an `address-data` lists. `None` stands for all.
+struct Selection {
+    properties: Option<BTreeSet<String>>,
+    components: Option<BTreeMap<String, Selection>>,
+}
+
+impl Selection {
+    fn of(list: &Element) -> Selection {
+        let namespace = list.namespace.as_str();
+        let name = |one: &Element| one.attribute("name").map(str::to_ascii_uppercase);
+        let is_limited = |all| !list.children.is_empty() && list.child(namespace, all).is_none();
+        let mut components = BTreeMap::new();
+        for child in list.all(namespace, "comp") {
+            if let Some(name) = name(child) {
+                components.entry(name).or_insert_with(|| Selection::of(child));
+            }
+        }
+        Selection {
+            properties: is_limited("allprop").then(|| list.all(namespace, "prop").filter_map(name).collect()),
+            components: is_limited("allcomp").then_some(components),
+        }
     }
-    if list.child(namespace, "allprop").is_none() {
-        component.properties.retain(|property| find("prop", &property.name).is_some());
-    }
-    if list.child(namespace, "allcomp").is_none() {
-        component
-            .children
-            .retain_mut(|child| find("comp", &child.name).map(|list| select(child, list)).is_some());
+
+    /// Removes the properties and components that are not listed.
+    fn apply(&self, component: &mut Component) {
+        if let Some(names) = &self.properties {
+            component.properties.retain(|property| names.contains(&property.name));
+        }
+        if let Some(lists) = &self.components {
+            component
+                .children
+                .retain_mut(|child| lists.get(&child.name).map(|list| list.apply(child)).is_some());
+        }
     }
 }
 
@@ -219,7 +236,7 @@ pub fn shape(request: &Element, text: String, floating: Option<&Zone>) -> Result
         (None, _) => (Calendar::parse_message(&text)?.root, list),
     };
     if let Some(list) = list {
-        select(&mut component, list);
+        Selection::of(list).apply(&mut component);
     }
     Ok(component.to_string())
 }

@@ -23,6 +23,9 @@ use estafette_types::AccountId;
 use futures_util::stream::{self, StreamExt};
 use std::io;
 
+/// The position in the log after a page.
+type Cursor = (u64, u64);
+
 /// The byte order mark makes spreadsheets read the file as UTF-8.
 const CSV_HEAD: &str = "\u{feff}time,sequence,actor,origin,domain,action,object,changes\r\n";
 
@@ -102,19 +105,16 @@ fn domain_query(api: &Api, caller: Caller, params: &wire::AuditQuery) -> Result<
     query_of(&directory, caller, scope, params)
 }
 
-pub(crate) async fn read(
+pub(crate) fn read(
     api: &Api,
-    query: AuditQuery,
-) -> Result<(Vec<wire::AuditEntry>, Option<(u64, u64)>), ApiError> {
-    let store = api.mail.store().clone();
-    let AuditPage { entries, next } =
-        tokio::task::spawn_blocking(move || audit(&StoreRows(&store.view()), &query)).await??;
-    let directory = api.directory();
-    Ok((entries.into_iter().map(|entry| to_wire(&directory, entry)).collect(), next))
+    query: &AuditQuery,
+) -> Result<(Vec<wire::AuditEntry>, Option<Cursor>), ApiError> {
+    let AuditPage { entries, next } = audit(&StoreRows(&api.mail.store().view()), query)?;
+    Ok((entries.into_iter().map(|entry| to_wire(&api.directory(), entry)).collect(), next))
 }
 
-async fn page(api: &Api, query: AuditQuery) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
-    let (items, next) = read(api, query).await?;
+fn page(api: &Api, query: &AuditQuery) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
+    let (items, next) = read(api, query)?;
     Ok(Json(wire::Page::with_next(items, next.as_ref().map(encode_cursor))))
 }
 
@@ -124,7 +124,7 @@ async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::AuditQuery>,
 ) -> Result<Json<wire::Page<wire::AuditEntry>>, ApiError> {
-    page(&api, domain_query(&api, caller, &params)?).await
+    page(&api, &domain_query(&api, caller, &params)?)
 }
 
 /// Handles [`op::ListAccountHistory`].
@@ -139,7 +139,7 @@ async fn history(
         let query = query_of(&directory, caller, Some(AuditScope::Account(account)), &params)?;
         AuditQuery { not_by: Some(account), ..query }
     };
-    let mut page = page(&api, query).await?;
+    let mut page = page(&api, &query)?;
     // The fields of a domain's deletion concern other accounts.
     page.items
         .iter_mut()
@@ -155,14 +155,17 @@ async fn export(
     QueryParams(params): QueryParams<wire::AuditQuery>,
 ) -> Result<Response, ApiError> {
     let first = AuditQuery { limit: AUDIT_PAGE_MAX, ..domain_query(&api, caller, &params)? };
+    let claimant = caller.claimant(&api.directory());
     let pages = stream::try_unfold(Some(first), move |query: Option<AuditQuery>| {
         let api = api.clone();
-        async move {
+        let executor = api.executor.clone();
+        let next_page = async move {
             let Some(query) = query else { return Ok::<_, io::Error>(None) };
-            let (entries, next) =
-                read(&api, query.clone()).await.map_err(|error| io::Error::other(error.to_string()))?;
+            let (entries, next) = read(&api, &query).map_err(|error| io::Error::other(error.to_string()))?;
             Ok(Some((csv_rows(&entries)?, next.map(|next| AuditQuery { before: Some(next), ..query }))))
-        }
+        };
+        // The connection polls this stream after the handler has ended.
+        async move { executor.run(claimant, Box::pin(next_page)).await.map_err(io::Error::other)? }
     });
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8"),

@@ -4,14 +4,17 @@
 //! by extracting the state of that service's group of routes, such as [`DomainApi`]. The limits and
 //! caches exist once on a node, however many listeners it has.
 
-use crate::{ListenerKind, audit, login, mail};
+use crate::http::caller::Caller;
+use crate::{ApiError, ListenerKind, audit, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
 use estafette_controller::{ClusterController, Membership};
 use estafette_dav_server::Dav;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
-use estafette_node::admission::{Pool, RateLimit, Shares, Workers};
+use estafette_node::admission::{
+    Executor, Permit, Pool, RateLimit, Shares, Workers, is_abandoned, processor_share, yield_turn,
+};
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
@@ -32,6 +35,8 @@ const DAV_LOGIN_INTERVAL: Duration = Duration::from_secs(60);
 const EXPORTS: Shares = Shares::new(16, 4).per_account(2);
 /// The scans of mailboxes for rules, storage and the history.
 const SCANS: Shares = Shares::new(8, 2).per_account(2);
+/// The searches of the message log, the queue and the quarantine. Each uses a thread in every shard.
+const SHARD_SEARCHES_MAX: usize = 32;
 /// The changes of tickets that an account can make in a row, and the interval of further ones.
 const TICKET_BURST: u32 = 40;
 const TICKET_INTERVAL: Duration = Duration::from_secs(60);
@@ -115,12 +120,15 @@ pub struct Server {
     for_mail: Arc<MailServices>,
     for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
+    /// Runs the handlers.
+    pub(crate) executor: Executor,
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
     pub(crate) dav_logins: RateLimit,
     pub(crate) exports: Workers,
     pub(crate) scans: Workers,
+    shard_searches: Pool,
     pub(crate) ticket_changes: RateLimit,
     pub(crate) webhook_tests: RateLimit,
     /// Limits the LDAP syncs and connection tests of each account.
@@ -146,12 +154,14 @@ impl Server {
             for_mail: Arc::new(mail),
             for_cluster: Arc::new(cluster),
             started_ms: now_ms(),
+            executor: Executor::new("api"),
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
             file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
             dav_logins: RateLimit::new("dav-import-logins", DAV_LOGIN_BURST, DAV_LOGIN_INTERVAL),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),
+            shard_searches: Pool::new("shard-searches", Shares::new(SHARD_SEARCHES_MAX, processor_share())),
             ticket_changes: RateLimit::new("ticket-changes", TICKET_BURST, TICKET_INTERVAL),
             webhook_tests: RateLimit::new("webhook-tests", WEBHOOK_TEST_BURST, WEBHOOK_TEST_INTERVAL),
             ldap_requests: RateLimit::new("ldap-requests", LDAP_BURST, LDAP_INTERVAL),
@@ -172,10 +182,24 @@ impl Server {
         self.peers.directory().read()
     }
 
+    /// Waits until the caller may search the shards. Their nodes do not know for whom they search, so the
+    /// share applies here.
+    pub(crate) async fn admit_search(&self, caller: Caller) -> Permit {
+        let claimant = caller.claimant(&self.directory());
+        self.shard_searches.acquire(claimant).await
+    }
+
     /// The route of ACME challenges, which every listener answers.
     pub(crate) fn challenge_router(&self) -> axum::Router {
         self.for_domains.certificates.challenge_router()
     }
+}
+
+/// Lets the customer's other requests take a turn, and fails if the client has gone. A long loop of a
+/// handler calls it between its items, without the lock of the directory and before any change.
+pub(crate) fn pause() -> Result<(), ApiError> {
+    yield_turn();
+    if is_abandoned() { Err(ApiError::Unexpected) } else { Ok(()) }
 }
 
 impl Deref for Server {

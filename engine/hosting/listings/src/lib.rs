@@ -64,9 +64,14 @@ impl Listings {
 
     /// Changes the index on a blocking thread, which finishes even if the request is cancelled.
     async fn change(&self, change: impl FnOnce(&mut Index) + Send + 'static) {
-        let mut index = Arc::clone(&self.index).write_owned().await;
+        let index = Arc::clone(&self.index);
+        // A task waits for the lock, because a request may have to wait for its turn once it has the lock.
+        let changing = tokio::spawn(async move {
+            let mut index = index.write_owned().await;
+            spawn_blocking(move || change(&mut index)).await
+        });
         // The task fails only by a panic, which has been logged.
-        let _ = spawn_blocking(move || change(&mut index)).await;
+        let _ = changing.await;
     }
 
     /// Refreshes the activity in these domains now, unless they have more than 200 accounts.

@@ -1,5 +1,5 @@
-//! [`Context`]: one job in one account. It lives on a blocking thread, and waits there for the runtime to
-//! commit its edits.
+//! [`Context`]: one job in one account. It lives on a blocking thread, and waits there for the commits of
+//! its edits.
 
 use crate::http::{Answer, Call, METHODS};
 use crate::proxy::{Access, Job, Task};
@@ -12,7 +12,7 @@ use estafette_mailbox::{
     AccountRef, AccountView, Action, DOCUMENT_EDITS_MAX_BYTES, DocumentEdit, Refusal, RequestId, Response,
 };
 use estafette_mailstore::Error as StoreError;
-use estafette_node::admission::{while_idle, yield_turn};
+use estafette_node::admission::{block_on, is_abandoned, yield_turn};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -36,6 +36,8 @@ pub(crate) struct Context {
     /// The name of the user in URLs: the one that the client has used, or else the username.
     pub(crate) name: String,
     deadline: Instant,
+    /// Whether the running job is a client's request. The server's own jobs do not end with a client.
+    is_request: bool,
 }
 
 pub(crate) fn busy() -> Error {
@@ -93,12 +95,28 @@ impl Context {
         let name = find(user.account)?.username.to_string();
         let view = dav.mail.account_view(at).or_fail()?;
         let deadline = Instant::now() + JOB_TIMEOUT;
-        Ok(Context { dav, user, account, overlay, elsewhere, queued: None, view, name, deadline })
+        Ok(Context {
+            dav,
+            user,
+            account,
+            overlay,
+            elsewhere,
+            queued: None,
+            view,
+            name,
+            deadline,
+            is_request: false,
+        })
     }
 
     pub(crate) fn run(&mut self, job: &Job) -> Result<Answer, Error> {
         match job {
-            Job::Call(call) => self.dispatch(call),
+            Job::Call(call) => {
+                self.is_request = true;
+                let answer = self.dispatch(call);
+                self.is_request = false;
+                answer
+            }
             Job::Task(Task::Deliver(delivery)) => self.retrying(|context| context.receive(delivery)),
             Job::Task(Task::Busy(start, end, masked)) => {
                 self.busy_times(TimeRange { start: *start, end: *end }, masked.as_deref())
@@ -148,9 +166,17 @@ impl Context {
         work(self)
     }
 
-    /// Lets the customer's other jobs take a turn, and fails once the job's time is up.
+    /// Lets the customer's other jobs take a turn, and fails once the job's time is up. A client's request
+    /// also fails once the client has gone or its account is disabled. That leaves no change half done,
+    /// because a request makes its change in one commit.
     pub(crate) fn check_time(&self) -> Result<(), Error> {
         yield_turn();
+        if self.is_request && is_abandoned() {
+            return Err(Error::http(503, "the client has gone"));
+        }
+        if self.is_request && self.dav.mail.directory().read().is_blocked(self.user.account) {
+            return Err(Error::http(401, "the login has been revoked"));
+        }
         if Instant::now() < self.deadline {
             Ok(())
         } else {
@@ -158,14 +184,9 @@ impl Context {
         }
     }
 
-    /// Runs a future as a task and waits for it. A task is cancelled cleanly when the runtime stops.
-    pub(crate) fn wait<T: Send + 'static>(
-        &self,
-        future: impl Future<Output = T> + Send + 'static,
-    ) -> Result<T, Error> {
-        let runtime = &self.dav.runtime;
-        while_idle(|| runtime.block_on(runtime.spawn(future)))
-            .map_err(|_| Error::http(503, "the server is stopping"))
+    /// Runs a future on this thread. Other jobs may use the processor while it waits.
+    pub(crate) fn wait<T>(&self, future: impl Future<Output = T>) -> Result<T, Error> {
+        block_on(&self.dav.runtime, future).map_err(|_| Error::http(503, "the server is stopping"))
     }
 
     /// Commits edits, all or none, and renews the view. The server's own notes ignore the quota.

@@ -262,9 +262,14 @@ impl Dav {
             let answer = match Call::receive(request, max_bytes, (&self.bodies, claimant)).await {
                 Ok(_) if !is_valid() => Error::http(401, "the login has been revoked").into(),
                 Ok(call) => {
-                    // The body of a call that goes to another node outlives the call.
-                    let _memory = call.memory.clone();
-                    Box::pin(self.route(user, call, &slot)).await.unwrap_or_else(Answer::from)
+                    let dav = Arc::clone(&self);
+                    let slot = slot.clone();
+                    let routing = async move {
+                        // The body of a call that goes to another node outlives the call.
+                        let _memory = call.memory.clone();
+                        dav.route(user, call, &slot).await
+                    };
+                    self.in_share(claimant, Box::pin(routing)).await.unwrap_or_else(Answer::from)
                 }
                 Err(error) => match path.and_then(|path| Target::parse(&path).ok()) {
                     Some((_, Target::Object(home, ..))) if error.status() == 413 => {

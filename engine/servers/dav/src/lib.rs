@@ -8,6 +8,7 @@
 //!   that are shared with it, and the busy times of its colleagues.
 //! - An object is served as its client wrote it, unless it is a meeting or needed repair.
 //! - A write names the version that it has read, and is repeated if that has changed.
+//! - The runtime only receives and sends bodies. All other work runs on `workers` or on `executor`.
 //! - Mail is sent only after the change is durable, and passes the checks and limits of submission.
 #![forbid(unsafe_code)]
 
@@ -38,7 +39,7 @@ pub use settings::Settings;
 
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
-use estafette_node::admission::{Pool, RateLimit, Shares, Workers};
+use estafette_node::admission::{Executor, Pool, RateLimit, Shares, Workers};
 use estafette_node::job::Jobs;
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
@@ -88,6 +89,8 @@ pub struct Dav {
     proxied_bodies: Pool,
     invitations: Pool,
     workers: Workers,
+    /// Runs what lies between the jobs: routing, proxying, fetching and mailing.
+    executor: Executor,
     reply_workers: Pool,
     responses: Pool,
     senders: Pool,
@@ -134,6 +137,7 @@ impl Dav {
             proxied_bodies: Pool::new("dav-proxied-bodies", BODIES),
             invitations: Pool::new("dav-invitations", INVITATIONS),
             workers: Workers::new("dav", WORKERS),
+            executor: Executor::new("dav-steps"),
             reply_workers: Pool::new("dav-reply-workers", REPLY_WORKERS),
             responses: Pool::new("dav-responses", RESPONSES),
             senders: Pool::new("dav-senders", SENDERS),

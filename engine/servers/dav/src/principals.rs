@@ -14,6 +14,7 @@ use estafette_dav::request::Wanted;
 use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, DAV, Element};
 use estafette_dav::{Condition, Error, PrincipalSearch};
 use estafette_directory::{Account, Directory};
+use estafette_node::admission::yield_turn;
 use estafette_types::{AccountId, DomainId};
 
 /// The most principals that one search returns.
@@ -80,9 +81,17 @@ pub(crate) fn email_address(address: &str) -> Element {
 impl Dav {
     /// The accounts in the directory that a user sees; `None` if there is no such directory.
     pub(crate) fn listed(&self, user: AccountId) -> Option<Vec<Listed>> {
-        let directory = self.mail.directory().read();
-        let accounts = directory.accounts_of(listed_domain(&directory, user)?);
-        Some(accounts.filter_map(|account| Listed::of(&directory, account)).collect())
+        let ids: Vec<AccountId> = {
+            let directory = self.mail.directory().read();
+            directory.account_ids_in(listed_domain(&directory, user)?).collect()
+        };
+        // The lock is taken for one account at a time, because a domain can have many.
+        let listed = |id| {
+            yield_turn();
+            let directory = self.mail.directory().read();
+            Listed::of(&directory, directory.account(id)?)
+        };
+        Some(ids.into_iter().filter_map(listed).collect())
     }
 
     /// The account in that directory which has this primary address.

@@ -16,7 +16,7 @@ use estafette_dav::multistatus::RESPONSE_MAX_BYTES;
 use estafette_http_proxy::HttpProxy;
 use estafette_mailbox::{AccountRef, DOCUMENT_MAX_BYTES};
 use estafette_mailstore::Location;
-use estafette_node::admission::Permit;
+use estafette_node::admission::{Claimant, Permit};
 use estafette_record::{Decode, Encode};
 use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
@@ -82,6 +82,15 @@ pub(crate) struct Caller {
 }
 
 impl Dav {
+    /// Runs a future that works with a user's data on blocking threads, in the share of `claimant`.
+    pub(crate) async fn in_share<T: Send + 'static>(
+        &self,
+        claimant: Claimant,
+        work: BoxFuture<'static, Result<T, Error>>,
+    ) -> Result<T, Error> {
+        self.executor.run(claimant, work).await.map_err(|_| Error::http(500, "internal error"))?
+    }
+
     /// Runs a job here or on another node. `slot` is held until the work ends, even if the client has left.
     pub(crate) async fn run(self: &Arc<Self>, access: Access, job: Job, slot: Option<Permit>) -> Answer {
         let result = match self.locate(access.owner).await {
@@ -181,25 +190,30 @@ impl Dav {
     /// Runs a job for another node, which holds the account's slot.
     pub(crate) fn serve_proxied(
         self: Arc<Self>,
-        Caller { access, is_task }: Caller,
+        caller: Caller,
         request: Request,
     ) -> BoxFuture<'static, Response> {
         Box::pin(async move {
-            let claimant = self.mail.peers().claimant(access.user.account);
+            let claimant = self.mail.peers().claimant(caller.access.user.account);
             let answer = async {
                 let call =
                     Call::receive(request, DOCUMENT_MAX_BYTES, (&self.proxied_bodies, claimant)).await?;
-                let job = match is_task {
-                    true => Job::Task(
-                        estafette_record::decode(call.content())
-                            .map_err(|_| Error::http(400, "the task is unknown"))?,
-                    ),
-                    false => Job::Call(call),
-                };
-                let location = self.locate(access.owner).await?;
-                self.work(access, location, job, None).await
+                let work = Arc::clone(&self).work_for_node(caller, call);
+                self.in_share(claimant, Box::pin(work)).await
             };
             self.respond(claimant, answer.await.unwrap_or_else(Answer::from), None)
         })
+    }
+
+    async fn work_for_node(self: Arc<Self>, caller: Caller, call: Call) -> Result<Answer, Error> {
+        let job = match caller.is_task {
+            true => Job::Task(
+                estafette_record::decode(call.content())
+                    .map_err(|_| Error::http(400, "the task is unknown"))?,
+            ),
+            false => Job::Call(call),
+        };
+        let location = self.locate(caller.access.owner).await?;
+        self.work(caller.access, location, job, None).await
     }
 }

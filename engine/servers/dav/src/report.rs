@@ -82,6 +82,7 @@ impl Run<'_> {
     }
 
     fn fetch(&mut self, href: &str) -> Result<(), Error> {
+        self.context.check_time()?;
         if let Ok((_, Target::Object(home, collection, name))) = self.context.resolve(href)
             && (home, &collection) == (self.collection.home, &self.collection.name)
             && let Some(document) = self.collection.document(self.context, &name)?

@@ -31,7 +31,7 @@ impl Dav {
         let mut access = Access::from(user);
         match (&target, call.method.as_str()) {
             (Target::Collection(Home::Calendars, name), "POST") if name == OUTBOX => {
-                return self.post(user, call, slot).await;
+                return self.post(user, call).await;
             }
             (Target::Home(home), "PROPFIND") if call.header("depth") != Some("0") => {
                 return self.list_home(user, *home, call, slot).await;

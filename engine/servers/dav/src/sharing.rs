@@ -13,6 +13,7 @@ use estafette_dav::Error;
 use estafette_directory::{AclChange, Change, OwnerChange, Shared};
 use estafette_mailbox::DocumentEdit;
 use estafette_mailstore::MailStore;
+use estafette_node::admission::yield_turn;
 use estafette_types::{AccountId, Rights};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -64,9 +65,15 @@ impl Mount {
 
 /// The collections of a kind on which `user` has the right to read and `needed`, by owner. Some may be deleted.
 pub(crate) fn mounts(mail: &MailStore, user: AccountId, home: Home, needed: Rights) -> Vec<Mount> {
-    let directory = mail.directory().read();
+    let owners = mail.directory().read().grantors_of(user);
     let mut all = BTreeSet::new();
-    for owner in directory.sharing_with(user).into_iter().map(|owner| owner.id) {
+    // The lock is taken for one owner at a time, because each can have thousands of grants.
+    for owner in owners {
+        if all.len() >= MOUNTS_MAX {
+            break;
+        }
+        yield_turn();
+        let directory = mail.directory().read();
         for (on, ..) in directory.grants_of(owner) {
             let name = home.pick(on.address_book_name(), on.calendar_name());
             let name = name.filter(|_| directory.rights_on(owner, on, user).has(Rights::READ | needed));

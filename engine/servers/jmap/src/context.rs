@@ -1,13 +1,13 @@
 //! [`Context`]: what the method calls of one request share. It lives on a blocking thread, and waits
-//! there for the runtime to commit its edits.
+//! there for the commits of its edits.
 
 use crate::error::{OrFail, refused, unavailable};
 use crate::shared::{self, Forwarded};
 use crate::{Jmap, User};
-use estafette_jmap::{Budget, Capability, CreatedIds, Error, Object, Set, SetResponse};
+use estafette_jmap::{Budget, Capability, CreatedIds, Error, Object, Problem, Set, SetResponse};
 use estafette_mailbox::{AccountRef, AccountView, DataType, Edit, Outcome};
 use estafette_mailstore::MailStore;
-use estafette_node::admission::{Claimant, while_idle, yield_turn};
+use estafette_node::admission::{Claimant, block_on, is_abandoned, yield_turn};
 use estafette_raft::NewBlob;
 use estafette_types::MailRights;
 use futures_util::future::BoxFuture;
@@ -48,6 +48,18 @@ impl Writes {
 /// The rest of a method call, which waits for a remote host and therefore runs without a worker.
 pub(crate) type Deferred = BoxFuture<'static, Result<(), Error>>;
 
+/// What ends the current call early, apart from the deadline.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stop {
+    /// Nothing, because it changes something or is the server's own work.
+    Never,
+    /// The disabling of the account. A later call of the request makes a change, which its user expects
+    /// even after closing the page.
+    WithAccount,
+    /// That, or the client's leaving.
+    WithClient,
+}
+
 pub(crate) struct Context {
     pub(crate) jmap: Arc<Jmap>,
     pub(crate) user: User,
@@ -65,7 +77,8 @@ pub(crate) struct Context {
     pub(crate) deferred: Option<Deferred>,
     /// The work of the current call in other accounts. Its responses replace that of the call.
     pub(crate) forwarded: Option<Forwarded>,
-    claimant: Claimant,
+    pub(crate) claimant: Claimant,
+    stop: Stop,
     deadline: Instant,
     runtime: Handle,
 }
@@ -75,6 +88,15 @@ impl Jmap {
     pub(crate) fn budget(&self, claimant: Claimant) -> Budget {
         let memory = self.responses.empty_permit(claimant);
         Budget::of(move |bytes| memory.try_grow(bytes).is_ok())
+    }
+
+    /// Runs a future that works with a user's data on blocking threads, in the share of `claimant`.
+    pub(crate) async fn in_share<T: Send + 'static>(
+        &self,
+        claimant: Claimant,
+        work: BoxFuture<'static, Result<T, Problem>>,
+    ) -> Result<T, Problem> {
+        self.executor.run(claimant, work).await.map_err(|_| Problem::http(500, "internal error"))?
     }
 
     /// The rights of `user` in an account; `None` in its own.
@@ -97,6 +119,7 @@ impl Jmap {
             deferred: None,
             forwarded: None,
             claimant,
+            stop: Stop::Never,
             deadline: Instant::now() + REQUEST_TIMEOUT,
             runtime: Handle::current(),
         }
@@ -120,19 +143,37 @@ impl Context {
         &self.jmap.mail
     }
 
-    /// Runs a future as a task and waits for it. A task, unlike a future that this thread polls, is
-    /// cancelled cleanly when the runtime stops.
-    pub(crate) fn wait<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    /// Runs a future on this thread. Other requests may use the processor while it waits.
+    pub(crate) fn wait<T, F: Future<Output = T>>(
         &self,
         make: impl FnOnce(Arc<MailStore>) -> F,
     ) -> Result<T, Error> {
-        let task = self.runtime.spawn(make(Arc::clone(&self.jmap.mail)));
-        while_idle(|| self.runtime.block_on(task)).map_err(|_| unavailable("the server is stopping"))
+        let future = make(Arc::clone(&self.jmap.mail));
+        block_on(&self.runtime, future).map_err(|_| unavailable("the server is stopping"))
     }
 
-    /// Lets the customer's other requests take a turn, and fails once the request's time is up.
+    /// Begins a call of a client's request, unless it is no longer wanted.
+    pub(crate) fn begin_call(&mut self, stop: Stop) -> Result<(), Error> {
+        self.stop = stop;
+        // No change begins in the name of a disabled account.
+        self.check_wanted(if stop == Stop::Never { Stop::WithAccount } else { stop })
+    }
+
+    fn check_wanted(&self, stop: Stop) -> Result<(), Error> {
+        if stop == Stop::WithClient && is_abandoned() {
+            return Err(unavailable("the client has gone"));
+        }
+        if stop != Stop::Never && self.mail().directory().read().is_blocked(self.user.account) {
+            return Err(Error::new("forbidden", "the account is disabled"));
+        }
+        Ok(())
+    }
+
+    /// Lets the customer's other requests take a turn. Fails once the request's time is up, or the call is
+    /// no longer wanted.
     pub(crate) fn check_time(&self) -> Result<(), Error> {
         yield_turn();
+        self.check_wanted(self.stop)?;
         if Instant::now() < self.deadline {
             Ok(())
         } else {

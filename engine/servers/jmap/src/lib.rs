@@ -9,6 +9,7 @@
 //!   blob, is looked up in the account of its call.
 //! - Nothing but the account's rows and the directory outlives a request, so any node can serve the
 //!   next one.
+//! - Work that grows with a user's data runs on `workers` or on `executor`, never on the runtime.
 //! - Submitted mail passes the same checks and limits as that of SMTP submission.
 //!
 //! ```no_run
@@ -62,7 +63,7 @@ use estafette_auth::{Fingerprint, SignIns};
 use estafette_delivery::notices::Notifier;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
-use estafette_node::admission::{Pool, Shares, Workers};
+use estafette_node::admission::{Executor, Pool, Shares, Workers};
 use estafette_node::job::Jobs;
 use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
@@ -85,6 +86,8 @@ pub struct Jmap {
     notifier: Arc<Notifier>,
     net: Net,
     workers: Workers,
+    /// Runs the futures that work with a user's data outside a method call.
+    executor: Executor,
     bodies: Pool,
     responses: Pool,
     slots: http::Slots,
@@ -139,6 +142,7 @@ impl Jmap {
             notifier: Arc::clone(notifier),
             net: net.clone(),
             workers: Workers::new("jmap", WORKERS),
+            executor: Executor::new("jmap-steps"),
             bodies: Pool::new("jmap-bodies", BODIES),
             responses: Pool::new("jmap-responses", RESPONSES),
             slots: http::Slots::new(),

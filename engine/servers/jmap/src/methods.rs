@@ -1,6 +1,6 @@
 //! The table of methods, and the processing of a request (RFC 8620 §3.10).
 
-use crate::context::{Context, Deferred, Writes};
+use crate::context::{Context, Deferred, Stop, Writes};
 use crate::error::OrFail;
 use crate::shared::{self, Answer, Forwarded};
 use crate::{email, identity, mailbox, quota, submission, vacation};
@@ -95,7 +95,7 @@ impl Calls {
             let adopted = answer.and_then(|answer| adopt(context, &id, answer));
             responses.extend(adopted.unwrap_or_else(|error| vec![response(name, &id, Err(error))]));
         }
-        for Invocation { name, mut arguments, id } in self.rest.by_ref() {
+        while let Some(Invocation { name, mut arguments, id }) = self.rest.next() {
             yield_turn();
             let is_known = |(known, needs, _): &&(&str, Capability, Handler)| {
                 *known == name && context.using.contains(needs)
@@ -105,7 +105,8 @@ impl Calls {
                 responses.push(response("unknown", &id, Err(Error::new("unknownMethod", reason))));
                 continue;
             };
-            let result = resolve_references(&mut arguments, responses, &context.budget);
+            let result = context.begin_call(stop_of(name, self.rest.as_slice()));
+            let result = result.and_then(|()| resolve_references(&mut arguments, responses, &context.budget));
             let result = result.and_then(|()| call(context, name, handler, arguments));
             if let Some(deferred) = context.deferred.take() {
                 return Some(Suspended::Deferred { name, id, result, deferred });
@@ -170,6 +171,18 @@ fn adopt(context: &mut Context, id: &str, answer: Answer) -> Result<Vec<Invocati
 /// Whether a method of an account changes that account.
 pub(crate) fn is_change(method: &str) -> bool {
     ["/set", "/import", "/copy", "/send"].iter().any(|verb| method.ends_with(verb))
+}
+
+/// What may end a call early, given the calls that follow it.
+fn stop_of(method: &str, later: &[Invocation]) -> Stop {
+    let has_effect = |method: &str| is_change(method) || method == "Email/unsubscribe";
+    if has_effect(method) {
+        Stop::Never
+    } else if later.iter().any(|call| has_effect(&call.name)) {
+        Stop::WithAccount
+    } else {
+        Stop::WithClient
+    }
 }
 
 fn call(

@@ -170,6 +170,18 @@ impl Inbound {
         if reply.is_positive() { Ok(reply.to_string()) } else { Err(Rejected::Message(reply)) }
     }
 
+    /// Checks the envelope of a message for [`Inbound::submit_composed`], without sending anything.
+    ///
+    /// # Errors
+    /// [`Rejected::Sender`] or [`Rejected::Recipients`].
+    pub async fn check_composed(
+        self: &Arc<Self>,
+        name: &'static str,
+        submitter: Submitter<'_>,
+    ) -> Result<(), Rejected> {
+        Box::pin(self.open_transaction(name, submitter)).await.map(drop)
+    }
+
     /// Submits a message that the server has written for a user. `name` is the protocol in the log. With a
     /// `queue_id`, a retry is as safe as that of [`Inbound::submit`].
     ///

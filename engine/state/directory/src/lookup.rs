@@ -189,6 +189,11 @@ impl Directory {
         }
     }
 
+    /// Whether an account is gone, or may not log in.
+    pub fn is_blocked(&self, id: AccountId) -> bool {
+        self.account(id).is_none_or(|account| self.block(account).is_some())
+    }
+
     /// The primary address of an account; `None` for an operator without a mailbox.
     pub fn primary_address(&self, account: &Account) -> Option<Address> {
         let domain = self.domain(account.domain?)?;
@@ -247,6 +252,11 @@ impl Directory {
     /// The IDs of the accounts from `first` on, in ascending order.
     pub fn account_ids(&self, first: AccountId) -> impl Iterator<Item = AccountId> {
         self.accounts.ids_from(first.0).map(AccountId)
+    }
+
+    /// The IDs of the accounts of a domain, in their order. No account is decoded.
+    pub fn account_ids_in(&self, domain: DomainId) -> impl Iterator<Item = AccountId> {
+        self.domains.get(&domain).into_iter().flat_map(|entry| &entry.accounts).copied()
     }
 
     /// An ID above that of every account.

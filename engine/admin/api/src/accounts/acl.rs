@@ -192,6 +192,7 @@ fn grants(api: &Api, account: AccountId, objects: &Objects) -> wire::Page<wire::
         Some(wire::MailboxGrant { kind: kind_of(on), mailbox, grantee, rights: rights.to_string() })
     });
     let mut items: Vec<_> = shown.collect();
+    drop(directory);
     items.sort_by_cached_key(|one| (one.kind, one.mailbox.clone(), one.grantee.clone()));
     wire::Page::complete(items)
 }

@@ -9,6 +9,7 @@ use crate::http::error::Coded;
 use crate::http::extract::{self, Authorized, JsonBody};
 use crate::login::passwords::{self, Names};
 use crate::router::{Route, routes};
+use crate::state::pause;
 use crate::{Api, ApiError, accounts, convert};
 use axum::Json;
 use axum::extract::State;
@@ -169,6 +170,7 @@ fn judge(
     }
     let mut judge = Judge { api, caller, domain, seen: HashMap::new(), mailboxes: 0, quota_bytes: 0 };
     let judged = rows.into_iter().map(|row| {
+        pause()?;
         let mut result = wire::AccountImportRow {
             line: row.line,
             address: row.address.clone(),
@@ -180,9 +182,9 @@ fn judge(
             onboarding: None,
         };
         result.error = judge.check(&row, &mut result).err().map(ApiError::into_body);
-        (row, result)
+        Ok((row, result))
     });
-    Ok(judged.collect())
+    judged.collect()
 }
 
 /// Handles [`op::PreviewAccountImport`].
@@ -192,7 +194,7 @@ async fn preview(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
-    let rows = tokio::task::spawn_blocking(move || judge(&api, caller, &domain, &input)).await??;
+    let rows = judge(&api, caller, &domain, &input)?;
     let ignored_columns = ignored_columns(&rows);
     let rows = rows.into_iter().map(|(_, result)| result).collect();
     Ok(Json(wire::AccountImportResult { rows, ignored_columns }))
@@ -205,9 +207,7 @@ async fn create(
     Authorized(domain): Authorized<Arc<HostedDomain>>,
     JsonBody(input): JsonBody<wire::AccountImport>,
 ) -> Result<Json<wire::AccountImportResult>, ApiError> {
-    let own_api = api.clone();
-    let own_input = input.clone();
-    let judged = tokio::task::spawn_blocking(move || judge(&own_api, caller, &domain, &own_input)).await??;
+    let judged = judge(&api, caller, &domain, &input)?;
     let bad = judged.iter().find(|(_, result)| result.error.is_some()).filter(|_| input.lines.is_none());
     if let Some((Row { line, .. }, _)) = bad {
         return Err(refuse_bad_row(*line));

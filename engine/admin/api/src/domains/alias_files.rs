@@ -9,8 +9,9 @@ use super::aliases::Edit;
 use crate::accounts::bulk_creation::{duplicate, extra_cells, refuse_bad_row, unreadable};
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
-use crate::http::extract::{Authorized, JsonBody};
+use crate::http::extract::{Authorized, JsonBody, check_lookups};
 use crate::router::{Route, routes};
+use crate::state::pause;
 use crate::{Api, ApiError};
 use axum::Json;
 use axum::extract::State;
@@ -20,6 +21,7 @@ use estafette_api_types::operations as op;
 use estafette_directory::{
     Alias, AliasId, Command, DEPTH_MAX, Destination, Directory, HostedDomain, LimitKind, Refusal,
 };
+use estafette_node::admission::yield_turn;
 use estafette_types::{Address, DomainId, Username};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -122,6 +124,7 @@ impl Judge {
         if row.has_extra_cells {
             return Err(extra_cells());
         }
+        row.destinations.iter().chain(&row.allowed_senders).try_for_each(|cell| check_lookups(cell))?;
         let line = *self.seen.entry(address.local.folded()).or_insert(row.line);
         if line != row.line {
             return Err(duplicate(line));
@@ -144,7 +147,10 @@ impl Judge {
 
     /// Puts each row after those whose new aliases it names. Rows that name each other come last.
     fn order(&self, rows: Vec<Row>) -> Vec<Row> {
-        let free = |text: &String| self.free_name(&self.api.directory(), text);
+        let free = |text: &String| {
+            yield_turn();
+            self.free_name(&self.api.directory(), text)
+        };
         let with_names = rows.into_iter().map(|row| {
             let entries = row.destinations.iter().chain(&row.allowed_senders).flatten();
             let needs: Vec<String> = entries.filter_map(free).collect();
@@ -171,6 +177,7 @@ impl Judge {
         }
         let rows = self.order(rows);
         let judged = rows.into_iter().map(|row| {
+            pause()?;
             let mut result = wire::AliasImportRow {
                 line: row.line,
                 address: row.address.clone(),
@@ -182,9 +189,9 @@ impl Judge {
                 Ok(action) => result.action = Some(action),
                 Err(error) => result.error = Some(error.into_body()),
             }
-            (row, result)
+            Ok((row, result))
         });
-        Ok(judged.collect())
+        judged.collect()
     }
 
     fn new(api: &Api, caller: Caller, domain: &Arc<HostedDomain>) -> Judge {
@@ -212,7 +219,7 @@ async fn preview(
     JsonBody(input): JsonBody<wire::AliasImport>,
 ) -> Result<Json<wire::AliasImportResult>, ApiError> {
     let judge = Judge::new(&api, caller, &domain);
-    let rows = tokio::task::spawn_blocking(move || judge.run(&input)).await??;
+    let rows = judge.run(&input)?;
     Ok(Json(wire::AliasImportResult { rows: rows.into_iter().map(|(_, result)| result).collect() }))
 }
 
@@ -225,7 +232,7 @@ async fn import(
 ) -> Result<Json<wire::AliasImportResult>, ApiError> {
     let judge = Judge::new(&api, caller, &domain);
     let takes_all = input.lines.is_none();
-    let judged = tokio::task::spawn_blocking(move || judge.run(&input)).await??;
+    let judged = judge.run(&input)?;
     if let Some((row, _)) = judged.iter().find(|(_, result)| takes_all && result.error.is_some()) {
         return Err(refuse_bad_row(row.line));
     }
@@ -252,6 +259,7 @@ async fn import(
 fn write_file(api: &Api, aliases: Vec<AliasId>) -> Result<String, ApiError> {
     let mut csv = alias_import::header();
     for id in aliases {
+        pause()?;
         let directory = api.directory();
         let Some(alias) = directory.peek_alias(id).filter(|_| directory.disposable(id).is_none()) else {
             continue;
@@ -274,6 +282,6 @@ async fn export(
         let directory = api.directory();
         directory.alias_ids_in(domain).collect()
     };
-    let csv = tokio::task::spawn_blocking(move || write_file(&api, aliases)).await??;
+    let csv = write_file(&api, aliases)?;
     Ok(Json(wire::AliasExport { csv }))
 }

@@ -68,7 +68,7 @@ async fn list(
         Some(name) => Some(caller.domain(&api.directory(), name)?.id),
         None => caller.require_operator(&api.directory()).map(|()| None)?,
     };
-    let items = tokio::task::spawn_blocking(move || api.group.certificates.list(domain)).await?;
+    let items = api.group.certificates.list(domain);
     Ok(Json(LIST.page(items, &params)?))
 }
 

@@ -10,6 +10,7 @@ use estafette_directory::{
     Account, AccountInfo, Actor, Alias, Change, Customer, CustomerRefusal, Destination, Directory,
     HostedDomain, Origin, Permission, Plan, PlanId, Refusal, Right, Role,
 };
+use estafette_node::admission::Claimant;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, Domain, DomainId, Username};
 use std::collections::BTreeSet;
@@ -32,6 +33,14 @@ impl Caller {
         match self.actor {
             Actor::Account(id) => Some(id),
             Actor::System | Actor::Console => None,
+        }
+    }
+
+    /// The share in which the caller's requests run. An operator does not wait for any customer.
+    pub(crate) fn claimant(self, directory: &Directory) -> Claimant {
+        match self.own() {
+            Some(id) if !self.is_operator(directory) => Claimant::account(directory, id),
+            _ => Claimant::UNRESTRICTED,
         }
     }
 

@@ -191,6 +191,12 @@ impl From<tokio::task::JoinError> for ApiError {
     }
 }
 
+impl From<Interrupted> for ApiError {
+    fn from(_: Interrupted) -> ApiError {
+        ApiError::Unexpected
+    }
+}
+
 impl From<ShuttingDown> for ApiError {
     fn from(_: ShuttingDown) -> ApiError {
         ApiError::Unexpected

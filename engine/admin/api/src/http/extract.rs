@@ -21,6 +21,10 @@ use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::Arc;
 
+/// The most entries of one list that are looked up under the lock of the directory. No stored list is
+/// as long.
+const LOOKUPS_MAX: usize = 10_000;
+
 impl<S: Send + Sync> FromRequestParts<S> for Caller {
     type Rejection = ApiError;
     /// Fails in an operation that is declared to need no login.
@@ -180,5 +184,15 @@ pub(crate) fn destinations(
     texts: &[String],
 ) -> Result<Vec<Destination>, Refusal> {
     let names = texts.iter().flat_map(|text| super::typed::names(directory, domain, text));
-    names.map(|name| caller.destination(directory, &name)).collect()
+    let names: Vec<String> = names.take(LOOKUPS_MAX + 1).collect();
+    check_lookups(&names)?;
+    names.iter().map(|name| caller.destination(directory, name)).collect()
+}
+
+/// Refuses a list that is too long to be looked up under the lock of the directory.
+pub(crate) fn check_lookups(names: &[String]) -> Result<(), Refusal> {
+    if names.len() > LOOKUPS_MAX {
+        return Err(Refusal::TooMany { field: "names in a request".to_owned(), max: LOOKUPS_MAX as u64 });
+    }
+    Ok(())
 }

@@ -14,7 +14,6 @@ use estafette_auth::{Block, SITE_PREFIX_BITS, Subject};
 use estafette_directory::Directory;
 use estafette_types::{AccountId, client_network};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 /// The maximum number of blocks in a response.
 const LISTED_MAX: usize = 10_000;
@@ -48,14 +47,13 @@ fn account_of(block: &Block) -> Option<AccountId> {
     block.subject.and_then(Subject::account)
 }
 
-async fn visible_blocks(api: &Api, caller: Caller) -> Result<Vec<Block>, ApiError> {
-    let auth = Arc::clone(&api.auth);
-    let mut blocks = tokio::task::spawn_blocking(move || auth.blocks()).await?;
+fn visible_blocks(api: &Api, caller: Caller) -> Vec<Block> {
+    let mut blocks = api.auth.blocks();
     let directory = api.directory();
     if !caller.is_operator(&directory) {
         blocks.retain(|block| account_of(block).is_some_and(|account| caller.manages(&directory, account)));
     }
-    Ok(blocks)
+    blocks
 }
 
 fn to_wire(directory: &Directory, block: &Block) -> wire::LoginBlock {
@@ -81,7 +79,7 @@ async fn list(
     QueryParams(params): QueryParams<wire::LoginBlockQuery>,
 ) -> Result<Json<wire::Page<wire::LoginBlock>>, ApiError> {
     let (client, account) = conditions(&api, caller, &params)?;
-    let mut blocks = visible_blocks(&api, caller).await?;
+    let mut blocks = visible_blocks(&api, caller);
     blocks.retain(|block| {
         (client.is_none() || block.address == client) && (account.is_none() || account_of(block) == account)
     });
@@ -108,9 +106,9 @@ async fn lift(
         (Some(_), None) => caller.require_operator(&api.directory())?,
         (_, Some(_)) => {}
     }
-    let before = visible_blocks(&api, caller).await?.len();
+    let before = visible_blocks(&api, caller).len();
     api.auth.reset_failures(client, account).await?;
-    let lifted = before.saturating_sub(visible_blocks(&api, caller).await?.len());
+    let lifted = before.saturating_sub(visible_blocks(&api, caller).len());
     let by = caller.name(&api.directory());
     let address = params.client;
     let account = params.account;

@@ -100,15 +100,12 @@ async fn preview(
     PathParam(id): PathParam<u32>,
 ) -> Result<Json<wire::QuarantinePreview>, ApiError> {
     let Found { at, row, .. } = find(&api, account, id).await?;
-    let work = move || -> Result<_, ApiError> {
-        api.mail.prefetch(at, [row.blob])?;
-        let read_bytes = row.size.min(READ_MAX_BYTES as u64);
-        let bytes = api.mail.store().blob_with_len(row.blob, row.size).read(0..read_bytes)?.concat();
-        let message = Message::read(&bytes, read_bytes == row.size);
-        let position = QuarantinePosition { time_ms: row.save_date_ms, account: at.account, uid: id };
-        Ok(Json(describe::preview(describe::summary(&api, position, row.size, &message), &message)))
-    };
-    tokio::task::spawn_blocking(work).await.map_err(|_| ApiError::Unexpected)?
+    api.mail.prefetch(at, [row.blob])?;
+    let read_bytes = row.size.min(READ_MAX_BYTES as u64);
+    let bytes = api.mail.store().blob_with_len(row.blob, row.size).read(0..read_bytes)?.concat();
+    let message = Message::read(&bytes, read_bytes == row.size);
+    let position = QuarantinePosition { time_ms: row.save_date_ms, account: at.account, uid: id };
+    Ok(Json(describe::preview(describe::summary(&api, position, row.size, &message), &message)))
 }
 
 /// Handles [`op::DeleteQuarantinedMessage`].
@@ -137,9 +134,7 @@ async fn release(
     // The list comes first, so that a failed request can be repeated.
     let sender = if params.allow { Some(list_sender(&api, caller, &found, true).await?) } else { None };
     let (inbox, released) = release_one(&api, found.at, found.uid).await?;
-    let spam_filter = std::sync::Arc::clone(&api.group.spam_filter);
-    let learned = tokio::task::spawn_blocking(move || spam_filter.mark(inbox, &released, Report::Ham)).await;
-    if !matches!(learned, Ok(Ok(_))) {
+    if api.group.spam_filter.mark(inbox, &released, Report::Ham).is_err() {
         tracing::warn!("cannot train the classifier with a released message");
     }
     Ok(Json(wire::ListedSender { sender }))

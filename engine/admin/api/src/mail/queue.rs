@@ -195,6 +195,7 @@ async fn list(
     caller: Caller,
     QueryParams(query): QueryParams<wire::QueueQuery>,
 ) -> Result<Json<wire::QueuePage>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
     let names_entry = query.id.as_ref().is_some_and(|id| id.contains('-'));
     if (query.sort.is_some() || query.order.is_some()) && !names_entry {

@@ -50,6 +50,7 @@ async fn show(
     caller: Caller,
     QueryParams(params): QueryParams<wire::StatisticsQuery>,
 ) -> Result<Json<wire::Statistics>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let query = query_of(&api, caller, &params)?;
     flush(&api).await;
     let mut sums = api.mail.log_counters(query.clone()).await;

@@ -29,6 +29,7 @@ async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::TraceQuery>,
 ) -> Result<Json<wire::TracePage>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let without: Vec<String> =
         params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {

@@ -5,6 +5,8 @@
 //! - A refused request costs no memory for its body.
 //! - The login and the rights are checked again once a body has arrived. Otherwise a client could delay
 //!   its body until after a revocation, and still act.
+//! - A handler runs on blocking threads, in the share of its caller (decision 147). It may therefore
+//!   compute and read the store without a worker of its own.
 
 use super::Route;
 use crate::http::authentication::scope::{Call, Target};
@@ -22,6 +24,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use estafette_api_types::operations::{Content, Declaration, Served, Who};
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
+use estafette_node::admission::Claimant;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use std::time::Duration;
@@ -54,8 +57,7 @@ async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, 
     }
     let (mut parts, body) = request.into_parts();
     if !needs_login(declaration, api.listener) {
-        let body = receive(declaration, &mut parts, body).await?;
-        return Ok(run_handler(route, api, Request::from_parts(parts, body)).await);
+        return serve_anonymous(route, api, Request::from_parts(parts, body)).await;
     }
 
     let call = Call::of(declaration, &mut parts).await?;
@@ -63,9 +65,29 @@ async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, 
     let account = authorize(&api.directory(), caller, &call)?.account();
     estafette_watchdog::describe(declaration.name, caller.own().or(account));
     let recording = audit::Recording::begin(&api, caller, declaration, account, &parts.uri);
-    let response = serve(route, &api, caller, &call, Request::from_parts(parts, body)).await.into_response();
+    let claimant = caller.claimant(&api.directory());
+    let own_api = api.clone();
+    let request = Request::from_parts(parts, body);
+    let serving = async move { serve(route, &own_api, caller, &call, request).await.into_response() };
+    let served = api.executor.run(claimant, Box::pin(serving)).await;
+    let response = served.unwrap_or_else(|_| ApiError::Unexpected.into_response());
     recording.finish(response.status()).await;
     Ok(response)
+}
+
+/// Receives the body of a request that needs no login, and has it handled.
+async fn serve_anonymous(route: Route, api: Api, request: Request) -> Result<Response, ApiError> {
+    let executor = api.executor.clone();
+    let serving = async move {
+        let (mut parts, body) = request.into_parts();
+        let body = receive(route.declaration, &mut parts, body).await?;
+        Ok::<_, ApiError>(run_handler(route, api, Request::from_parts(parts, body)).await)
+    };
+    // The probes and the metrics must not wait for the requests of strangers.
+    if route.declaration.served == Served::AtRoot {
+        return serving.await;
+    }
+    executor.run(Claimant::SERVER, Box::pin(serving)).await.map_err(|_| ApiError::Unexpected)?
 }
 
 /// Receives the body of an authorized request, and has it handled here or on a node with its shard.

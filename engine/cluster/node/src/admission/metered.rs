@@ -18,6 +18,8 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
+use tokio::task::JoinSet;
+use tracing::Instrument;
 
 /// The duration of a poll after which [`pace`] ends it, on a shared thread and on a worker.
 const SHARED_SLICE: Duration = Duration::from_millis(3);
@@ -87,7 +89,15 @@ pub async fn metered<T: Send + 'static>(owner: Claimant, mut future: BoxFuture<'
         Ok(output) => return output,
         Err(wanted) => wanted,
     };
-    Box::pin(on_workers(future, owner, first_turn)).await
+    // A task takes the turns, because the caller may itself have to wait for one before it is polled.
+    let mut stepping = JoinSet::new();
+    stepping.spawn(on_workers(future, owner, first_turn).in_current_span());
+    match stepping.join_next().await {
+        Some(Ok(output)) => output,
+        Some(Err(error)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        // The runtime is shutting down, and the caller is about to be dropped.
+        _ => pending().await,
+    }
 }
 
 /// The waker of a future that is polled on workers.

@@ -2,7 +2,8 @@
 //!
 //! A [`Pool`] bounds places or memory, [`Workers`] bound blocking threads and their use of the
 //! processors, and a [`RateLimit`] bounds how often an account does something. A [`metered`] future
-//! begins on a shared thread, and moves to a worker if it proves costly.
+//! begins on a shared thread, and moves to a worker if it proves costly. An [`Executor`] runs a future
+//! on workers from its start.
 //!
 //! Invariants:
 //! - A [`Permit`] returns to its pool only when its holders have dropped it and all work that was
@@ -15,6 +16,7 @@
 mod blocking;
 mod changes;
 mod claimant;
+mod executor;
 mod ledger;
 mod metered;
 mod rate;
@@ -25,6 +27,7 @@ mod workers;
 pub use blocking::{ShuttingDown, block_on};
 pub(crate) use changes::ChangeLimits;
 pub use claimant::Claimant;
+pub use executor::{Executor, Interrupted};
 pub use metered::{metered, offload, offload_for, pace};
 pub use rate::RateLimit;
 pub use workers::{Worker, Workers, processor_share, while_idle, yield_turn};

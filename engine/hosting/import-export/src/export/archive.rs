@@ -5,7 +5,7 @@
 
 use crate::Error;
 use bytes::Bytes;
-use estafette_node::admission::{Worker, block_on, while_idle};
+use estafette_node::admission::{Worker, block_on};
 use estafette_types::AccountId;
 use std::io::{self, Write};
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub(super) struct Sink {
 impl Sink {
     fn send(&self, piece: Option<Bytes>) -> io::Result<()> {
         let sender = self.sender.as_ref().ok_or(io::ErrorKind::BrokenPipe)?;
-        while_idle(|| block_on(&self.runtime, sender.send_timeout(piece, READER_TIMEOUT)))?
+        block_on(&self.runtime, sender.send_timeout(piece, READER_TIMEOUT))?
             .map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 }

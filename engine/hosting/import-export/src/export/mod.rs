@@ -20,7 +20,7 @@ use estafette_mailbox::{
 use estafette_mailfile::write;
 use estafette_mailstore::{ColdError, Error as StoreError, MailStore};
 pub use estafette_model::ExportFormat;
-use estafette_node::admission::{Worker, block_on, while_idle, yield_turn};
+use estafette_node::admission::{Worker, block_on, yield_turn};
 use estafette_storage::BlobHash;
 use estafette_types::Uid;
 use std::cell::RefCell;
@@ -215,7 +215,7 @@ impl Source<'_> {
     }
 
     fn wait<T>(&self, future: impl Future<Output = T>) -> Result<T, Error> {
-        while_idle(|| block_on(&self.runtime, future)).map_err(|error| Error::Archive(error.into()))
+        block_on(&self.runtime, future).map_err(|error| Error::Archive(error.into()))
     }
 
     fn message_content(

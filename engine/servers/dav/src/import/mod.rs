@@ -24,13 +24,13 @@ pub use estafette_dav::Error;
 use estafette_dav::xml::{CALDAV, CALENDAR_SERVER, CARDDAV, DAV, Element};
 use estafette_dav::{Zone, repair, split};
 use estafette_model::{DavImport, DavImportedCollection, DavKind, DavOmission, DavRemark};
-use estafette_node::admission::{while_idle, yield_turn};
+use estafette_node::admission::{block_on, is_abandoned, yield_turn};
 use estafette_record::Record;
 use estafette_types::{AccountId, Size};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
 use std::mem::take;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use store::{Batch, Opened, Outcome, Step, Wanted};
 
@@ -99,8 +99,6 @@ struct Run {
     dav: Arc<Dav>,
     account: AccountId,
     mode: Mode,
-    /// Has no owner once the caller has gone.
-    caller: Weak<()>,
     deadline: Instant,
     result: DavImport,
 }
@@ -136,10 +134,8 @@ impl Dav {
         let dav = Arc::clone(self);
         Box::pin(async move {
             let worker = dav.imports.admit(dav.mail.peers().claimant(account)).await;
-            let present = Arc::new(());
-            let caller = Arc::downgrade(&present);
             let deadline = Instant::now() + IMPORT_TIMEOUT;
-            let mut run = Run { dav, account, mode, caller, deadline, result: DavImport::default() };
+            let mut run = Run { dav, account, mode, deadline, result: DavImport::default() };
             let work = move || -> Result<DavImport, Error> {
                 match source {
                     Source::Files { kind, into, body, is_archive } => {
@@ -180,19 +176,17 @@ fn remark(what: &str, code: DavOmission, reason: &str) -> DavRemark {
 impl Run {
     fn check_time(&self) -> Result<(), Error> {
         yield_turn();
-        if self.caller.strong_count() > 0 && Instant::now() < self.deadline {
+        if !is_abandoned() && Instant::now() < self.deadline {
             Ok(())
         } else {
             Err(Error::http(422, "the import has taken more than 30 minutes"))
         }
     }
 
-    /// Runs a future as a task and waits for it. A task is cancelled cleanly when the runtime stops.
-    fn wait<T: Send + 'static>(&self, future: impl Future<Output = T> + Send + 'static) -> Result<T, Error> {
+    /// Runs a future on this thread. Other work may use the processor while it waits.
+    fn wait<T>(&self, future: impl Future<Output = T>) -> Result<T, Error> {
         self.check_time()?;
-        let runtime = &self.dav.runtime;
-        while_idle(|| runtime.block_on(runtime.spawn(future)))
-            .map_err(|_| Error::http(503, "the server is stopping"))
+        block_on(&self.dav.runtime, future).map_err(|_| Error::http(503, "the server is stopping"))
     }
 
     /// Runs a step on a node that has the account.

@@ -6,6 +6,7 @@
 use crate::{Dav, digest};
 use estafette_dav::itip::{self, Message, Purpose};
 use estafette_delivery::generated::{Composer, Part, english};
+use estafette_node::admission::yield_turn;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_smtp_server::{Rejected, StoredMessage, Submitter};
 use estafette_storage::NewBlob;
@@ -16,6 +17,9 @@ use std::net::IpAddr;
 const TITLE_MAX_CHARS: usize = 200;
 /// The beginning of the Message-ID of a letter.
 pub(super) const ID_PREFIX: &str = "imip.";
+
+/// The response of submission. `None` means that an address is malformed.
+type Outcome = Option<Result<(), Rejected>>;
 
 /// Who has made a change, and when.
 #[rustfmt::skip]
@@ -85,19 +89,25 @@ impl Letter {
         NewBlob::of(composer.finish(Part::multipart("multipart/alternative", parts)))
     }
 
-    /// Submits the letter once. `None` means that an address is malformed.
-    async fn submit(
-        &self,
-        dav: &Dav,
-        author: &Author,
-        text: &str,
-        to: &[String],
-    ) -> Option<Result<(), Rejected>> {
+    /// `None` means that an address is malformed.
+    fn envelope(&self, to: &[String]) -> Option<Envelope> {
         let from = Address::parse(&self.from).ok()?;
         let recipient = |to: &String| Some(Recipient::new(ForwardPath::Address(Address::parse(to).ok()?)));
         let recipients = to.iter().map(recipient).collect::<Option<_>>()?;
         let smtputf8 = from.needs_smtputf8();
-        let envelope = Envelope { smtputf8, ..Envelope::new(ReversePath::Address(from), recipients) };
+        Some(Envelope { smtputf8, ..Envelope::new(ReversePath::Address(from), recipients) })
+    }
+
+    /// Finds out whether submission takes one recipient, without composing the letter.
+    async fn check(&self, dav: &Dav, author: &Author, to: &String) -> Outcome {
+        let envelope = self.envelope(std::slice::from_ref(to))?;
+        let submitter = Submitter { account: author.account, client: author.client, envelope: &envelope };
+        Some(Box::pin(dav.inbound.get().check_composed("dav", submitter)).await)
+    }
+
+    /// Submits the letter once.
+    async fn submit(&self, dav: &Dav, author: &Author, text: &str, to: &[String]) -> Outcome {
+        let envelope = self.envelope(to)?;
         let id = author.id_for(&[text, &to.join(",")]);
         let queue_id = StoredMessage::queue_id(author.time_ms, id.first_chunk().copied().unwrap_or_default());
         let submitter = Submitter { account: author.account, client: author.client, envelope: &envelope };
@@ -107,7 +117,7 @@ impl Letter {
     }
 
     /// Mails the letter, and returns the `SCHEDULE-STATUS` of each recipient. A rejected one does not stop
-    /// the others.
+    /// the others, who still share one mail.
     pub(super) async fn send(
         &self,
         dav: &Dav,
@@ -115,30 +125,50 @@ impl Letter {
         text: &str,
         to: &[String],
     ) -> Vec<(String, &'static str)> {
-        let mut batches: Vec<_> = to.chunks(dav.inbound.get().settings.max_recipients.max(1)).rev().collect();
+        let batch_len = dav.inbound.get().settings.max_recipients.max(1);
+        let mut batches: Vec<_> = to.chunks(batch_len).rev().map(<[String]>::to_vec).collect();
         let mut statuses = Vec::new();
-        // A batch is either done or halved.
+        // A batch is either done, or replaced with smaller ones.
         while let Some(batch) = batches.pop() {
-            let status = match self.submit(dav, author, text, batch).await {
-                Some(Ok(())) => itip::SENT,
-                None | Some(Err(Rejected::Recipients(..))) if batch.len() > 1 => {
-                    let (first, second) = batch.split_at(batch.len() / 2);
-                    batches.extend([second, first]);
-                    continue;
+            yield_turn();
+            let outcome = self.submit(dav, author, text, &batch).await;
+            if batch.len() == 1 || !matches!(outcome, None | Some(Err(Rejected::Recipients(..)))) {
+                let status = status_of(author, outcome);
+                statuses.extend(batch.into_iter().map(|to| (to, status)));
+                continue;
+            }
+            let mut accepted = Vec::new();
+            for to in &batch {
+                yield_turn();
+                match self.check(dav, author, to).await {
+                    Some(Ok(())) => accepted.push(to.clone()),
+                    refusal => statuses.push((to.clone(), status_of(author, refusal))),
                 }
-                None => itip::INVALID_USER,
-                Some(Err(rejected)) => {
-                    let reply = rejected.reply();
-                    tracing::info!(account = %author.account, %reply, "scheduling message not sent");
-                    match rejected {
-                        _ if reply.code < 500 => itip::DEFERRED,
-                        Rejected::Recipients(..) => itip::INVALID_USER,
-                        _ => itip::REJECTED,
-                    }
-                }
-            };
-            statuses.extend(batch.iter().map(|to| (to.clone(), status)));
+            }
+            // If each recipient is accepted alone, they are too many for one mail.
+            if accepted.len() == batch.len() {
+                batches.push(accepted.split_off(batch.len() / 2));
+            }
+            if !accepted.is_empty() {
+                batches.push(accepted);
+            }
         }
         statuses
+    }
+}
+
+/// The `SCHEDULE-STATUS` for the outcome of a submission. A refusal is logged.
+fn status_of(author: &Author, outcome: Outcome) -> &'static str {
+    let rejected = match outcome {
+        Some(Ok(())) => return itip::SENT,
+        None => return itip::INVALID_USER,
+        Some(Err(rejected)) => rejected,
+    };
+    let reply = rejected.reply();
+    tracing::info!(account = %author.account, %reply, "scheduling message not sent");
+    match rejected {
+        _ if reply.code < 500 => itip::DEFERRED,
+        Rejected::Recipients(..) => itip::INVALID_USER,
+        _ => itip::REJECTED,
     }
 }

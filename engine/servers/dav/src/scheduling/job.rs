@@ -132,13 +132,16 @@ async fn run(dav: Arc<Dav>, board: Arc<Board>, state: &mut State) -> JobResult {
 
 async fn send(dav: Arc<Dav>, mut turn: Turn) {
     let account = turn.at.account;
-    let _permit = dav.senders.acquire(dav.mail.peers().claimant(account)).await;
+    let claimant = dav.mail.peers().claimant(account);
+    let _permit = dav.senders.acquire(claimant).await;
     // The messages of a deleted account wait, in case it is restored. Those of a moved one have a new leader.
     if dav.mail.account_ref(account) != Some(turn.at) {
         turn.next_ms = None;
         return;
     }
-    turn.next_ms = match dav.send_due(account).await {
+    let sender = Arc::clone(&dav);
+    let sending = async move { sender.send_due(account).await };
+    turn.next_ms = match dav.in_share(claimant, Box::pin(sending)).await {
         Ok(next_ms) => next_ms,
         Err(error) => {
             tracing::warn!(%account, %error, "cannot send the waiting invitations");

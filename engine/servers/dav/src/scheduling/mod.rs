@@ -27,6 +27,7 @@ use crate::target::Home;
 use estafette_dav::itip::{self, Actor, Message, Purpose};
 use estafette_dav::{Calendar, Condition, Error};
 use estafette_mailbox::{Document, DocumentEdit};
+use estafette_node::admission::yield_turn;
 use estafette_record::{Decode, Encode, as_bytes};
 use estafette_types::AccountId;
 
@@ -116,6 +117,7 @@ impl Context {
     pub(crate) fn find_uid(&self, key: &[u8; 16]) -> Result<Vec<Stored>, Error> {
         let mut found = Vec::new();
         for collection in self.collections(Home::Calendars)?.into_iter().filter(Collection::is_writable) {
+            yield_turn();
             if let Some(name) = self.view.document_with_key(&collection.key, key).or_fail()?
                 && let Some(document) = collection.document(self, &name)?
                 && let Ok(calendar) = Calendar::parse(&collection.stored_text(self, &name, &document)?)
@@ -170,7 +172,11 @@ impl Context {
         let is_organizer =
             |address: &str| organizer.is_some_and(|own| own == address || person.owns(address));
         work(Actor {
-            is_own: &|address| person.owns(address),
+            // This is asked for each attendee of each instance.
+            is_own: &|address| {
+                yield_turn();
+                person.owns(address)
+            },
             is_organizer: &is_organizer,
             is_colleague: &|address| person.colleague_at(address).is_some(),
             is_member: &|group, address| person.is_member(group, address),

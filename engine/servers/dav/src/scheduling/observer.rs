@@ -10,7 +10,7 @@ use estafette_dav::itip::{self, Incoming};
 use estafette_dav::repair;
 use estafette_mime::{Structure, decode_body, field_values};
 use estafette_node::Peers;
-use estafette_node::admission::{Permit, Pool};
+use estafette_node::admission::{Claimant, Permit, Pool};
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_smtp_server::DeliveryObserver;
 use estafette_storage::NewBlob;
@@ -98,6 +98,8 @@ impl Dav {
 struct Arrival {
     /// Its place in the pool, which bounds the number of waiting mails.
     permit: Permit,
+    /// The share of the first recipient.
+    claimant: Claimant,
     pieces: Vec<bytes::Bytes>,
     /// The authenticated From address; `None` for a submission.
     authenticated: Option<String>,
@@ -126,20 +128,21 @@ impl CalendarMail {
 
 impl DeliveryObserver for CalendarMail {
     fn delivered(&self, message: &NewBlob, author: Option<&str>, accounts: &[AccountId]) {
-        if accounts.is_empty() || message.len() > MAIL_MAX_BYTES as u64 {
+        let Some(first) = accounts.first() else { return };
+        if message.len() > MAIL_MAX_BYTES as u64 {
             return;
         }
         let Some(pieces) = message.read(0..message.len()).ok().filter(|pieces| may_have_calendar(pieces))
         else {
             return;
         };
-        let claimant = accounts.first().map(|first| self.peers.claimant(*first));
-        let Some(Ok(permit)) = claimant.map(|claimant| self.places.try_acquire(claimant, 1)) else {
+        let claimant = self.peers.claimant(*first);
+        let Ok(permit) = self.places.try_acquire(claimant, 1) else {
             return tracing::warn!("too many calendar messages at once; one is not applied");
         };
         let accounts = accounts.iter().copied().take(ACCOUNTS_MAX).collect();
         let authenticated = author.map(str::to_owned);
-        self.waiting.lock().push(Arrival { permit, pieces, authenticated, accounts });
+        self.waiting.lock().push(Arrival { permit, claimant, pieces, authenticated, accounts });
         self.wakeup.notify_one();
     }
 }
@@ -150,15 +153,19 @@ pub(crate) fn start(dav: &Arc<Dav>, queue: Arc<CalendarMail>, jobs: &mut Jobs) {
         let arrivals = std::mem::take(&mut *queue.waiting.lock());
         for arrival in arrivals {
             // Each mail has a task of its own, so that no account waits for the shard of another.
-            tokio::spawn(apply(Arc::clone(&dav), arrival));
+            let dav = Arc::clone(&dav);
+            tokio::spawn(async move {
+                let executor = dav.executor.clone();
+                executor.run(arrival.claimant, Box::pin(apply(dav, arrival))).await
+            });
         }
         Ok(Done)
     });
 }
 
 async fn apply(dav: Arc<Dav>, arrival: Arrival) {
-    let Arrival { permit, pieces, authenticated, accounts } = arrival;
-    let found = permit.run(move || find(&pieces.concat())).await.ok().flatten();
+    let Arrival { permit: _permit, pieces, authenticated, accounts, .. } = arrival;
+    let found = find(&pieces.concat());
     let is_authentic = |found: &Found| authenticated.as_ref().is_none_or(|known| *known == found.author);
     let Some(Found { author, text, is_generated }) = found.filter(is_authentic) else { return };
     for account in accounts {

@@ -12,6 +12,7 @@ use crate::{Dav, User, digest};
 use estafette_dav::itip::{self, Message, Purpose};
 use estafette_dav::{Condition, Error};
 use estafette_mailbox::{AccountView, DOCUMENT_MAX_BYTES, Document, DocumentEdit, REQUEST_DEDUP_WINDOW_MS};
+use estafette_node::admission::yield_turn;
 use estafette_record::{Decode, Encode};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -265,8 +266,10 @@ impl Dav {
         let person = self.person(author.account);
         let open: Vec<_> = message.unmailed.extract_if(.., |to| !blocked.contains(to)).collect();
         // Colleagues do not wait for the limits on mail to the outside.
-        let (inside, outside): (Vec<_>, Vec<_>) =
-            open.into_iter().partition(|to| !person.colleagues_at(to).is_empty());
+        let (inside, outside): (Vec<_>, Vec<_>) = open.into_iter().partition(|to| {
+            yield_turn();
+            !person.colleagues_at(to).is_empty()
+        });
         for (recipients, is_inside) in [(inside, true), (outside, false)] {
             for (to, status) in message.letter.send(self, author, text, &recipients).await {
                 match status {
@@ -291,23 +294,29 @@ impl Dav {
         if open.is_empty() {
             return;
         }
-        let spared: BTreeSet<_> =
-            message.still_invited.iter().flat_map(|to| person.colleagues_at(to)).collect();
-        let mut recipients = BTreeMap::<AccountId, Vec<&String>>::new();
+        let mut spared = BTreeSet::new();
+        for to in &message.still_invited {
+            yield_turn();
+            spared.extend(person.colleagues_at(to));
+        }
+        // An account gets one copy, under the first address that reaches it.
+        let mut recipients = BTreeMap::<AccountId, &String>::new();
+        let mut accounts_of_each = Vec::new();
         for to in &open {
-            person
-                .recipients_at(to)
-                .into_iter()
-                .for_each(|account| recipients.entry(account).or_default().push(to));
+            yield_turn();
+            let accounts = person.recipients_at(to);
+            for account in accounts.iter().filter(|account| !spared.contains(*account)) {
+                recipients.entry(*account).or_insert(to);
+            }
+            accounts_of_each.push(accounts);
         }
         let letter = &message.letter;
         let id = author.id_for(&[text]);
         let mut deliveries = Vec::new();
-        for (account, addresses) in recipients.iter().filter(|(account, _)| !spared.contains(account)) {
-            let to = addresses.first().map(|to| (*to).clone()).unwrap_or_default();
+        for (account, to) in recipients {
+            let to = to.clone();
             let direct = Some(Direct { id, sender: author.account, to, is_refresh: message.is_refresh });
             let dav = Arc::clone(self);
-            let account = *account;
             deliveries.push(async move {
                 let delivery = Delivery { author: letter.from.clone(), text: text.to_owned(), direct };
                 (account, dav.deliver(account, delivery).await)
@@ -316,9 +325,10 @@ impl Dav {
         let results: BTreeMap<_, _> =
             futures_util::stream::iter(deliveries).buffer_unordered(DELIVERIES_MAX).collect().await;
         let mut deferred = Vec::new();
-        for to in &open {
-            let reached = recipients.iter().filter(|(_, addresses)| addresses.contains(&to));
-            let reached: Vec<_> = reached.filter_map(|(account, _)| results.get(account).copied()).collect();
+        for (to, accounts) in open.iter().zip(accounts_of_each) {
+            yield_turn();
+            let reached: Vec<_> =
+                accounts.iter().filter_map(|account| results.get(account).copied()).collect();
             if reached.contains(&itip::DEFERRED) {
                 deferred.push(to.clone());
             } else {

@@ -4,7 +4,7 @@
 
 use super::imip::{Author, Letter};
 use crate::collection::{Collection, extent};
-use crate::context::{Context, OrFail};
+use crate::context::Context;
 use crate::http::{Answer, Call};
 use crate::proxy::{Job, Task};
 use crate::target::Home;
@@ -13,7 +13,6 @@ use estafette_dav::itip::{self, BusyRequest, Message, Post};
 use estafette_dav::xml::{CALDAV, Element};
 use estafette_dav::{Calendar, Condition, Error, Extent, TimeRange, Zone, repair};
 use estafette_mailbox::Document;
-use estafette_node::admission::Permit;
 use estafette_types::AccountId;
 use futures_util::StreamExt;
 use std::sync::Arc;
@@ -85,18 +84,12 @@ fn response(recipient: &str, status: &str, data: Option<String>) -> Element {
 
 impl Dav {
     /// Answers a POST to the user's own outbox. It occupies no worker while it waits for other accounts.
-    pub(crate) async fn post(
-        self: &Arc<Self>,
-        user: User,
-        call: Call,
-        slot: &Permit,
-    ) -> Result<Answer, Error> {
-        let parse = move || Post::parse(&repair::calendar(call.content(), call.charset()), crate::now());
-        let responses =
-            match slot.run(parse).await.map_err(|_| estafette_mailstore::Error::Unexpected).or_fail()?? {
-                Post::Busy(request) => self.ask_busy(user.account, &request).await,
-                Post::Message(message) => self.send_proposal(user, message).await?,
-            };
+    pub(crate) async fn post(self: &Arc<Self>, user: User, call: Call) -> Result<Answer, Error> {
+        let post = Post::parse(&repair::calendar(call.content(), call.charset()), crate::now())?;
+        let responses = match post {
+            Post::Busy(request) => self.ask_busy(user.account, &request).await,
+            Post::Message(message) => self.send_proposal(user, message).await?,
+        };
         Ok(Answer::xml(200, Element::new(CALDAV, "schedule-response").with_all(responses).to_document()))
     }
 

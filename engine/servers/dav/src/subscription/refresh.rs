@@ -184,10 +184,13 @@ impl Dav {
         }
         let find = move |context: &mut Context| context.stale_subscriptions(name.as_deref());
         let stale = self.on_worker(access.clone(), location, find).await?;
+        let claimant = self.mail.peers().claimant(access.owner);
         if !stale.is_empty()
-            && let Ok(place) = self.feeds.try_admit(self.mail.peers().claimant(access.owner))
+            && let Ok(place) = self.feeds.try_admit(claimant)
         {
-            let refreshing = tokio::spawn(Box::pin(Arc::clone(self).refresh_all(access.owner, stale, place)));
+            let executor = self.executor.clone();
+            let refresh = Box::pin(Arc::clone(self).refresh_all(access.owner, stale, place));
+            let refreshing = tokio::spawn(async move { executor.run(claimant, refresh).await });
             let _ = timeout(READER_WAIT, refreshing).await;
         }
         Ok(None)

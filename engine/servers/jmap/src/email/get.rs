@@ -4,8 +4,9 @@ use super::keywords_of;
 use crate::blob::Content;
 use crate::context::Context;
 use crate::error::{OrFail, message_unavailable};
+use bytes::Bytes;
 use estafette_jmap::email::header::is_message;
-use estafette_jmap::email::{METADATA, Reader, Shape, header_block};
+use estafette_jmap::email::{METADATA, Reader, Shape, Source, header_block};
 use estafette_jmap::limits::GET_OBJECTS_MAX;
 use estafette_jmap::{BlobId, BlobRoot, Error, Fields, Get, Id, Object, object};
 use estafette_mailbox::{AccountView, DataType, Email, Received, cold};
@@ -13,6 +14,21 @@ use estafette_storage::Direction;
 use estafette_types::{EmailId, MailboxId, ThreadId};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// A message whose reading takes turns with other requests, and ends with its call. One message can have
+/// thousands of parts, each with many properties.
+struct Metered<'a> {
+    context: &'a Context,
+    content: &'a Content,
+}
+
+impl Source for Metered<'_> {
+    fn read(&self, range: Range<u64>) -> Result<Bytes, Error> {
+        self.context.check_time()?;
+        self.content.read(range)
+    }
+}
 
 fn as_set(members: impl Iterator<Item = String>) -> Value {
     members.map(|member| (member, true)).collect()
@@ -52,7 +68,8 @@ pub(super) fn render(context: &Context, email: &Email, shape: &Shape) -> Result<
     } else if shape.needs_message() {
         let content = Content::stored(context.blob(&email.blob)?);
         let structure = context.mail().email_structure(context.at, email).or_fail()?;
-        properties.extend(Reader::new((&structure, &content, &blob), shape, &context.budget).properties()?);
+        let source = Metered { context, content: &content };
+        properties.extend(Reader::new((&structure, &source, &blob), shape, &context.budget).properties()?);
     }
     Ok(properties)
 }
@@ -129,7 +146,8 @@ fn parse_one(
     if !is_message(&header_block(&structure, &content, 0)?) {
         return Ok(None);
     }
-    let mut email = Reader::new((&structure, &content, &id), shape, &context.budget).properties()?;
+    let source = Metered { context, content: &content };
+    let mut email = Reader::new((&structure, &source, &id), shape, &context.budget).properties()?;
     for name in METADATA.into_iter().filter(|name| shape.has(name)) {
         let value = match name {
             "blobId" => id.to_string().into(),

@@ -13,6 +13,7 @@ use estafette_jmap::email::{Condition, SORT_PROPERTIES, TextField, has_attachmen
 use estafette_jmap::{Comparator, Error, Fields, Filter, Get, Id, Object, QueryChanges, Window, object};
 use estafette_mailbox::{AccountView, DataType, Email, Received, Refusal, read};
 use estafette_mailstore::{self as store, EmailFilter, EmailSearch};
+use estafette_node::admission::yield_turn;
 use estafette_storage::Direction;
 use estafette_types::{EmailId, Keyword, MailboxId, ThreadId};
 use serde_json::json;
@@ -48,6 +49,7 @@ impl<'a> Threads<'a> {
         let mut some = false;
         let mut all = true;
         for id in self.view.thread(thread)? {
+            yield_turn();
             let has = self.view.email(id)?.is_some_and(|email| has_keyword(&email.flags, keyword));
             some = some || has;
             all = all && has;
@@ -364,6 +366,7 @@ pub(crate) fn query_changes(context: &mut Context, mut arguments: Fields) -> Res
             threads.extend(row(id)?.map(|row| row.thread.0));
         }
         for thread in threads {
+            context.check_time()?;
             moved.extend(view.thread(ThreadId(thread)).or_fail()?.into_iter().map(|id| id.0));
             if moved.len() > MOVED_MAX {
                 return Err(Error::unknown_state());

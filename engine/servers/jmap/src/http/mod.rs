@@ -231,7 +231,10 @@ impl Jmap {
     pub fn serve(self: Arc<Self>, login: Login, request: Request) -> BoxFuture<'static, Response> {
         Box::pin(async move {
             if request.uri().path() == SESSION_PATH {
-                return respond(self.session(&login, &request));
+                let claimant = self.mail.peers().claimant(login.user.account);
+                let jmap = Arc::clone(&self);
+                let session = async move { jmap.session(&login, &request) };
+                return respond(self.in_share(claimant, Box::pin(session)).await);
             }
             respond(self.route(login.user, Sender::Client(login), request).await)
         })
@@ -316,7 +319,10 @@ impl Jmap {
             (Location::Local(at), None) if resource == Resource::Download => {
                 self.download(user, at, &head, slot.clone()).await?
             }
-            (Location::Local(at), None) => self.events(user, at, &head).await?,
+            (Location::Local(at), None) => {
+                let jmap = Arc::clone(self);
+                self.in_share(claimant, Box::pin(async move { jmap.events(user, at, &head).await })).await?
+            }
             (Location::Remote(at), received) if may_proxy => {
                 let (bytes, _memory) = received.unzip();
                 let request = Request::from_parts(head, bytes.map_or(body, Body::from));
@@ -402,20 +408,16 @@ impl Jmap {
         slot: Permit,
         memory: Permit,
     ) -> Result<Response, Problem> {
-        let session_state = self.session_state(context.user);
+        let claimant = context.claimant;
         let begin = move |mut context: Context| {
+            let session_state = context.jmap.session_state(context.user);
             let calls = Calls::begin(&mut context, estafette_jmap::Request::parse(&body)?);
             drop(body);
             Ok::<_, Problem>(Running { calls, session_state, slot, _memory: memory }.advance(context))
         };
-        let mut step = context.run(begin).await.map_err(problem)??;
-        let counted = loop {
-            let (mut running, context, call) = match step {
-                Step::Done(counted) => break counted,
-                Step::Waiting(waiting) => *waiting,
-            };
-            running.calls.complete(call).await;
-            step = context.run(move |context| running.advance(context)).await.map_err(problem)?;
+        let counted = match context.run(begin).await.map_err(problem)?? {
+            Step::Done(counted) => counted,
+            waiting => self.in_share(claimant, Box::pin(waiting.finish())).await?,
         };
         if counted.text.len() < HELD_RESPONSE_BYTES {
             return Ok(json(StatusCode::OK, "application/json", counted.text));
@@ -438,6 +440,20 @@ struct Running {
 enum Step {
     Waiting(Box<(Running, Context, Suspended)>),
     Done(Counted),
+}
+
+impl Step {
+    /// Completes the waiting calls, and runs the calls between them.
+    async fn finish(mut self) -> Result<Counted, Problem> {
+        loop {
+            let (mut running, context, call) = match self {
+                Step::Done(counted) => return Ok(counted),
+                Step::Waiting(waiting) => *waiting,
+            };
+            running.calls.complete(call).await;
+            self = context.run(move |context| running.advance(context)).await.map_err(problem)?;
+        }
+    }
 }
 
 impl Running {

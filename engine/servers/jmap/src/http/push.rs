@@ -125,8 +125,12 @@ impl Jmap {
             events.sent = states;
             events.shared.take_changes();
         }
-        let stream = futures_util::stream::unfold(events, |mut events| async move {
-            events.next().await.map(|event| (Ok::<_, Infallible>(event), events))
+        let jmap = Arc::clone(self);
+        let stream = futures_util::stream::unfold(events, move |mut events| {
+            let executor = jmap.executor.clone();
+            let claimant = jmap.mail.peers().claimant(user.account);
+            let next = async move { events.next().await.map(|event| (Ok::<_, Infallible>(event), events)) };
+            async move { executor.run(claimant, Box::pin(next)).await.ok().flatten() }
         });
         let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];
         // The last header stops nginx from buffering the stream.

@@ -9,6 +9,7 @@ use axum::response::Response;
 use estafette_jmap::email::SORT_PROPERTIES;
 use estafette_jmap::{COLLATION, Capability, Id, Object, Problem, limits};
 use estafette_mailbox::{EMAIL_COPIES_MAX, LEVEL_MAX_BYTES, LEVELS_MAX};
+use estafette_node::admission::yield_turn;
 use estafette_types::{AccountId, MailRights, Rights};
 use serde_json::{Value, json};
 
@@ -16,6 +17,17 @@ use serde_json::{Value, json};
 const ATTACHMENT_PERCENT: u64 = 70;
 
 impl Jmap {
+    /// The accounts that share mail with `user`, in the order of their IDs, each with the user's rights.
+    /// The lock of the directory is taken for one at a time, because each can have thousands of grants.
+    pub(crate) fn sharing_mail_with(&self, user: AccountId) -> impl Iterator<Item = (AccountId, MailRights)> {
+        let owners = self.mail.directory().read().grantors_of(user);
+        owners.into_iter().filter_map(move |owner| {
+            yield_turn();
+            let rights = self.mail.directory().read().mail_rights(owner, user);
+            (!rights.is_empty()).then_some((owner, rights))
+        })
+    }
+
     /// The name of the account: its primary address, or else its username.
     fn username(&self, user: User) -> String {
         let directory = self.mail.directory().read();
@@ -29,12 +41,11 @@ impl Jmap {
 
     /// The accounts that share mail with the user, each with its primary address and the user's rights.
     fn shared_accounts(&self, user: User) -> Vec<(AccountId, String, MailRights)> {
-        let directory = self.mail.directory().read();
-        let all = directory.sharing_mail_with(user.account).into_iter();
-        all.filter_map(|(owner, rights)| {
-            Some((owner.id, directory.primary_address(owner)?.to_string(), rights))
-        })
-        .collect()
+        let named = |(id, rights): (AccountId, MailRights)| {
+            let directory = self.mail.directory().read();
+            Some((id, directory.primary_address(directory.account(id)?)?.to_string(), rights))
+        };
+        self.sharing_mail_with(user.account).filter_map(named).collect()
     }
 
     /// The description of an account in which the user has `rights`.

@@ -136,8 +136,10 @@ impl Jmap {
         };
         let id = u64::from_be_bytes(crate::random().map_err(problem)?);
         let edits = vec![Edit::PutObject { kind: ObjectKind::Upload, id, object }];
-        let edited =
-            self.mail.edit(at, None, edits, Vec::from_iter(blob)).await.or_fail().map_err(problem)?;
+        let mail = Arc::clone(&self.mail);
+        let commit =
+            async move { mail.edit(at, None, edits, Vec::from_iter(blob)).await.or_fail().map_err(problem) };
+        let edited = self.in_share(self.mail.peers().claimant(user.account), Box::pin(commit)).await?;
         if let Some(Outcome::Refused(refusal)) = edited.outcomes.first() {
             return Err(problem(refused(*refusal, "")));
         }
@@ -220,7 +222,10 @@ fn find(context: &mut Context, id: &str, needs_size: bool) -> Result<(Content, O
     context.budget.spend(content.memory_bytes())?;
     let mut size = content.size();
     if size.is_none() && needs_size {
-        let lengths = content.clone().decoded().map(|chunk| chunk.map(|chunk| chunk.len() as u64));
+        let lengths = content.clone().decoded().map(|chunk| {
+            context.check_time()?;
+            chunk.map(|chunk| chunk.len() as u64)
+        });
         size = Some(lengths.sum::<Result<u64, Error>>()?);
     }
     Ok((content, size, std::mem::take(&mut context.budget)))

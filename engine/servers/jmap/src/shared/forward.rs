@@ -2,7 +2,7 @@
 //!
 //! The call travels as a request of its own through the HTTP router, which runs it here or proxies it to
 //! a node with the account's shard. Its references are resolved before, and the creation IDs travel both
-//! ways. No worker waits for it.
+//! ways. No worker waits for it. These futures write and parse JSON, so they run on the executor.
 
 use super::no_account;
 use crate::context::Context;
@@ -80,12 +80,7 @@ impl Agent {
                 text.extend_from_slice(&chunk);
             }
             drop(chunks);
-            let parse = move || {
-                let parsed = serde_json::from_slice::<T>(&text).ok();
-                drop(budget);
-                parsed
-            };
-            self.jmap.workers.run(claimant, parse).await.ok().flatten().ok_or(UNKNOWN)
+            serde_json::from_slice::<T>(&text).map_err(|_| UNKNOWN)
         };
         tokio::time::timeout(EXCHANGE_TIMEOUT, Box::pin(exchange)).await.unwrap_or(Err(UNKNOWN))
     }

@@ -180,19 +180,17 @@ impl SharedStates {
 
     /// Watches the accounts that have been shared since the last call.
     fn add_accounts(&mut self) {
-        let directory = self.agent.jmap.mail.directory().clone();
-        let revision = Some(directory.revision());
+        let revision = Some(self.agent.jmap.mail.directory().revision());
         if std::mem::replace(&mut self.revision, revision) == revision {
             return;
         }
         let user = self.agent.user.account;
-        let shared: Vec<AccountId> =
-            directory.read().sharing_mail_with(user).iter().map(|(owner, _)| owner.id).collect();
-        for account in shared {
-            if self.latest.len() < WATCHED_MAX && !self.latest.contains_key(&account) {
-                self.latest.insert(account, States::new());
-                self.request(account, Position::default());
-            }
+        let shared = self.agent.jmap.sharing_mail_with(user).map(|(owner, _)| owner);
+        let added = shared.filter(|owner| !self.latest.contains_key(owner));
+        let added: Vec<AccountId> = added.take(WATCHED_MAX.saturating_sub(self.latest.len())).collect();
+        for account in added {
+            self.latest.insert(account, States::new());
+            self.request(account, Position::default());
         }
     }
 

@@ -154,8 +154,9 @@ impl Follower {
     async fn round(&mut self) -> Result<Round, Error> {
         let jmap = Arc::clone(&self.jmap);
         let account = self.at.account;
+        let claimant = jmap.mail.peers().claimant(account);
         // The place comes first, so that the credentials are checked just before the messages leave.
-        let _place = jmap.pusher.places.acquire(jmap.mail.peers().claimant(account)).await;
+        let _place = jmap.pusher.places.acquire(claimant).await;
         self.record().await?;
         let context = self.context();
         let began = Instant::now();
@@ -169,10 +170,18 @@ impl Follower {
             return Ok(Round::Limited);
         }
         self.failures.retain(|id, _| plan.ids.contains(id));
-        let attempts: Vec<_> = plan.pushes.iter().map(|push| post(&jmap, &push.message)).collect();
-        let outcomes = join_all(attempts).await;
+        let sender = Arc::clone(&jmap);
+        let pushes = plan.pushes;
+        // Each message is encrypted with a key of its own, which takes time.
+        let sending = async move {
+            let attempts: Vec<_> = pushes.iter().map(|push| post(&sender, &push.message)).collect();
+            let outcomes = join_all(attempts).await;
+            pushes.into_iter().zip(outcomes)
+        };
+        let sent = jmap.executor.run(claimant, Box::pin(sending)).await;
+        let sent = sent.map_err(|_| Error::new("serverFail", "internal error"))?;
         self.unrecorded = plan.results;
-        for (push, posted) in plan.pushes.into_iter().zip(outcomes) {
+        for (push, posted) in sent {
             let count = self.failures.remove(&push.id).map_or(0, |(count, _)| count) + 1;
             match posted {
                 Posted::Failed(asked) if count < FAILURES_MAX => {

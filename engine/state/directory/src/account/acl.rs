@@ -206,7 +206,7 @@ impl Directory {
     }
 
     /// The other accounts that have made a grant to `user`, whether or not it is in force.
-    fn grantors_of(&self, user: AccountId) -> BTreeSet<AccountId> {
+    pub fn grantors_of(&self, user: AccountId) -> BTreeSet<AccountId> {
         let domain = self.account(user).and_then(|account| account.domain).map(Owner::Domain);
         let granting = |to: Owner| self.acl_owners.range((to, AccountId(0))..=(to, AccountId(u64::MAX)));
         let all = domain.into_iter().chain([Owner::Account(user)]).flat_map(granting);

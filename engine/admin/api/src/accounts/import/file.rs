@@ -21,7 +21,7 @@ use estafette_mailbox::{AccountRef, Action, DeliveryId, MailboxName};
 use estafette_mailfile::import::{self, Batch, Event, Limits, Loss, Part, SourceError, Stopped};
 use estafette_mailfile::names::{Naming, SpecialMailboxes};
 use estafette_mailstore::ImportedMessage;
-use estafette_node::admission::{ShuttingDown, block_on, while_idle};
+use estafette_node::admission::{ShuttingDown, block_on};
 use http_body_util::BodyExt;
 use std::collections::HashSet;
 use std::io::{self, Read};
@@ -65,9 +65,9 @@ async fn import_file(
     Ok(Json(worker.run(move || import.run(body, &naming)).await??))
 }
 
-/// Blocks a worker's thread on a future, without keeping its turn.
+/// Waits for `future` on this thread. Other work may use the processor meanwhile.
 fn wait<T>(future: impl Future<Output = T>) -> Result<T, ShuttingDown> {
-    while_idle(|| block_on(&Handle::current(), future))
+    block_on(&Handle::current(), future)
 }
 
 /// A request body for a blocking reader.

@@ -21,6 +21,7 @@ use estafette_mailbox::{Flags, MailboxName};
 use estafette_sieve::rules::{self, Actions, Comparison, Condition, Field, Invalid, Part, Rule};
 use estafette_sieve::{Fault, Script};
 use estafette_types::{AccountId, Address};
+use std::collections::HashSet;
 
 pub(crate) fn routes() -> Vec<Route> {
     routes![
@@ -193,18 +194,21 @@ fn check_forwards(
     before: &[wire::Rule],
     after: &[wire::Rule],
 ) -> Result<(), Refusal> {
-    let directory = api.directory();
-    let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
-    let is_new = |to: &&String| !before.iter().any(|rule| rule.actions.forward_to.contains(to));
-    let is_forbidden = |to: &&String| {
-        Address::parse(to).is_ok_and(|to| !directory.may_forward_to(account, &Destination::Address(to)))
-    };
-    let added = after.iter().flat_map(|rule| &rule.actions.forward_to).filter(is_new);
-    added.filter_map(|to| Address::parse(to).ok()).try_for_each(|to| directory.check_spelling(id, to))?;
-    match after.iter().flat_map(|rule| &rule.actions.forward_to).filter(is_forbidden).find(is_new) {
-        Some(to) => Err(Denial::ForwardOutside(to.clone()).into()),
-        None => Ok(()),
+    let known: HashSet<&String> = before.iter().flat_map(|rule| &rule.actions.forward_to).collect();
+    let added = after.iter().flat_map(|rule| &rule.actions.forward_to).filter(|to| !known.contains(to));
+    let added: Vec<_> = added.filter_map(|text| Some((text, Address::parse(text).ok()?))).collect();
+    // The lock is taken for one address at a time, because a request can have many thousands.
+    for (_, address) in &added {
+        api.directory().check_spelling(id, address.clone())?;
     }
+    for (text, address) in added {
+        let directory = api.directory();
+        let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
+        if !directory.may_forward_to(account, &Destination::Address(address)) {
+            return Err(Denial::ForwardOutside(text.clone()).into());
+        }
+    }
+    Ok(())
 }
 
 fn current(api: &Api, account: AccountId) -> wire::Rules {

@@ -56,7 +56,10 @@ async fn take_back(
         return Err(Refusal::NotAllowed.into());
     }
     let password = api.password_of(&account, None).await?;
-    let result = tokio::spawn(run(api, caller, account.id, password)).await??;
+    let claimant = caller.claimant(&api.directory());
+    let executor = api.executor.clone();
+    let work = Box::pin(run(api, caller, account.id, password));
+    let result = tokio::spawn(async move { executor.run(claimant, work).await }).await???;
     Ok(Json(wire::TakenBack { username: account.username.to_string(), ..result }))
 }
 
@@ -86,7 +89,7 @@ async fn run(
         limit: AUDIT_PAGE_MAX,
         ..AuditQuery::default()
     };
-    match audit::read(&api, query).await {
+    match audit::read(&api, &query) {
         Ok((mut entries, next)) => {
             entries.retain(|entry| REVIEWED_ACTIONS.contains(&entry.action.as_str()));
             result.recent_changes = Some(entries);

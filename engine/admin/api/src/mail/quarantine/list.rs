@@ -51,9 +51,11 @@ fn complete<T>(gathered: Gathered<T>) -> Result<T, Error> {
 /// Handles [`op::ListQuarantinedMessages`].
 async fn of_account(
     State(api): State<MailApi>,
+    caller: Caller,
     Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
+    let _place = api.admit_search(caller).await;
     Ok(Json(page(&api, &[(account, u64::MAX)], &query).await?))
 }
 
@@ -64,6 +66,7 @@ async fn of_domain(
     Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let counts = open_counts(&api, caller, domain).await?;
     let accounts: Vec<_> = counts.iter().map(|count| (count.account, count.newest_ms)).collect();
     let total =
@@ -78,6 +81,7 @@ async fn counts(
     Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineCountQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantineCount>>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let counts = open_counts(&api, caller, domain).await?;
     let named = counts.into_iter().map(|QuarantineCount { account, messages, bytes, newest_ms }| {
         let (account, address) = describe::names(&api, account);

@@ -49,6 +49,7 @@ fn largest(groups: Groups) -> Vec<wire::QueueGroup> {
 
 /// Handles [`op::SummarizeQueue`].
 async fn show(State(api): State<Api>, caller: Caller) -> Result<Json<wire::QueueSummary>, ApiError> {
+    let _place = api.admit_search(caller).await;
     let mut walk = Walk::new(&api, caller, &wire::QueueQuery::default())?;
     let mut destinations = Groups::new();
     let mut senders = Groups::new();
