@@ -18,7 +18,7 @@ use estafette_directory::{Denial, OwnerRefusal, Refusal};
 use estafette_mailbox::{NameError, Refusal as MailRefusal};
 use estafette_mailstore::Error as StoreError;
 use estafette_node::Error as PeersError;
-use estafette_node::admission::{Busy, ShuttingDown};
+use estafette_node::admission::{Busy, Interrupted, ShuttingDown};
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]

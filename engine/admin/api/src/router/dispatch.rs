@@ -70,7 +70,7 @@ async fn dispatch(route: Route, api: Api, request: Request) -> Result<Response, 
     let request = Request::from_parts(parts, body);
     let serving = async move { serve(route, &own_api, caller, &call, request).await.into_response() };
     let served = api.executor.run(claimant, Box::pin(serving)).await;
-    let response = served.unwrap_or_else(|_| ApiError::Unexpected.into_response());
+    let response = served.unwrap_or_else(|error| ApiError::from(error).into_response());
     recording.finish(response.status()).await;
     Ok(response)
 }
@@ -87,7 +87,7 @@ async fn serve_anonymous(route: Route, api: Api, request: Request) -> Result<Res
     if route.declaration.served == Served::AtRoot {
         return serving.await;
     }
-    executor.run(Claimant::SERVER, Box::pin(serving)).await.map_err(|_| ApiError::Unexpected)?
+    executor.run(Claimant::SERVER, Box::pin(serving)).await?
 }
 
 /// Receives the body of an authorized request, and has it handled here or on a node with its shard.
