@@ -1,7 +1,8 @@
 //! Handlers for the lists of domains, accounts and aliases, and for `/search`.
 //!
 //! The index selects the IDs of a page, within the domains that the caller may see. The entries are
-//! then read from the directory, and the activity of accounts from their shards.
+//! then read from the directory, and the activity of accounts from their shards. The lock of the
+//! directory is taken for one entry at a time, because each can have thousands of destinations.
 
 pub(crate) mod suggestions;
 
@@ -18,6 +19,7 @@ use estafette_directory::{AccountInfo, AliasId, Directory, DomainDetails, Refusa
 use estafette_directory_index::{
     AccountSort, AccountState, AliasSort, Cursor, DomainSort, Found, Index, Query,
 };
+use estafette_node::admission::yield_turn;
 use estafette_types::{AccountId, DomainId};
 use std::collections::BTreeSet;
 
@@ -92,16 +94,22 @@ fn scope(
     }
 }
 
-fn account_page(directory: &Directory, caller: Caller, found: Found) -> wire::Page<AccountInfo> {
+fn account_page(api: &Api, caller: Caller, found: Found) -> wire::Page<AccountInfo> {
     page(found, |id| {
+        yield_turn();
+        let directory = api.directory();
         let mut info = directory.account_info(directory.account(AccountId(id))?);
-        caller.redact(directory, &mut info);
+        caller.redact(&directory, &mut info);
         Some(info)
     })
 }
 
-fn alias_page(directory: &Directory, found: Found) -> wire::Page<wire::AliasInfo> {
-    page(found, |id| Some(directory.alias_info(directory.alias(AliasId(id))?)))
+fn alias_page(api: &Api, found: Found) -> wire::Page<wire::AliasInfo> {
+    page(found, |id| {
+        yield_turn();
+        let directory = api.directory();
+        Some(directory.alias_info(directory.alias(AliasId(id))?))
+    })
 }
 
 /// Handles [`op::ListAccounts`].
@@ -120,7 +128,7 @@ async fn list_accounts(
         api.lists.refresh_if_few(domains.as_ref()).await;
     }
     let found = api.lists.read().await.accounts(&query, domains.as_ref(), own, state);
-    let wire::Page { items, more, next, total } = account_page(&api.directory(), caller, found);
+    let wire::Page { items, more, next, total } = account_page(&api, caller, found);
     Ok(Json(wire::Page { items: accounts::with_usage(&api, items).await, more, next, total }))
 }
 
@@ -136,7 +144,7 @@ async fn list_aliases(
     }
     let query = query(ALIAS_SORTS, params)?;
     let found = api.lists.read().await.aliases(&query, domains.as_ref());
-    Ok(Json(alias_page(&api.directory(), found)))
+    Ok(Json(alias_page(&api, found)))
 }
 
 fn domain_usage(directory: &Directory, index: &Index, domain: DomainId) -> wire::DomainUsage {
@@ -172,8 +180,8 @@ async fn list_domains(
     }
     let index = api.lists.read().await;
     let found = index.domains(&query, domains.as_ref(), plan);
-    let directory = api.directory();
     Ok(Json(page(found, |id| {
+        let directory = api.directory();
         Some(overview(
             directory.domain_summary(DomainId(id))?,
             domain_usage(&directory, &index, DomainId(id)),
@@ -202,17 +210,21 @@ async fn search(
     let list = wire::ListQuery { search: params.search, limit, ..wire::ListQuery::default() };
     let customers = crate::domains::customers::page(&api, caller, &list)?;
     let index = api.lists.read().await;
-    let directory = api.directory();
     let [with_any, with_accounts, with_aliases] = [None, Some(Right::Accounts), Some(Right::Aliases)]
-        .map(|right| caller.domains_with(&directory, right));
+        .map(|right| caller.domains_with(&api.directory(), right));
     let domains = index.domains(&query(&[("", DomainSort::Name)], list.clone())?, with_any.as_ref(), None);
     let by_address = query(&[("", AccountSort::Address)], list.clone())?;
     let accounts = index.accounts(&by_address, with_accounts.as_ref(), caller.own(), None);
     let aliases = index.aliases(&query(&[("", AliasSort::Address)], list)?, with_aliases.as_ref());
+    drop(index);
+    let domain_info = |id| {
+        let directory = api.directory();
+        Some(directory.domain_info(directory.domain(DomainId(id))?))
+    };
     Ok(Json(wire::SearchResults {
         customers,
-        domains: page(domains, |id| Some(directory.domain_info(directory.domain(DomainId(id))?))),
-        accounts: account_page(&directory, caller, accounts),
-        aliases: alias_page(&directory, aliases),
+        domains: page(domains, domain_info),
+        accounts: account_page(&api, caller, accounts),
+        aliases: alias_page(&api, aliases),
     }))
 }

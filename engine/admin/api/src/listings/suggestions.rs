@@ -122,12 +122,9 @@ async fn suggest(
             index.aliases(&aliases, sources.aliases.as_ref()).ids,
         )
     };
-    let candidates: Vec<(DomainId, AddressSuggestion)> = {
-        let directory = api.directory();
-        let accounts = accounts.into_iter().filter_map(|id| sources.of_account(&directory, id)).flatten();
-        accounts.chain(aliases.into_iter().filter_map(|id| of_alias(&directory, id))).collect()
-    };
-    let ranked = candidates.into_iter().filter_map(|(domain, one)| {
+    let accounts = accounts.into_iter().filter_map(|id| sources.of_account(&api.directory(), id)).flatten();
+    let candidates = accounts.chain(aliases.into_iter().filter_map(|id| of_alias(&api.directory(), id)));
+    let ranked = candidates.filter_map(|(domain, one)| {
         Some(((rank(&one, &text)?, Some(domain) != sources.home, one.address.to_lowercase()), one))
     });
     let mut ranked: Vec<_> = ranked.collect();
