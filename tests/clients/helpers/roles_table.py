@@ -228,6 +228,7 @@ TABLE = [
     ("GET /login-blocks?account={account}", "accounts"),
     ("DELETE /login-blocks?account={account}", "accounts"),
     ("POST /api-tokens", "staff", {"name": "n"}),
+    ("GET /api-tokens/{token}/passwords", "administrator hidden"),
     ("DELETE /api-tokens/{token}", "administrator hidden"),
     ("GET /sending/rates", "operator"),
     ("GET /senders?domain={domain}", "administrator"),

@@ -41,9 +41,10 @@ fn to_wire(directory: &Directory, entry: AuditEntry) -> wire::AuditEntry {
     let origin = match entry.origin {
         Origin::Internal => "internal".to_owned(),
         Origin::LocalSocket => "local".to_owned(),
-        Origin::Client(address) | Origin::DomainToken(address) | Origin::Token(address) => {
-            address.to_string()
-        }
+        Origin::Client(address)
+        | Origin::DomainToken(address, _)
+        | Origin::Token(address, _)
+        | Origin::Login(address, _) => address.to_string(),
     };
     let address = |name: &str| Some(directory.primary_address(&directory.login(name)?.account)?.to_string());
     wire::AuditEntry {

@@ -263,12 +263,19 @@ fn take_back(
         crate::confirm::ask(&format!("{name} loses all its credentials, and its queued and scheduled mail"))?;
     }
     let done = client.call(&op::TakeBackAccount { account: one.account.clone() })?;
-    context.output.done(&done, &format!("{} has the temporary password {}", done.username, done.password))?;
+    let sentence = match &done.password {
+        Some(password) => format!("{} has the temporary password {password}", done.username),
+        None => format!("{} is taken back", done.username),
+    };
+    context.output.done(&done, &sentence)?;
     let mut lines = vec![
         "revoked: sessions, API tokens, app passwords, passkeys, links, second factor and recovery address"
             .to_owned(),
         format!("deleted: {} queued and {} scheduled messages", done.queued, done.scheduled),
     ];
+    lines.extend(done.external_steps.iter().map(|step| format!("to do: {}", instruction(*step))));
+    lines.extend(done.passwords.iter().map(crate::sign_in::password_to_review));
+    lines.extend(done.more_passwords.then(|| "`estafette audit` shows the other passwords".to_owned()));
     lines.extend(done.held.then(|| "outgoing mail stays held until `estafette sender release`".to_owned()));
     lines.extend(done.forwards.iter().map(|forward| {
         let state = if forward.enabled { "still in effect" } else { "switched off" };
@@ -296,6 +303,24 @@ fn take_back(
     let message =
         format!("the result is incomplete: {omissions}; see `estafette cluster status`, then repeat");
     Err(CliError::Refused { code: "incomplete".to_owned(), message })
+}
+
+fn instruction(step: wire::ExternalStep) -> &'static str {
+    match step {
+        wire::ExternalStep::LdapPassword => {
+            "set a new password at the LDAP server; the one that was last used here is refused"
+        }
+        wire::ExternalStep::LdapPasswordChanged => {
+            "the LDAP server has a new password, which works here; replace it if the intruder may know it"
+        }
+        wire::ExternalStep::IdentityProvider => {
+            "reset the user's credentials at the identity provider, end the user's sessions and refresh \
+             tokens there, and repeat this command; a new token from there still logs in"
+        }
+        wire::ExternalStep::OldServer => {
+            "change the password on the old server, which still checks the logins"
+        }
+    }
 }
 
 pub(super) fn print_link(context: &Context, link: &wire::CreatedSingleUseLink) -> Result<(), CliError> {

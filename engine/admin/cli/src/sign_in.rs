@@ -39,8 +39,13 @@ pub enum TokenCommand {
         #[arg(long)]
         account: Option<String>,
     },
-    /// Revoke a token
+    /// Revoke a token, end its invitations and sign-in links, and list the passwords that it has set
     Revoke {
+        /// The ID of the token
+        id: String,
+    },
+    /// List the accounts whose present password a token has set, also after its revocation
+    Passwords {
         /// The ID of the token
         id: String,
     },
@@ -90,6 +95,13 @@ const TOKENS: [Column<wire::ApiToken>; 7] = [
     ("EXPIRES (UTC)", |v| optional(v.expires_ms.map(timestamp))),
 ];
 
+const PASSWORDS: [Column<wire::IssuedPassword>; 4] = [
+    ("USERNAME", |v| v.username.clone()),
+    ("ADDRESS", |v| optional(v.address.as_ref())),
+    ("SET (UTC)", |v| timestamp(v.set_ms)),
+    ("BY INVITATION", |v| yes_no(v.by_invitation)),
+];
+
 const SIGN_INS: [Column<wire::SignInEntry>; 6] = [
     ("LAST (UTC)", |v| timestamp(v.last_ms)),
     ("PROTOCOL", |v| v.protocol.to_string()),
@@ -111,6 +123,13 @@ fn link_name(link: &wire::LinkedAccount) -> String {
         link.address.as_ref().unwrap_or(&link.username),
         if link.usable { "" } else { " (unusable)" }
     )
+}
+
+/// The line for a password that a revoked credential has set.
+pub(crate) fn password_to_review(password: &wire::IssuedPassword) -> String {
+    let name = password.address.as_ref().unwrap_or(&password.username);
+    let way = if password.by_invitation { "chosen through its invitation" } else { "set by it" };
+    format!("review: the password of {name}, {way} on {}, is still valid", timestamp(password.set_ms))
 }
 
 impl TokenCommand {
@@ -142,7 +161,21 @@ impl TokenCommand {
             }
             TokenCommand::Revoke { id } => {
                 let done = api.call(&op::RevokeApiToken { id: id.clone() })?;
-                context.output.done(&done, &format!("token {id} revoked"))
+                context.output.done(&done, &format!("token {id} revoked"))?;
+                let mut lines: Vec<String> = done.passwords.iter().map(password_to_review).collect();
+                lines
+                    .extend(done.next.map(|_| format!("`estafette token passwords {id}` lists all of them")));
+                context.output.lines(&lines)
+            }
+            TokenCommand::Passwords { id } => {
+                let operation = op::ListTokenPasswords { id };
+                let mut page = api.query(&operation, &wire::TokenPasswordQuery::default())?;
+                let mut all = std::mem::take(&mut page.items);
+                while let Some(next) = page.next.take() {
+                    page = api.query(&operation, &wire::TokenPasswordQuery { after: Some(next) })?;
+                    all.append(&mut page.items);
+                }
+                context.output.list(&all, &PASSWORDS)
             }
         }
     }

@@ -264,6 +264,7 @@ mod tests {
             group: None,
             created_ms: 0,
             password_ms: 0,
+            cut_off: None,
         };
         Login { account: Arc::new(account), block: None }
     }

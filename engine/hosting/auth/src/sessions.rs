@@ -82,7 +82,7 @@ pub fn revocation(directory: &Directory, verified: &Account, purpose: Purpose) -
         return Some(Revocation::PasswordChanged);
     }
     let is_elsewhere = purpose == Purpose::Mailbox && directory.account_home(current) != AccountHome::Here;
-    block(directory, current, purpose).or(is_elsewhere.then_some(Revocation::Moving))
+    block(directory, verified, purpose).or(is_elsewhere.then_some(Revocation::Moving))
 }
 
 /// Returns why a session at the old server must end. That server decides on the password, and knows
@@ -102,12 +102,13 @@ pub(crate) fn is_sending_restricted(directory: &Directory, account: &Account) ->
         || account.domain.is_some_and(|home| directory.lowest_own_limit(home, Some(account.id)).is_some())
 }
 
-/// Returns why an account may have no session, whatever its password.
+/// Returns why a login that was verified against `account` may have no session, whatever its password.
 fn block(directory: &Directory, account: &Account, purpose: Purpose) -> Option<Revocation> {
     let Some(current) = directory.account(account.id) else { return Some(Revocation::AccountDeleted) };
     match directory.block(current) {
         Some(LoginBlock::Disabled) => Some(Revocation::AccountDisabled),
         Some(LoginBlock::Suspended) => Some(Revocation::DomainSuspended),
+        None if current.generation() != account.generation() => Some(Revocation::PasswordChanged),
         None if purpose == Purpose::Mailbox && !current.services.mailbox => Some(Revocation::MailboxDisabled),
         None => None,
     }

@@ -64,20 +64,28 @@ pub enum Origin {
     #[n(0)] Internal,
     /// The control socket.
     #[n(1)] LocalSocket,
-    /// An API or ManageSieve client at this address.
+    /// A client at this address.
     #[n(2)] Client(#[n(0)] IpAddr),
     /// An API client at this address, whose token is confined to one domain. It neither imposes nor
-    /// lifts an operator's restrictions, even if the token is an operator's.
-    #[n(3)] DomainToken(#[n(0)] IpAddr),
-    /// An API client at this address, with any other token.
-    #[n(4)] Token(#[n(0)] IpAddr),
+    /// lifts an operator's restrictions, even if the token is an operator's. The number is as
+    /// in [`Origin::Token`].
+    #[n(3)] DomainToken(#[n(0)] IpAddr, #[n(1)] Option<u32>),
+    /// An API client at this address, with any other token. The number is its [`crate::ApiToken::id`],
+    /// which is given only if the directory [has cut-offs](crate::Directory::has_cut_offs).
+    #[n(4)] Token(#[n(0)] IpAddr, #[n(1)] Option<u32>),
+    /// An API client at this address, whose login was valid under this [`crate::Account::generation`] of
+    /// the actor. It replaces [`Origin::Client`] once the directory has cut-offs.
+    #[n(5)] Login(#[n(0)] IpAddr, #[n(1)] u64),
 }
 
 impl Origin {
     /// The address of the client; `None` for the server and its control socket.
     pub fn client(self) -> Option<IpAddr> {
         match self {
-            Origin::Client(address) | Origin::DomainToken(address) | Origin::Token(address) => Some(address),
+            Origin::Client(address)
+            | Origin::DomainToken(address, _)
+            | Origin::Token(address, _)
+            | Origin::Login(address, _) => Some(address),
             Origin::Internal | Origin::LocalSocket => None,
         }
     }

@@ -46,6 +46,7 @@ cluster_formats!(CertificateChange {
 cluster_formats!(CredentialChange {
     FORMAT_FIRST: [RecordUse, RequireSecondFactor, CreateSetupLink, UseSetupLink, UpgradePassword, PasskeyUsed,
         Announced],
+    FORMAT_V0_2: [LdapLogin],
 } nested {
     Account: 1, Scram: 0,
 });

@@ -108,6 +108,7 @@ pub use image::{InstallStep, RestoreError, RestorePlan, RestoreRequest, StagedAc
 pub use info::{
     AccountInfo, AddressInfo, AliasInfo, DomainDetails, DomainInfo, PAGE_MAX, PlanInfo, PlanUsage,
 };
+pub use ldap::password::{LdapLogin, LdapVerdict, PasswordTag};
 pub use ldap::{
     LdapAliasKind, LdapChange, LdapEntry, LdapId, LdapLink, LdapListing, LdapPlan, LdapRefusal, LdapSource,
     LdapStep, LdapUser, plan_ldap_sync,
@@ -119,6 +120,7 @@ pub use login::credentials::{
     APP_PASSWORDS_MAX, AccountCredentials, AppPassword, AppProtocol, CredentialChange, CredentialEdit,
     CredentialRefusal, Digest, LinkPurpose, RESET_LINKS_MAX, SecondFactor, SingleUseLink,
 };
+pub use login::cut_off::{CutOff, IssuedPassword, Issuer, Vouching};
 pub use login::passkeys::{PASSKEY_MAX_BYTES, PASSKEYS_MAX, Passkey};
 pub use login::password;
 pub use login::scram::{ScramChange, ScramKeys, ScramParameters, ScramSecret};

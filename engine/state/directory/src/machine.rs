@@ -122,7 +122,9 @@ fn changed_account(change: &Change) -> Option<AccountId> {
         | Change::ImapImport { account, .. }
         | Change::ChangeMembers { group: account, .. }
         | Change::Credential(
-            CredentialChange::Account(account, _) | CredentialChange::UpgradePassword(account, _),
+            CredentialChange::Account(account, _)
+            | CredentialChange::UpgradePassword(account, _)
+            | CredentialChange::LdapLogin(account, ..),
         )
         | Change::Hosting(
             HostingChange::DeleteAccount(account)

@@ -229,6 +229,8 @@ pub struct Account {
     #[n(14)] pub created_ms: u64,
     /// When the password was set, in log time; 0 for never.
     #[n(15)] pub password_ms: u64,
+    /// What ends the logins and links from before it; `None` if the account was never cut off.
+    #[n(16)] pub cut_off: Option<crate::CutOff>,
 }
 
 impl Account {

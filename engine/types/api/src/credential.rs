@@ -264,13 +264,52 @@ pub struct ReviewedForward {
     pub enabled: bool,
 }
 
+/// An account whose present password somebody else has set, and may know.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct IssuedPassword {
+    /// The login name.
+    pub username: String,
+    /// The primary address.
+    pub address: Option<String>,
+    /// When the password was set, in milliseconds since the Unix epoch.
+    pub set_ms: u64,
+    /// Whether it was chosen through an invitation, by the owner or by whoever else held the link.
+    pub by_invitation: bool,
+}
+
+/// Something that only another server can do to keep an intruder out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ExternalStep {
+    /// Set a new password at the LDAP server. The one that was last used here is refused.
+    LdapPassword,
+    /// The LDAP server has a new password, which nobody has used here yet, and which works. Set another
+    /// one if the intruder may know it.
+    LdapPasswordChanged,
+    /// Reset the user's credentials at the identity provider, and end the user's sessions and refresh
+    /// tokens there. Whoever gets a new token from it can log in.
+    IdentityProvider,
+    /// Change the password on the old server, which still checks the logins of the account.
+    OldServer,
+}
+
 /// The response to `POST /accounts/{account}/take-back`. The credentials are always revoked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct TakenBack {
     /// The login name.
     pub username: String,
-    /// The generated password, which the owner must change. It cannot be retrieved later.
-    pub password: String,
+    /// The generated password, which the owner must change. It cannot be retrieved later. `null` for an
+    /// LDAP account.
+    pub password: Option<String>,
+    /// What must still be done on other servers.
+    #[serde(default)]
+    pub external_steps: Vec<ExternalStep>,
+    /// The passwords that the account or its tokens have set for others, which stay valid.
+    #[serde(default)]
+    pub passwords: Vec<IssuedPassword>,
+    /// Whether it has set further ones.
+    #[serde(default)]
+    pub more_passwords: bool,
     /// Whether every step has succeeded. If not, the request should be repeated.
     pub complete: bool,
     /// The nodes that did not confirm the end of their sessions.

@@ -105,11 +105,11 @@ pub use cluster::{
 };
 pub use cold_tier::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
 pub use credential::{
-    AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, LoginName, NewAppPassword,
-    NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult, OperatorByLink, PasswordByLink,
-    PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink, RecoveryAddressUpdate,
-    RecoveryCodes, ReviewedForward, SecondFactorPolicy, SecondFactorSecret, SingleUseLink, SingleUseToken,
-    TakenBack,
+    AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, ExternalStep, IssuedPassword,
+    LoginName, NewAppPassword, NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult,
+    OperatorByLink, PasswordByLink, PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink,
+    RecoveryAddressUpdate, RecoveryCodes, ReviewedForward, SecondFactorPolicy, SecondFactorSecret,
+    SingleUseLink, SingleUseToken, TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
@@ -191,8 +191,8 @@ pub use session::{
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use sign_in::{
     AccountChoice, ApiToken, ApiTokenQuery, CreatedApiToken, LinkedAccount, LinkedAccounts, NewApiToken,
-    NewLink, NewSharedSignIn, SecondFactorAnswer, SessionAccount, SessionConfirmation, SignInEntry,
-    SignInMethod, SignInRequest, SignInSettings, SignInState, SignInStatus,
+    NewLink, NewSharedSignIn, RevokedApiToken, SecondFactorAnswer, SessionAccount, SessionConfirmation,
+    SignInEntry, SignInMethod, SignInRequest, SignInSettings, SignInState, SignInStatus, TokenPasswordQuery,
 };
 pub use signing::{DkimImport, DkimKey, DkimRotation, NewSrsSecrets, Srs, SrsUpdate};
 pub use status::{

@@ -57,7 +57,7 @@ pub struct OpenIdTest {
 pub struct OpenIdTestResult {
     /// The first fault; `null` if there is none. For the provider it is `unreachable`, `configuration`,
     /// `keys` or `client`. For the token it is `malformed`, `signature`, `issuer`, `audience`, `expired`,
-    /// `type`, `scope`, `inactive` or `no-account`.
+    /// `type`, `scope`, `inactive`, `no-account` or `revoked`.
     pub problem: Option<String>,
     /// An explanation of the fault, in English.
     pub detail: Option<String>,

@@ -210,6 +210,27 @@ pub struct ApiTokenQuery {
     pub account: Option<String>,
 }
 
+/// The position in the list of the passwords that a token has set.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct TokenPasswordQuery {
+    /// The `next` of the previous page.
+    pub after: Option<String>,
+}
+
+/// What a revoked token leaves behind.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct RevokedApiToken {
+    /// The passwords that it has set, which stay valid.
+    #[schema(required)]
+    pub passwords: Vec<crate::IssuedPassword>,
+    /// The value of `after` with which `GET /api-tokens/{id}/passwords` lists the rest; `null` if there is
+    /// none.
+    pub next: Option<String>,
+}
+
 /// A request to link another account.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

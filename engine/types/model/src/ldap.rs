@@ -107,6 +107,8 @@ named_enum! {
         RemoveAlias = (8, "remove-alias"),
         /// Nothing is done, for the given reason.
         Skip = (9, "skip"),
+        /// An account has a new password, and loses its sessions and its other credentials.
+        NewPassword = (10, "new-password"),
     }
 }
 

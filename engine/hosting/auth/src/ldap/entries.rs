@@ -139,6 +139,34 @@ pub(super) fn state_attributes(preset: LdapPreset) -> &'static [&'static str] {
     }
 }
 
+/// The attribute with the time of the last password change.
+pub(super) fn password_time_attribute(preset: LdapPreset) -> &'static str {
+    match preset {
+        LdapPreset::OpenLdap => "pwdChangedTime",
+        LdapPreset::ActiveDirectory => "pwdLastSet",
+    }
+}
+
+/// The last change of a user's password, in milliseconds since the Unix epoch, if the entry shows it.
+pub(super) fn password_changed_ms(preset: LdapPreset, entry: &Entry<'_>) -> Option<u64> {
+    let attribute = password_time_attribute(preset);
+    match preset {
+        LdapPreset::OpenLdap => generalized_time_ms(entry.first(attribute)?),
+        // The value 0 demands a change, and is no time.
+        LdapPreset::ActiveDirectory => {
+            u64::try_from(number(entry, attribute)? / 10_000 - FILETIME_EPOCH_MS).ok()
+        }
+    }
+}
+
+/// Converts a GeneralizedTime in UTC (RFC 4517 §3.3.13) to milliseconds since the Unix epoch, without the
+/// fraction of a second.
+pub(super) fn generalized_time_ms(value: &[u8]) -> Option<u64> {
+    let digits = value.strip_suffix(b"Z")?.get(..14)?;
+    let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", digits).ok()?;
+    u64::try_from(jiff::tz::Offset::UTC.to_timestamp(time).ok()?.as_millisecond()).ok()
+}
+
 /// Whether a user is disabled or has expired. A lock after failed binds does not count, because anybody
 /// can cause one.
 pub(super) fn is_disabled(preset: LdapPreset, entry: &Entry<'_>) -> bool {
@@ -206,7 +234,7 @@ impl Listing {
             settings.alias_attribute.as_str(),
         ];
         let mut attributes = common.to_vec();
-        attributes.extend([settings.name_attribute.as_str(), "cn"]);
+        attributes.extend([settings.name_attribute.as_str(), "cn", password_time_attribute(settings.preset)]);
         attributes.extend_from_slice(state_attributes(settings.preset));
         attributes.extend(is_ad.then_some("primaryGroupID"));
         let mut add_user = |entry: &Entry<'_>| {
@@ -216,7 +244,11 @@ impl Listing {
             if let Some(rid) = number(entry, "primaryGroupID") {
                 listing.primary_groups.entry(rid).or_default().push(listing.users.len());
             }
-            listing.users.push(LdapEntry { is_disabled: is_disabled(settings.preset, entry), ..user });
+            listing.users.push(LdapEntry {
+                is_disabled: is_disabled(settings.preset, entry),
+                password_changed_ms: password_changed_ms(settings.preset, entry),
+                ..user
+            });
             Ok(())
         };
         search_all(connection, settings, &settings.user_filter, &attributes, &mut add_user).await?;
@@ -384,6 +416,15 @@ mod tests {
         assert_eq!(normal(r"cn=Zo\C3\8B"), normal("cn=zoë"));
         assert_ne!(normal(r"cn=a\,ou=b"), normal("cn=a,ou=b"));
         assert_ne!(normal("cn=a b"), normal("cn=ab"));
+    }
+
+    #[test]
+    fn a_generalized_time_counts_only_in_utc() {
+        assert_eq!(generalized_time_ms(b"20231114221320Z"), Some(1_700_000_000_000));
+        assert_eq!(generalized_time_ms(b"20231114221320.5Z"), Some(1_700_000_000_000));
+        for invalid in ["20231114221320+0100", "000001010000Z", "20231314221320Z", ""] {
+            assert_eq!(generalized_time_ms(invalid.as_bytes()), None);
+        }
     }
 
     #[test]

@@ -3,9 +3,11 @@
 //! Invariants:
 //! - A node checks one password of an account at a time, and remembers the rejected ones. A client that
 //!   repeats an outdated password therefore causes one failed bind, and does not lock the entry.
-//! - An accepted password is trusted for [`ACCEPTED_MAX`] at most. A hit does not extend that time.
+//! - An accepted password is trusted for [`ACCEPTED_MAX`] at most, and until the account is cut off.
+//!   A hit does not extend that time.
 //! - Only keyed hashes of passwords are kept, and they cover the settings and the state of the account.
 
+use super::changes::Checked;
 use super::connection::{Connection, INVALID_CREDENTIALS, Limits};
 use super::entries::{self, encoded_filter, id_attribute, state_attributes};
 use super::failure;
@@ -13,7 +15,7 @@ use super::message::{self, Entry, Search};
 use crate::limits::Pair;
 use crate::{Authenticator, Outcome, WEB_LISTENER, outcome_of_correct_password};
 use blake3::Hash;
-use estafette_directory::{Account, Directory, LdapId, LdapSource, Login, Sealed};
+use estafette_directory::{Account, Directory, LdapId, LdapLogin, LdapSource, Login, Sealed};
 use estafette_model::{LdapFailure, LdapPreset, LdapProblem, LdapSettings, LdapTest};
 use estafette_node::admission::{Busy, Claimant, Permit, Pool, Shares};
 use estafette_types::{AccountId, CustomerId};
@@ -47,7 +49,8 @@ const SAMPLE_ENTRIES: u32 = 5;
 /// The memory of this node's password checks.
 pub(crate) struct Binds {
     checks: Pool,
-    accepted: Cache<AccountId, (Hash, Instant)>,
+    /// The hash of each account's accepted password, its generation, and the end of the trust.
+    accepted: Cache<AccountId, (Hash, u64, Instant)>,
     /// The end of each rejection, by a hash of the password and of the entry's state.
     rejected: Cache<Hash, Instant>,
     /// The revision of the settings whose bind DN was rejected, and the end of the pause.
@@ -69,6 +72,7 @@ impl Default for Binds {
 pub(crate) struct Target {
     account: AccountId,
     password_ms: u64,
+    generation: u64,
     customer: CustomerId,
     id: LdapId,
     source: LdapSource,
@@ -83,6 +87,7 @@ impl Target {
         Some(Box::new(Target {
             account: account.id,
             password_ms: account.password_ms,
+            generation: account.generation(),
             customer,
             id: link.id,
             source,
@@ -97,14 +102,22 @@ struct Found {
     state: Hash,
     /// Whether `state` is sure to change before a wrong password becomes right.
     shows_changes: bool,
+    /// See [`LdapLogin::changed_ms`].
+    changed_ms: Option<u64>,
+    /// See [`LdapLogin::modified_ms`].
+    modified_ms: Option<u64>,
 }
+
+/// The attribute with the time of the last change of an entry (RFC 4512 §3.4.4).
+const MODIFIED_ATTRIBUTE: &str = "modifyTimestamp";
 
 /// The attributes with the time of the last password change, and with that of a lock.
 fn stamp_attributes(preset: LdapPreset) -> [&'static str; 2] {
-    match preset {
-        LdapPreset::OpenLdap => ["pwdChangedTime", "pwdAccountLockedTime"],
-        LdapPreset::ActiveDirectory => ["pwdLastSet", "lockoutTime"],
-    }
+    let lock = match preset {
+        LdapPreset::OpenLdap => "pwdAccountLockedTime",
+        LdapPreset::ActiveDirectory => "lockoutTime",
+    };
+    [entries::password_time_attribute(preset), lock]
 }
 
 fn count(result: &'static str) {
@@ -117,7 +130,7 @@ async fn find(connection: &mut Connection, target: &Target) -> Result<Option<Fou
     let preset = target.source.settings.preset;
     let id = entries::id_value(preset, target.id);
     let filter = message::and_equal(&encoded_filter(&settings.user_filter)?, id_attribute(preset), &id);
-    let mut attributes = vec![id_attribute(preset)];
+    let mut attributes = vec![id_attribute(preset), MODIFIED_ATTRIBUTE];
     attributes.extend(stamp_attributes(preset).iter().chain(state_attributes(preset)));
     attributes.dedup();
     let mut found = None;
@@ -130,6 +143,8 @@ async fn find(connection: &mut Connection, target: &Target) -> Result<Option<Fou
                 dn: entry.dn.to_vec(),
                 state,
                 shows_changes: changed.is_some() && locked.is_none(),
+                changed_ms: entries::password_changed_ms(preset, entry),
+                modified_ms: entry.first(MODIFIED_ATTRIBUTE).and_then(entries::generalized_time_ms),
             });
         }
         Ok(())
@@ -164,7 +179,9 @@ impl Authenticator {
         // A browser returns with its cookie, so it needs no cache.
         let matches_cache = || {
             let known = self.binds.accepted.get(&target.account).filter(|_| listener != WEB_LISTENER);
-            known.filter(|(_, until)| Instant::now() < *until).map(|(known, _)| known == tag)
+            let known = known
+                .filter(|(_, generation, until)| *generation == target.generation && Instant::now() < *until);
+            known.map(|(known, ..)| known == tag)
         };
         let is_cached = matches_cache() == Some(true);
         if is_cached && self.may_answer_at_once(pair) {
@@ -177,26 +194,35 @@ impl Authenticator {
         if self.is_blocked(pair, self.counts(pair)) {
             return Outcome::RateLimited;
         }
-        let verdict = match &permit {
-            _ if matches_cache() == Some(true) => Some(true),
+        let checked = match &permit {
+            _ if matches_cache() == Some(true) => return outcome_of_correct_password(Some(login)),
             Some(_) => self.ask_ldap(&target, password).await,
-            None => None,
+            None => Checked::Unavailable,
         };
-        // While the server is down, the cache would otherwise answer any number of guesses.
-        if verdict.or_else(matches_cache) == Some(false) {
-            self.record_failure(pair);
-        }
-        match verdict {
-            Some(true) => outcome_of_correct_password(Some(login)),
-            Some(false) => Outcome::InvalidCredentials,
-            None => Outcome::Unavailable,
+        match checked {
+            Checked::Right(account) => outcome_of_correct_password(Some(Login { account, ..login })),
+            Checked::Wrong => {
+                self.record_failure(pair);
+                Outcome::InvalidCredentials
+            }
+            Checked::Unavailable => {
+                // While the server is down, the cache would otherwise answer any number of guesses.
+                if matches_cache() == Some(false) {
+                    self.record_failure(pair);
+                }
+                Outcome::Unavailable
+            }
         }
     }
 
     /// Whether the server accepts a password; `None` if it cannot be asked. The caller counts failures.
     pub(crate) async fn verify_by_ldap(&self, target: &Target, password: &str) -> Option<bool> {
         let _permit = self.ldap_permit(target).await?;
-        self.ask_ldap(target, password).await
+        match self.ask_ldap(target, password).await {
+            Checked::Right(_) => Some(true),
+            Checked::Wrong => Some(false),
+            Checked::Unavailable => None,
+        }
     }
 
     async fn ldap_permit(&self, target: &Target) -> Option<Permit> {
@@ -216,11 +242,11 @@ impl Authenticator {
         hasher.update(password.as_bytes()).finalize()
     }
 
-    async fn ask_ldap(&self, target: &Target, password: &str) -> Option<bool> {
+    async fn ask_ldap(&self, target: &Target, password: &str) -> Checked {
         let binds = &self.binds;
         let revision = target.source.revision;
         if password.is_empty() || password.len() > PASSWORD_MAX_BYTES {
-            return Some(false);
+            return Checked::Wrong;
         }
         if binds
             .paused
@@ -228,22 +254,41 @@ impl Authenticator {
             .is_some_and(|(of, until)| of == revision && Instant::now() < until)
         {
             count("unavailable");
-            return None;
+            return Checked::Unavailable;
         }
         match within(CHECK_TIMEOUT, Box::pin(self.bind_as_user(target, password))).await {
-            Ok(is_right) => Some(is_right),
+            Ok(Some(found)) => self.accept_bind(target, password, &found).await,
+            Ok(None) => Checked::Wrong,
             Err(error) => {
                 if error.problem == LdapProblem::Bind {
                     binds.paused.insert(target.customer, (revision, Instant::now() + PAUSE));
                 }
                 count("unavailable");
                 tracing::warn!(url = %target.source.settings.url, %error, "login deferred: cannot use the LDAP server");
-                None
+                Checked::Unavailable
             }
         }
     }
 
-    async fn bind_as_user(&self, target: &Target, password: &str) -> Result<bool, LdapFailure> {
+    /// Has the last word on a password that the server has accepted, and caches it.
+    async fn accept_bind(&self, target: &Target, password: &str, found: &Found) -> Checked {
+        let login = LdapLogin {
+            generation: target.generation,
+            tag: self.stored_tag(target.account, password),
+            changed_ms: found.changed_ms,
+            modified_ms: found.modified_ms,
+        };
+        let checked = Box::pin(self.settle_login(target.account, target.password_ms, login)).await;
+        if let Checked::Right(account) = &checked {
+            let until = Instant::now() + self.settings().cache_ttl.get().min(ACCEPTED_MAX);
+            let entry = (self.password_tag(target, password), account.generation(), until);
+            self.binds.accepted.insert(target.account, entry);
+        }
+        checked
+    }
+
+    /// Returns the entry if the server accepts the password.
+    async fn bind_as_user(&self, target: &Target, password: &str) -> Result<Option<Found>, LdapFailure> {
         let binds = &self.binds;
         let source = &target.source;
         let tag = self.password_tag(target, password);
@@ -253,21 +298,19 @@ impl Authenticator {
             connection.close().await;
             binds.accepted.remove(&target.account);
             count("rejected");
-            return Ok(false);
+            return Ok(None);
         };
         let rejection = blake3::keyed_hash(tag.as_bytes(), found.state.as_bytes());
         if binds.rejected.get(&rejection).is_some_and(|until| Instant::now() < until) {
             connection.close().await;
             count("remembered");
-            return Ok(false);
+            return Ok(None);
         }
         let ended = connection.bind(&found.dn, password.as_bytes()).await?;
         connection.close().await;
         if ended.code == 0 {
-            let lifetime = self.settings().cache_ttl.get().min(ACCEPTED_MAX);
-            binds.accepted.insert(target.account, (tag, Instant::now() + lifetime));
             count("accepted");
-            return Ok(true);
+            return Ok(Some(found));
         }
         if ended.code != INVALID_CREDENTIALS && !REFUSALS.contains(&ended.code) {
             return Err(ended.failure(LdapProblem::Connection, "the server cannot check the password"));
@@ -279,7 +322,7 @@ impl Authenticator {
             .rejected
             .insert(rejection, Instant::now() + if is_lasting { REJECTED_LONG } else { REJECTED_SHORT });
         count("rejected");
-        Ok(false)
+        Ok(None)
     }
 
     pub(super) async fn connect_ldap(

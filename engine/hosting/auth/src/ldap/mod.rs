@@ -5,6 +5,7 @@
 //! - The server is a stranger. Each exchange has a limit on its time and its size, and uses only the
 //!   share of the server's customer.
 
+mod changes;
 mod connection;
 mod entries;
 mod login;

@@ -26,6 +26,10 @@ pub struct Identity {
     pub address: Option<String>,
     /// The expiry of the token, in milliseconds since the Unix epoch.
     pub expires_ms: Option<u64>,
+    /// The time at which the token was issued (`iat`, or else `nbf`), likewise.
+    pub issued_ms: Option<u64>,
+    /// The time at which the user signed in at the provider (`auth_time`), likewise.
+    pub authenticated_ms: Option<u64>,
 }
 
 fn require(holds: bool, problem: Problem, detail: impl FnOnce() -> String) -> Result<(), OpenIdError> {
@@ -102,7 +106,13 @@ impl Claims {
         let is_current = (!self.has("exp") || expires_ms > Some(now_ms.saturating_sub(CLOCK_SKEW_MS)))
             && self.time_ms("nbf").is_none_or(|start| start <= now_ms.saturating_add(CLOCK_SKEW_MS));
         require(is_current, Problem::Expired, || "the token has expired, or is not valid yet".to_owned())?;
-        Ok(Identity { subject: subject.to_owned(), address: self.address(settings), expires_ms })
+        Ok(Identity {
+            subject: subject.to_owned(),
+            address: self.address(settings),
+            expires_ms,
+            issued_ms: self.time_ms("iat").or_else(|| self.time_ms("nbf")),
+            authenticated_ms: self.time_ms("auth_time"),
+        })
     }
 
     fn check_signed(&self, settings: &OpenIdSettings) -> Result<(), OpenIdError> {

@@ -32,7 +32,9 @@ impl Remote {
             _ => {}
         }
         let identity = found.identity.insert(self.examine(token).await?);
-        found.account = Some(self.account_for(identity)?);
+        let account = self.account_for(identity)?;
+        self.check_cut_off(&account, identity, estafette_directory::Vouching::Token(identity.issued_ms))?;
+        found.account = Some(account);
         Ok(())
     }
 }

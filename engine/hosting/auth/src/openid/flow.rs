@@ -143,7 +143,7 @@ impl Remote {
             let own = claims.filter(|claims| claims.text("sub") == identity.subject);
             identity.address = own.and_then(|claims| claims.address(settings));
         }
-        self.vouch(&identity, "", client).await
+        self.vouch(&identity, estafette_directory::Vouching::Flow(flow.began_ms), "", client).await
     }
 }
 

@@ -8,7 +8,7 @@ use super::jwt::{Jwt, is_jwt};
 use super::remote::Remote;
 use super::{OpenIdError, Problem, quoted};
 use crate::{Authenticator, Check, Outcome, Proof, ScramOutcome, SessionLogin, Subject, revocation};
-use estafette_directory::{Account, Actor, Directory, OpenIdChange, OpenIdProvider, Origin};
+use estafette_directory::{Account, Actor, Directory, OpenIdChange, OpenIdProvider, Origin, Vouching};
 use estafette_reactor::{Peer, Revocation};
 use estafette_sasl::bearer::{self, Bearer};
 use estafette_sasl::{Challenge, Request, Secret};
@@ -94,12 +94,38 @@ impl Remote {
         found.cloned().ok_or_else(|| no_account(identity))
     }
 
+    /// Refuses an identity for which the provider has vouched before the cut-off of `account`.
+    pub(super) fn check_cut_off(
+        &self,
+        account: &Account,
+        identity: &Identity,
+        vouching: Vouching,
+    ) -> Result<(), OpenIdError> {
+        let directory = self.auth.peers.directory().read();
+        if directory.is_vouched_after_cut_off(account, vouching, identity.authenticated_ms) {
+            return Ok(());
+        }
+        Err(Problem::Revoked.because(match vouching {
+            Vouching::Token(None) => {
+                "the token has no claim 'iat', so an administrator must bind the account"
+            }
+            _ => "the token, or the sign-in at the provider, is older than the account's last revocation",
+        }))
+    }
+
     /// Finds the account of an identity, and binds it at its first login. `name` may be empty.
-    pub(super) async fn vouch(&self, identity: &Identity, name: &str, client: IpAddr) -> Vouched {
+    pub(super) async fn vouch(
+        &self,
+        identity: &Identity,
+        vouching: Vouching,
+        name: &str,
+        client: IpAddr,
+    ) -> Vouched {
         let peers = &self.auth.peers;
         let is_named =
             |account: &Account| name.is_empty() || self.auth.subject(name).account() == Some(account.id);
         if let Some(found) = self.bound_account(&identity.subject).filter(|(account, _)| is_named(account)) {
+            self.check_cut_off(&found.0, identity, vouching)?;
             return Ok(found);
         }
         peers.directory_barrier().await.map_err(|error| Problem::Unreachable.because(error))?;
@@ -107,6 +133,7 @@ impl Remote {
         if !is_named(&account) {
             return Err(no_account(identity));
         }
+        self.check_cut_off(&account, identity, vouching)?;
         if self.bound_account(&identity.subject).is_none() {
             let epoch = self.provider.epoch;
             let subject = identity.subject.clone();
@@ -118,7 +145,10 @@ impl Remote {
             }
         }
         let bound = self.bound_account(&identity.subject).filter(|(bound, _)| bound.id == account.id);
-        bound.ok_or_else(|| no_account(identity))
+        let bound = bound.ok_or_else(|| no_account(identity))?;
+        // The account may have been cut off while it was being bound.
+        self.check_cut_off(&bound.0, identity, vouching)?;
+        Ok(bound)
     }
 }
 
@@ -263,7 +293,8 @@ impl Authenticator {
         let provider =
             route().ok_or_else(|| Problem::Issuer.because("no provider is responsible for the token"))?;
         let remote = Remote { auth: Arc::clone(self), provider };
-        remote.vouch(&remote.identify(token).await?, name, client).await
+        let identity = remote.identify(token).await?;
+        remote.vouch(&identity, Vouching::Token(identity.issued_ms), name, client).await
     }
 
     /// Runs `check` as an attempt of `client`, for a login name that may be empty.
@@ -291,7 +322,7 @@ impl Authenticator {
                     return (Outcome::Unavailable, Proof::Password);
                 }
                 // A genuine token is no guess, and clients learn of its expiry by using it.
-                if !matches!(error.problem, Problem::Expired | Problem::NoAccount) {
+                if !matches!(error.problem, Problem::Expired | Problem::NoAccount | Problem::Revoked) {
                     own.auth.record_failure(own.pair);
                 }
                 (Outcome::InvalidCredentials, Proof::Password)

@@ -53,6 +53,8 @@ pub enum Problem {
     Inactive,
     /// The token is genuine, but leads to no account, or not to the named one.
     NoAccount,
+    /// The token is genuine, but older than the cut-off of its account.
+    Revoked,
 }
 
 impl Problem {
@@ -73,6 +75,7 @@ impl Problem {
             Problem::Scope => "scope",
             Problem::Inactive => "inactive",
             Problem::NoAccount => "no-account",
+            Problem::Revoked => "revoked",
         }
     }
 

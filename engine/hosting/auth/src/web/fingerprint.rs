@@ -5,10 +5,10 @@
 //!
 //! Invariants:
 //! - A fingerprint is keyed with the data key, so it tells nothing about a password.
-//! - It covers the epochs of the account. Whatever ends all web sessions, such as disabling the account,
-//!   therefore changes all its fingerprints for good.
+//! - It covers the cut-off and the epochs of the account. Whatever ends all web sessions therefore changes
+//!   all its fingerprints for good.
 
-use super::{SignIns, Stage};
+use super::{SignIns, Stage, generations};
 use crate::{Proof, Purpose, revocation};
 use estafette_directory::{Account, Directory};
 use estafette_record::{Decode, Encode, as_bytes};
@@ -43,7 +43,7 @@ pub struct Fingerprint {
 impl SignIns {
     fn digest(&self, directory: &Directory, account: &Account, of: CredentialId<'_>) -> Option<Fingerprint> {
         let mut hasher = blake3::Hasher::new_keyed(&self.mail.directory().data_key().derive("fingerprint"));
-        for number in directory.session_epochs(account).into_iter().chain([account.id.0]) {
+        for number in generations(directory, account).chain([account.id.0]) {
             hasher.update(&number.to_be_bytes());
         }
         match of {

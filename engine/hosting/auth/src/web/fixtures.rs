@@ -25,6 +25,7 @@ fn open(number: u8, stage: Stage, replaces: Option<u8>) -> Command {
         expires_ms: 80_000,
         confirmed_ms: Some(7),
         method: Method::Passkey(2),
+        issuer: None,
     };
     Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
 }

@@ -97,6 +97,8 @@ pub struct WebSession {
     #[n(14)] pub confirmed_ms: Option<u64>,
     /// The credential of `home` that opened the session.
     #[n(15)] pub method: Method,
+    /// Who has made the sign-in link that opened the session. The session ends with that credential.
+    #[n(16)] pub issuer: Option<estafette_directory::Issuer>,
 }
 
 impl WebSession {
@@ -326,6 +328,7 @@ mod tests {
             expires_ms: 250,
             confirmed_ms: None,
             method: Method::Password,
+            issuer: None,
         };
         Command::Open { hash: [number; 32], session, replaces: replaces.map(|old| [old; 32]), alone: false }
     }

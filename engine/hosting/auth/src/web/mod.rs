@@ -1,7 +1,7 @@
 //! Web sessions and sign-in histories.
 //!
-//! A session is valid while it has not expired and its stamp matches the directory. A password
-//! change, a disabled account or a lost link therefore ends it on every node without a write.
+//! A session is valid while it has not expired and its stamp matches the directory. A cut-off, a
+//! password change or a lost link therefore ends it on every node without a write.
 
 mod fingerprint;
 #[cfg(test)]
@@ -15,7 +15,7 @@ pub use machine::{
 
 use crate::Authenticator;
 use crate::history::Batch;
-use estafette_directory::Directory;
+use estafette_directory::{Account, Directory};
 use estafette_mailbox::{Action, SignIn, SignInHistory};
 use estafette_mailstore::{Error, MailStore};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
@@ -39,6 +39,13 @@ const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 /// The most histories that are written at once. Their proposals share log entries.
 const CONCURRENT_WRITES_MAX: usize = 64;
 
+/// The numbers whose change ends all web sessions of an account. The first generation is left out, so
+/// that the stamps and fingerprints of version 0.1.0 stay valid.
+fn generations(directory: &Directory, account: &Account) -> impl Iterator<Item = u64> + use<> {
+    let generation = Some(account.generation()).filter(|generation| *generation != 0);
+    directory.session_epochs(account).into_iter().chain(generation)
+}
+
 impl WebSession {
     /// Digests everything in the directory on which the session rests. `None` if the session cannot
     /// be valid, because an account may not log in or the link is gone.
@@ -53,8 +60,8 @@ impl WebSession {
             if let Some(hash) = &account.password_hash {
                 hasher.update(hash.identity().as_bytes());
             }
-            for epoch in directory.session_epochs(account) {
-                hasher.update(&epoch.to_be_bytes());
+            for number in generations(directory, account) {
+                hasher.update(&number.to_be_bytes());
             }
         }
         if self.account != self.home {
@@ -69,6 +76,9 @@ impl WebSession {
     /// The state of the credential that opened the session; `None` if it no longer admits the account.
     fn credential_stamp(&self, directory: &Directory) -> Option<u64> {
         let home = directory.account(self.home)?;
+        if self.issuer.is_some_and(|issuer| !directory.is_current_issuer(&issuer)) {
+            return None;
+        }
         match self.method {
             Method::Password => {
                 (home.password_hash.is_some() || directory.is_ldap_account(home.id)).then_some(0)

@@ -141,6 +141,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) reseller: Option<AccountId>,
     /// Whether the actor has presented an API token.
     pub(crate) by_token: bool,
+    /// The credential of the actor, if it is an account and the directory has cut-offs.
+    pub(crate) issuer: Option<crate::Issuer>,
     /// Whether the actor is the server itself.
     pub(crate) by_system: bool,
     pub(crate) counters: Counters,
@@ -305,7 +307,7 @@ impl Directory {
         let by_operator = match command.actor {
             _ if matches!(&command.change, Change::Ldap(_, change) if change.is_of_sync()) => false,
             Actor::System | Actor::Console => true,
-            Actor::Account(_) if matches!(command.origin, Origin::DomainToken(_)) => false,
+            Actor::Account(_) if matches!(command.origin, Origin::DomainToken(..)) => false,
             Actor::Account(id) => self.need_account(id)?.role == Role::Operator,
         };
         let reseller = match command.actor {
@@ -314,7 +316,7 @@ impl Directory {
         };
         let counters = self.counters;
         let writes = Vec::new();
-        let by_token = matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
+        let by_token = matches!(command.origin, Origin::Token(..) | Origin::DomainToken(..));
         let mut draft = Draft {
             directory: self,
             time_ms,
@@ -323,6 +325,7 @@ impl Directory {
             reseller,
             by_system: command.actor == Actor::System,
             by_token,
+            issuer: self.issuer_of(command)?,
             counters,
             writes,
             audit,
@@ -346,6 +349,7 @@ impl Directory {
         draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);
         draft.end_openid_bindings(&command.change);
+        draft.track_password_issuers(&command.change);
         draft.announce(command);
         draft.keep_identities();
         draft.check_token(&command.change)?;

@@ -16,6 +16,7 @@ use crate::domain::dkim::{DkimAlgorithm, DkimKey, DkimState};
 use crate::hosting::Place;
 use crate::lists::{AllowedSender, AllowedSenders, GroupPolicy, Writers};
 use crate::login::credentials::AccountCredentials;
+use crate::login::cut_off::CutOff;
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Alias, AliasId, CatchAll, Destination, HostedDomain, PlanId, Role};
@@ -187,8 +188,25 @@ fn keeps_copy_to(to: &Destination, place: &Place, review: &mut Review<'_>) -> bo
     }
 }
 
+/// Raises a cut-off to the one at the deletion.
+fn cut_off(slot: &mut Option<CutOff>, review: &mut Review<'_>) {
+    edit(slot, |CutOff { generation, time_ms, taken_back_ms, unbound_ms }| {
+        let numbers = [
+            ("generation", generation),
+            ("cut off", time_ms),
+            ("taken back", taken_back_ms),
+            ("unbound", unbound_ms),
+        ];
+        for (key, number) in numbers {
+            let latest = review.latest(key, (*number > 0).then_some(*number));
+            *number = latest.unwrap_or(0).max(*number);
+        }
+    });
+}
+
 pub(crate) fn account(&id: &AccountId, slot: &mut Option<Account>, review: &mut Review<'_>) {
     let Some(account) = slot else { return };
+    cut_off(&mut account.cut_off, review);
     let had_password = account.password_hash.is_some();
     account.password_hash.take_if(|hash| !review.keeps(("password", hash.identity()), "the password"));
     if lacks_second_factor(id, review) && account.password_hash.take().is_some() {

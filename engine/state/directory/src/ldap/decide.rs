@@ -135,6 +135,9 @@ impl Draft<'_> {
             self.put(Account { disabled, ..self.signed_out(account) });
         }
         self.remove(RecordName::LdapLink(id));
+        if directory.ldap_passwords.contains_key(&id) {
+            self.remove(RecordName::LdapPassword(id));
+        }
     }
 
     fn take_ldap_step(
@@ -164,6 +167,10 @@ impl Draft<'_> {
             LdapStep::Move(_, domain, _) if !is_own(Some(*domain)) => return Err(Refusal::OtherDomain),
             LdapStep::Move(id, domain, local) => self.move_ldap_account(customer, *id, *domain, local)?,
             LdapStep::Leave(id) => self.leave(customer, *id)?,
+            LdapStep::NewPassword(id, changed_ms) => {
+                self.need_link(customer, *id)?;
+                self.record_ldap_change(*id, *changed_ms)?;
+            }
             LdapStep::CreateAlias(domain, local, kind, members) => {
                 let entry = directory.need_domain(*domain)?;
                 if directory.holder_in(entry, local).alias.is_some() {

@@ -11,6 +11,7 @@
 
 mod decide;
 mod groups;
+pub(crate) mod password;
 mod plan;
 
 pub use plan::{LdapEntry, LdapListing, LdapPlan, plan_ldap_sync};
@@ -104,6 +105,9 @@ pub enum LdapStep {
     #[n(5)] UpdateAlias(#[n(0)] AliasId, #[n(1)] LdapAliasKind, #[n(2)] Vec<AccountId>),
     /// Deletes an alias that a sync maintains.
     #[n(6)] RemoveAlias(#[n(0)] AliasId),
+    /// Cuts off an account whose entry shows a new password, with the time of the change in milliseconds
+    /// since the Unix epoch. It is valid only once the directory has cut-offs.
+    #[n(7)] NewPassword(#[n(0)] AccountId, #[n(1)] u64),
 }
 
 impl LdapStep {
@@ -112,7 +116,10 @@ impl LdapStep {
         match self {
             LdapStep::Create(user) | LdapStep::Update(_, _, user) => 1 + user.locals.len() / 4,
             LdapStep::CreateAlias(.., members) | LdapStep::UpdateAlias(.., members) => 4 + members.len() / 16,
-            LdapStep::Move(..) | LdapStep::Leave(_) | LdapStep::RemoveAlias(_) => 2,
+            LdapStep::Move(..)
+            | LdapStep::Leave(_)
+            | LdapStep::NewPassword(..)
+            | LdapStep::RemoveAlias(_) => 2,
         }
     }
 }
@@ -148,6 +155,7 @@ impl LdapChange {
                 LdapStep::Update(..) => "account.change",
                 LdapStep::Move(..) => "account.domain",
                 LdapStep::Leave(_) => "account.ldap.leave",
+                LdapStep::NewPassword(..) => "account.ldap.password",
                 LdapStep::CreateAlias(..) => "alias.create",
                 LdapStep::UpdateAlias(..) => "alias.change",
                 LdapStep::RemoveAlias(_) => "alias.delete",
@@ -160,7 +168,10 @@ impl LdapChange {
         match self {
             LdapChange::Release(id) => Some(*id),
             LdapChange::Step(_, step) => match **step {
-                LdapStep::Update(id, ..) | LdapStep::Move(id, ..) | LdapStep::Leave(id) => Some(id),
+                LdapStep::Update(id, ..)
+                | LdapStep::Move(id, ..)
+                | LdapStep::Leave(id)
+                | LdapStep::NewPassword(id, _) => Some(id),
                 _ => None,
             },
             _ => None,
@@ -324,9 +335,10 @@ impl Directory {
         match step {
             LdapStep::Create(LdapUser { domain, .. }) | LdapStep::CreateAlias(domain, ..) => Some(*domain),
             LdapStep::UpdateAlias(id, ..) | LdapStep::RemoveAlias(id) => Some(self.alias(*id)?.domain),
-            LdapStep::Update(id, ..) | LdapStep::Move(id, ..) | LdapStep::Leave(id) => {
-                self.account(*id)?.domain
-            }
+            LdapStep::Update(id, ..)
+            | LdapStep::Move(id, ..)
+            | LdapStep::Leave(id)
+            | LdapStep::NewPassword(id, _) => self.account(*id)?.domain,
         }
     }
 }

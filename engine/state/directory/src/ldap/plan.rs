@@ -49,6 +49,8 @@ pub struct LdapEntry {
     pub primaries: usize,
     /// Whether the user is disabled or expired.
     pub is_disabled: bool,
+    /// The last change of the user's password, in milliseconds since the Unix epoch, if the entry shows it.
+    pub password_changed_ms: Option<u64>,
     /// The direct members of a group, as indexes into [`LdapListing::users`].
     pub users: Vec<usize>,
     /// The groups among its members, as indexes into [`LdapListing::groups`].
@@ -258,7 +260,7 @@ impl<'a> Planner<'a> {
             LdapStep::UpdateAlias(id, ..) => {
                 directory.alias(*id).is_some_and(|alias| is_closed(alias.domain, &alias.local))
             }
-            LdapStep::Leave(_) | LdapStep::RemoveAlias(_) => false,
+            LdapStep::Leave(_) | LdapStep::NewPassword(..) | LdapStep::RemoveAlias(_) => false,
         };
         if diverts { Err(Denial::Closed.into()) } else { Ok(()) }
     }
@@ -323,6 +325,12 @@ impl<'a> Planner<'a> {
                 None => self.skip(label, LdapSkip::Disabled),
             }
             return None;
+        }
+        if let (Some(account), Some(changed_ms)) = (&account, entry.password_changed_ms)
+            && directory.has_new_ldap_password(account, changed_ms)
+        {
+            let change = item(LdapAction::NewPassword, label, String::new());
+            self.propose(directory, change, LdapStep::NewPassword(account.id, changed_ms));
         }
         if entry.primaries == 0 {
             self.skip(&entry.dn, LdapSkip::InvalidAddress);

@@ -81,6 +81,8 @@ pub struct SingleUseLink {
     #[n(2)] pub sent_to: Option<Address>,
     /// The creation time, in log time.
     #[n(3)] pub created_ms: u64,
+    /// The other account, or its token, that has made the link and with which it ends.
+    #[n(4)] pub issuer: Option<crate::Issuer>,
 }
 
 impl SingleUseLink {
@@ -104,7 +106,7 @@ pub struct AccountCredentials {
     #[n(3)] pub recovery_address: Option<Address>,
     /// Whether the next sign-in must replace the password.
     #[n(4)] pub must_change_password: bool,
-    /// The unused links, which may have expired.
+    /// The unused links, which may have expired or lost their issuer.
     #[n(5)] pub links: Vec<SingleUseLink>,
     /// The holders of `recovery_address` when it was confirmed; empty for an external address.
     #[n(6)] pub(crate) recovery_holders: Vec<Node>,
@@ -114,13 +116,6 @@ pub struct AccountCredentials {
     #[cbor(n(8), default)] pub last_passkey: u32,
 }
 
-impl AccountCredentials {
-    /// The links of one purpose that have not expired at `now_ms`.
-    pub fn valid_links(&self, purpose: LinkPurpose, now_ms: u64) -> impl Iterator<Item = &SingleUseLink> {
-        self.links.iter().filter(move |link| link.purpose == purpose && now_ms < link.expires_ms())
-    }
-}
-
 /// The credential state of the whole cluster.
 #[rustfmt::skip]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -128,6 +123,8 @@ pub(crate) struct ClusterCredentials {
     #[n(0)] pub(crate) second_factor_roles: BTreeSet<Role>,
     #[n(1)] pub(crate) setup_link: Option<SingleUseLink>,
     #[n(2)] pub(crate) scram_parameters: Option<ScramParameters>,
+    /// The log time at which accounts got cut-offs.
+    #[n(3)] pub(crate) cut_offs_since_ms: Option<u64>,
 }
 
 /// A change to credentials.
@@ -163,6 +160,8 @@ pub enum CredentialChange {
     #[n(7)] Announced(#[n(0)] Vec<(AccountId, Option<u64>)>),
     /// Records that the passkey with this ID was used now, and its new [`Passkey::credential`].
     #[n(10)] PasskeyUsed(#[n(0)] AccountId, #[n(1)] u32, #[n(2)] String),
+    /// Records a password that an LDAP server has accepted, if the verdict on it is still this one.
+    #[n(11)] LdapLogin(#[n(0)] AccountId, #[n(1)] crate::LdapLogin, #[n(2)] crate::LdapVerdict),
 }
 
 /// A change to the credentials of one account.
@@ -220,7 +219,8 @@ pub enum CredentialEdit {
     /// Sets the password, and revokes the app passwords and API tokens even if the owner asks.
     #[n(14)] ReplacePassword(#[n(0)] PasswordHash),
     /// Sets a password that the owner must change, and revokes every other credential, including the
-    /// second factor and the recovery address.
+    /// second factor and the recovery address. An LDAP account does not get the password; the one that
+    /// it last used is refused instead.
     #[n(15)] TakeBack(#[n(0)] PasswordHash),
     /// Announces new Bcc or Reply-To addresses of a JMAP identity, which the account's shard stores.
     #[n(16)] AnnounceIdentity(#[n(0)] Vec<Address>),
@@ -249,7 +249,9 @@ impl CredentialChange {
     /// The account whose credentials change, if it is exactly one.
     pub fn account(&self) -> Option<AccountId> {
         match self {
-            CredentialChange::Account(account, _) => Some(*account),
+            CredentialChange::Account(account, _) | CredentialChange::LdapLogin(account, ..) => {
+                Some(*account)
+            }
             _ => None,
         }
     }
@@ -262,6 +264,7 @@ impl CredentialChange {
                 | CredentialChange::UpgradePassword(..)
                 | CredentialChange::Announced(_)
                 | CredentialChange::PasskeyUsed(..)
+                | CredentialChange::LdapLogin(_, _, crate::LdapVerdict::First)
                 | CredentialChange::Scram(ScramChange::Init(_) | ScramChange::Store(..))
         )
     }
@@ -271,6 +274,7 @@ impl CredentialChange {
             CredentialChange::Account(_, edit) => edit,
             CredentialChange::RecordUse(_) => return "account.app-password.use",
             CredentialChange::PasskeyUsed(..) => return "account.passkey.use",
+            CredentialChange::LdapLogin(..) => return "account.ldap.password",
             CredentialChange::Announced(_) => return "account.announce",
             CredentialChange::UpgradePassword(..) => return "account.password",
             CredentialChange::RequireSecondFactor(_) => return "cluster.second-factor",
@@ -457,7 +461,7 @@ impl Directory {
             Some(account) => self.credentials(account).map_or(&[][..], |credentials| &credentials.links),
             None => self.cluster_credentials.setup_link.as_slice(),
         };
-        let found = links.iter().find(|link| link.digest == *digest && now_ms < link.expires_ms());
+        let found = links.iter().find(|link| link.digest == *digest && self.is_valid_link(link, now_ms));
         Ok(found.ok_or(CredentialRefusal::InvalidLink)?)
     }
 
@@ -509,6 +513,7 @@ impl Directory {
             | CredentialChange::UpgradePassword(..)
             | CredentialChange::Announced(_)
             | CredentialChange::PasskeyUsed(..)
+            | CredentialChange::LdapLogin(..)
             | CredentialChange::CreateSetupLink(_)
             | CredentialChange::UseSetupLink { .. } => false,
         };

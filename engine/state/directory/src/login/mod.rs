@@ -2,6 +2,7 @@
 
 pub(crate) mod announcements;
 pub(crate) mod credentials;
+pub(crate) mod cut_off;
 pub(crate) mod decide;
 pub(crate) mod imported_password;
 mod learned;

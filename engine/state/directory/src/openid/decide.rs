@@ -103,6 +103,9 @@ impl Draft<'_> {
             OpenIdChange::Unbind(account) => {
                 self.directory.need_account(*account)?;
                 self.unbind_openid(*account);
+                // A token from before would otherwise bind the account again, by its address.
+                let time_ms = self.time_ms;
+                self.edit_cut_off(*account, |cut_off| cut_off.unbound_ms = time_ms);
             }
         }
         Ok(Reply::Done)

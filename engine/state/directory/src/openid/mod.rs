@@ -85,7 +85,7 @@ pub enum OpenIdChange {
         /// Whether the proposer has verified an address claim. Such a binding replaces none in effect.
         #[n(3)] by_address: bool,
     },
-    /// Removes the binding of an account, and ends the sessions that rest on it.
+    /// Removes the binding of an account, and ends the sessions and the access tokens that rest on it.
     #[n(3)] Unbind(#[n(0)] AccountId),
 }
 

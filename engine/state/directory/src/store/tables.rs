@@ -31,10 +31,12 @@ use crate::image::provenance::Provenance;
 use crate::image::review;
 use crate::image::secrets::{self, only_secrets};
 use crate::image::tombstone::{Review, Tombstone};
+use crate::ldap::password::LdapPassword;
 use crate::ldap::{LdapAliasKind, LdapId, LdapLink, LdapSource};
 use crate::lists::{AllowedSenders, GroupPolicy};
 use crate::login::announcements::Announcements;
 use crate::login::credentials::{AccountCredentials, ClusterCredentials};
+use crate::login::cut_off::{self, IssuedPassword, IssuerKey};
 use crate::login::names::{self as login_names, LoginNames};
 use crate::login::scram::ScramVerifiers;
 use crate::login::sign_in::SignInRecord;
@@ -116,6 +118,9 @@ tables! {
         pub(crate) announcement_times: BTreeSet<(u64, AccountId)>,
         /// Each user handle of a passkey with its account, which may be deleted.
         pub(crate) passkey_holders: BTreeSet<([u8; 16], AccountId)>,
+        /// Each issuer with the accounts that hold one of its links, and may be deleted.
+        pub(crate) links_by_issuer: BTreeSet<(AccountId, AccountId)>,
+        pub(crate) passwords_by_issuer: BTreeSet<IssuerKey>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that has made grants, under each of its grantees. Its domain stands for `anyone`.
@@ -328,7 +333,7 @@ tables! {
         110 Credentials(AccountId => AccountCredentials)
         in credentials: BTreeMap<AccountId, AccountCredentials> {
             owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
-            references: None, index: Some(crate::login::passkeys::index),
+            references: None, index: Some(cut_off::index_credentials),
             secrets: Some(secrets::credentials), review: Some(review::credentials),
         }
         /// Most accounts have verifiers but no other credentials, so a table of their own saves memory.
@@ -449,6 +454,18 @@ tables! {
             owner: filter_entries, lifetime: UntilPurge, restore: Copied,
             cost: |_, entry, ()| entry.scope.owner(),
             references: None, index: None, secrets: None, review: None,
+        }
+        /// The issuer is no declared reference, because its purge would then write a row for each password.
+        /// Its ID means nothing on another server, so no image has the record.
+        142 IssuedPassword(AccountId => IssuedPassword)
+        in issued_passwords: BTreeMap<AccountId, IssuedPassword> {
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
+            references: None, index: Some(cut_off::index_password), secrets: None, review: None,
+        }
+        /// The tags depend on the data key. An account that returns without them still has its cut-off.
+        143 LdapPassword(AccountId => LdapPassword) in ldap_passwords: BTreeMap<AccountId, LdapPassword> {
+            owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
+            references: None, index: None, secrets: Some(only_secrets), review: None,
         }
     }
 }

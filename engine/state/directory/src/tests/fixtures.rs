@@ -8,6 +8,7 @@ mod branding;
 mod budgets;
 mod cold_tier;
 mod customers;
+mod cut_offs;
 mod erasure;
 mod ldap;
 mod lists;
@@ -69,6 +70,7 @@ fn account() -> Account {
         group: Some(Box::new(Group { members: vec![Destination::Account(AccountId(9))], keep_copy: false })),
         created_ms: 5,
         password_ms: 1_700_000_000_000,
+        cut_off: None,
     }
 }
 
@@ -90,6 +92,7 @@ fn operator() -> Account {
         group: None,
         created_ms: 0,
         password_ms: 0,
+        cut_off: None,
     }
 }
 
@@ -403,6 +406,7 @@ fn all_records() -> Vec<Record> {
         lists::records(),
         openid::records(),
         budgets::records(),
+        cut_offs::records(),
     ]
     .concat()
 }

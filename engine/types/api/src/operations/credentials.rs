@@ -362,7 +362,11 @@ operations! {
 
     /// Takes another account back from an intruder.
     ///
-    /// The account gets a generated password. Its sessions, API tokens, app passwords, passkeys,
+    /// An LDAP account must get a new password at its server; the response names all such steps. Any other
+    /// account gets a generated password. The links that the account has made for others end, and the
+    /// access tokens that it has got are refused.
+    ///
+    /// Its sessions, API tokens, app passwords, passkeys,
     /// links, second factor and recovery address end, and its queued and scheduled mail is deleted.
     /// Its forwards, rules, shared folders and identities stay, and are returned for review. The
     /// request can be repeated.

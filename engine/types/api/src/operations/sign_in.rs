@@ -224,7 +224,30 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Lists the accounts whose present password a token has set, also after its revocation. Accounts
+    /// that the caller does not manage are left out, so a page can be empty although more follow.
+    ListTokenPasswords(
+        /// The ID of the token.
+        id: String,
+    ) {
+        route: GET "/api-tokens/{id}/passwords",
+        query: TokenPasswordQuery,
+        request: none,
+        response: 200 page(IssuedPassword),
+        subject: None,
+        who: User,
+        token: Never,
+        open_to: [],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
     /// Revokes a token, on all nodes at once.
+    ///
+    /// The invitations and sign-in links that it has made end, and so do the sessions of those links.
+    /// The passwords that it has set stay valid, and are returned for review.
     RevokeApiToken(
         /// The ID of the token.
         id: String,
@@ -232,7 +255,7 @@ operations! {
         route: DELETE "/api-tokens/{id}",
         query: none,
         request: none,
-        response: 200 json(Empty),
+        response: 200 json(RevokedApiToken),
         subject: None,
         who: User,
         token: Never,

@@ -112,21 +112,44 @@ impl VerifiedLogin {
         }))
     }
 
-    pub(crate) fn confirm(&self) -> Result<(), ApiError> {
+    /// The origin of the request's commands. It names the token or the generation, so that the directory
+    /// refuses a command that is committed after their end.
+    fn origin(&self, account: AccountId, from: IpAddr) -> Result<Origin, ApiError> {
         let directory = self.api.directory();
+        if let Proof::Token(presented) = &self.proof {
+            let stored = presented.stored(&directory).ok_or_else(token::invalid)?;
+            let id = directory.has_cut_offs().then_some(stored.id);
+            return Ok(match stored.scope.domain {
+                Some(_) => Origin::DomainToken(from, id),
+                None => Origin::Token(from, id),
+            });
+        }
+        if !directory.has_cut_offs() {
+            return Ok(Origin::Client(from));
+        }
+        self.confirm_in(&directory)?;
+        let account = directory.account(account).ok_or(ApiError::AuthenticationFailed)?;
+        Ok(Origin::Login(from, account.generation()))
+    }
+
+    pub(crate) fn confirm(&self) -> Result<(), ApiError> {
+        self.confirm_in(&self.api.directory())
+    }
+
+    fn confirm_in(&self, directory: &Directory) -> Result<(), ApiError> {
         match &self.proof {
             Proof::Password(account, proof) => {
-                let of_account = revocation(&directory, account, Purpose::Other);
-                match of_account.or_else(|| proof.revocation(&directory, account.id)) {
+                let of_account = revocation(directory, account, Purpose::Other);
+                match of_account.or_else(|| proof.revocation(directory, account.id)) {
                     Some(_) => Err(ApiError::AuthenticationFailed),
                     None => Ok(()),
                 }
             }
             Proof::Session(hash) => match self.api.sign_ins.get(hash) {
-                Some(session) if session.is_valid(&directory) => Ok(()),
+                Some(session) if session.is_valid(directory) => Ok(()),
                 _ => Err(session_ended()),
             },
-            Proof::Token(presented) => presented.scope(&directory).map(drop).ok_or_else(token::invalid),
+            Proof::Token(presented) => presented.scope(directory).map(drop).ok_or_else(token::invalid),
         }
     }
 }
@@ -170,12 +193,9 @@ pub(crate) async fn authenticate(
     if let Some(limits) = parts.extensions.get::<AnonymousLimits>() {
         limits.lift();
     }
-    parts.extensions.insert(VerifiedLogin { api: api.clone(), proof });
-    let origin = match credential {
-        Credential::Token { domain: Some(_) } => Origin::DomainToken(from),
-        Credential::Token { domain: None } => Origin::Token(from),
-        _ => Origin::Client(from),
-    };
+    let login = VerifiedLogin { api: api.clone(), proof };
+    let origin = login.origin(account, from)?;
+    parts.extensions.insert(login);
     let caller = Caller { actor: Actor::Account(account), origin, credential, inspects: false };
     match target {
         Target::Operation(call) => Ok(support::admit(api, call, &parts.uri, caller).await),

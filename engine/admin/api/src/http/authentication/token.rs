@@ -4,7 +4,7 @@ use crate::ApiError;
 use crate::http::error::Coded;
 use axum::http::StatusCode;
 use estafette_auth::request::{TOKEN_PREFIX, format_token_id, token_account};
-use estafette_directory::{Directory, TokenScope};
+use estafette_directory::{ApiToken, Directory, TokenScope};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 
@@ -44,9 +44,14 @@ impl Presented {
 
     /// The token's scope, if the token is valid now.
     pub(crate) fn scope<'a>(&self, directory: &'a Directory) -> Option<&'a TokenScope> {
+        self.stored(directory).map(|token| &token.scope)
+    }
+
+    /// The token's record, if the token is valid now.
+    pub(super) fn stored<'a>(&self, directory: &'a Directory) -> Option<&'a ApiToken> {
         directory.account(self.account).filter(|account| directory.block(account).is_none())?;
         let token = directory.sign_in(self.account)?.tokens.iter().find(|token| self.hash == token.hash)?;
-        token.expires_ms.is_none_or(|expires_ms| now_ms() < expires_ms).then_some(&token.scope)
+        token.expires_ms.is_none_or(|expires_ms| now_ms() < expires_ms).then_some(token)
     }
 }
 

@@ -82,14 +82,13 @@ async fn request_reset(
 /// Returns the account of a login name and its recovery address, if it may get a reset link now.
 fn recoverable(directory: &Directory, name: &str) -> Option<(Arc<Account>, Address)> {
     let account = directory.login(name)?.account;
-    let all = directory.credentials(account.id)?;
     let to = directory.recovery_address(account.id)?;
     // An administrator who has removed the password, or forbidden to change it, has the last word.
     let change = Change::SetPassword { account: account.id, password_hash: None };
     let may = account.password_hash.is_some()
         && directory.allowed(account.id, &change).is_ok()
         && directory.may_recover_through(&account, &to)
-        && all.valid_links(LinkPurpose::Reset, now_ms()).count() < RESET_LINKS_MAX;
+        && directory.valid_links(account.id, LinkPurpose::Reset, now_ms()).count() < RESET_LINKS_MAX;
     may.then_some((account, to))
 }
 

@@ -5,6 +5,7 @@
 //! own credentials proves their password, so that a stolen session cannot take over the account.
 
 pub(crate) mod app_passwords;
+pub(crate) mod issued;
 pub(crate) mod links;
 pub(crate) mod passkeys;
 pub(crate) mod password;
@@ -53,7 +54,7 @@ fn status(api: &Api, id: AccountId) -> Result<Json<wire::CredentialStatus>, ApiE
     let account = directory.account(id).ok_or(Refusal::UnknownAccount)?;
     let all = directory.credentials(id).cloned().unwrap_or_default();
     let pending = |purpose| {
-        let link = all.valid_links(purpose, now_ms()).next()?;
+        let link = directory.valid_links(id, purpose, now_ms()).next()?;
         Some(wire::PendingLink {
             sent_to: link.sent_to.as_ref().map(ToString::to_string),
             expires_ms: link.expires_ms(),

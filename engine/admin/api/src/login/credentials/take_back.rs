@@ -18,7 +18,8 @@ use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{
-    AUDIT_PAGE_MAX, Account, AuditQuery, AuditScope, CredentialEdit, Directory, Refusal,
+    AUDIT_PAGE_MAX, Account, AccountHome, AuditQuery, AuditScope, CredentialEdit, Directory, FORMAT_V0_2,
+    Refusal,
 };
 use estafette_jmap_server::identity_destinations;
 use estafette_storage::now_ms;
@@ -55,6 +56,13 @@ async fn take_back(
     if caller.own() == Some(account.id) {
         return Err(Refusal::NotAllowed.into());
     }
+    let needs_cut_offs = {
+        let directory = api.directory();
+        directory.is_ldap_account(account.id) && !directory.has_cut_offs()
+    };
+    if needs_cut_offs {
+        return Err(Refusal::FormatNotActive { format: FORMAT_V0_2 }.into());
+    }
     let password = api.password_of(&account, None).await?;
     let claimant = caller.claimant(&api.directory());
     let executor = api.executor.clone();
@@ -73,7 +81,9 @@ async fn run(
         password.hash.clone().zip(password.generated.clone()).ok_or(ApiError::Unexpected)?;
     api.edit_credentials(caller, id, CredentialEdit::TakeBack(hash)).await?;
     let unreachable_nodes = end_mail_sessions(&api, caller, id).await;
-    let mut result = wire::TakenBack { password: generated, unreachable_nodes, ..wire::TakenBack::default() };
+    let mut result = wire::TakenBack { unreachable_nodes, ..wire::TakenBack::default() };
+    let has_password = !api.directory().is_ldap_account(id);
+    result.password = has_password.then_some(generated);
     match purge_outgoing(&api, id).await {
         Ok(purge) => {
             result.queued = purge.entries;
@@ -82,7 +92,9 @@ async fn run(
         }
         Err(error) => tracing::warn!(%error, account = id.0, "cannot purge the outgoing mail"),
     }
-    api.store_scram_verifier(id, &password).await;
+    if has_password {
+        api.store_scram_verifier(id, &password).await;
+    }
     let query = AuditQuery {
         from_ms: now_ms().saturating_sub(REVIEW_MS),
         scope: Some(AuditScope::Account(id)),
@@ -102,11 +114,34 @@ async fn run(
         result.forwards.extend(destinations.into_iter().map(|(kind, to)| in_effect(kind, to)));
         result.identities_read = true;
     }
+    add_remaining_access(&api.directory(), caller, id, &mut result);
     let is_reviewed = result.identities_read && result.recent_changes.is_some();
     result.complete = result.purged && result.unreachable_nodes.is_empty() && is_reviewed;
     let by = caller.name(&api.directory());
     tracing::info!(account = id.0, by, complete = result.complete, "account taken back");
     Ok(result)
+}
+
+/// Adds the ways in that no command here can end: those through other servers, and the passwords of others.
+fn add_remaining_access(directory: &Directory, caller: Caller, id: AccountId, result: &mut wire::TakenBack) {
+    let issued = directory.passwords_issued_by(id, (None, AccountId(0)));
+    let (passwords, next) = super::issued::page(directory, caller, issued);
+    result.passwords = passwords;
+    result.more_passwords = next.is_some();
+    let Some(account) = directory.account(id) else { return };
+    if directory.is_ldap_account(id) {
+        result.external_steps.push(match directory.has_unused_ldap_password(id) {
+            true => wire::ExternalStep::LdapPasswordChanged,
+            false => wire::ExternalStep::LdapPassword,
+        });
+    }
+    // The staff have lost their binding, and no address binds them again.
+    if !account.role.is_provider() && directory.openid_provider_of(account).is_some() {
+        result.external_steps.push(wire::ExternalStep::IdentityProvider);
+    }
+    if directory.account_home(account) != AccountHome::Here {
+        result.external_steps.push(wire::ExternalStep::OldServer);
+    }
 }
 
 fn in_effect(kind: wire::ForwardKind, to: String) -> wire::ReviewedForward {

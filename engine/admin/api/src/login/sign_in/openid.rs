@@ -16,7 +16,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_auth::Method;
-use estafette_auth::openid::{Flow, FlowRequest, OpenIdError};
+use estafette_auth::openid::{Flow, FlowRequest, OpenIdError, Problem};
 use estafette_directory::{Account, OpenIdProvider, OpenIdRefusal, Refusal};
 use std::sync::Arc;
 
@@ -85,6 +85,11 @@ fn failure(error: OpenIdError) -> ApiError {
             let message = "no account here belongs to this identity; give the subject to your administrator";
             Coded::new(StatusCode::FORBIDDEN, "oidc-no-account", message).value("subject", subject)
         }
+        None if error.problem == Problem::Revoked => {
+            let message =
+                "the account's sessions were ended; sign out at the identity provider, and sign in again";
+            Coded::new(StatusCode::FORBIDDEN, "oidc-revoked", message)
+        }
         None if error.problem.is_temporary() => {
             let message = "the identity provider cannot be used now; try again later";
             Coded::new(StatusCode::SERVICE_UNAVAILABLE, "oidc-unavailable", message)
@@ -148,7 +153,7 @@ async fn finish(
     let account = accepted(outcome.map_err(failure)?)?;
     check_origin(&api, &origin, &account)?;
     let (mut headers, status) = match confirms {
-        None => open(&api, &browser, account.id, Method::OpenId, remember).await?,
+        None => open(&api, &browser, &account, Method::OpenId, remember, None).await?,
         Some(id) => {
             let current = current.ok().filter(|current| current.1.id == id).ok_or_else(session_ended)?;
             if current.1.home != account.id {

@@ -67,5 +67,6 @@ async fn sign_in(
     JsonBody(input): JsonBody<wire::PasskeySignIn>,
 ) -> Signed {
     let (account, method) = verify(&api, &browser, &input.passkey).await?;
-    open(&api, &browser, account, method, input.remember).await
+    let account = super::session::current_account(&api, account)?;
+    open(&api, &browser, &account, method, input.remember, None).await
 }

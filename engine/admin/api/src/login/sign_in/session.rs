@@ -17,7 +17,7 @@ use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_auth::{Guarded, Method, Stage, TokenHash, WebSession};
 use estafette_directory::password::PasswordHash;
-use estafette_directory::{Account, Directory, Refusal};
+use estafette_directory::{Account, Directory, Issuer, Origin, Refusal};
 use estafette_mailbox::{SignInProtocol, SignInResult};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Username};
@@ -182,7 +182,8 @@ pub(super) enum Proved<'a> {
 }
 
 /// Checks that a credential still admits an account, and returns its method.
-fn admit(directory: &Directory, home: AccountId, proved: Proved<'_>) -> Result<Method, ApiError> {
+fn admit(directory: &Directory, verified: &Account, proved: Proved<'_>) -> Result<Method, ApiError> {
+    let home = verified.id;
     let account = directory.account(home).ok_or(ApiError::AuthenticationFailed)?;
     // The password may have changed while it was checked.
     let (is_current, method) = match proved {
@@ -199,6 +200,9 @@ fn admit(directory: &Directory, home: AccountId, proved: Proved<'_>) -> Result<M
     if let Some(block) = directory.block(account) {
         return Err(blocked(block));
     }
+    if account.generation() != verified.generation() {
+        return Err(ApiError::AuthenticationFailed);
+    }
     if method != Method::OpenId && directory.requires_openid(account) {
         let message = "this account signs in at its identity provider";
         return Err(Coded::new(StatusCode::FORBIDDEN, "single-sign-on-only", message).into());
@@ -207,10 +211,16 @@ fn admit(directory: &Directory, home: AccountId, proved: Proved<'_>) -> Result<M
     Ok(method)
 }
 
-/// Makes the session for a credential that was verified.
-fn begin(api: &Api, browser: &Browser, home: AccountId, proved: Proved<'_>) -> Result<WebSession, ApiError> {
+/// Makes the session for a credential that was verified against this state of its account.
+fn begin(
+    api: &Api,
+    browser: &Browser,
+    account: &Account,
+    proved: Proved<'_>,
+) -> Result<WebSession, ApiError> {
     let directory = api.directory();
-    let method = admit(&directory, home, proved)?;
+    let method = admit(&directory, account, proved)?;
+    let home = account.id;
     let shared = matches!(proved, Proved::Shared(_));
     let (stage, verified) = match method {
         _ if shared => (Stage::Choice, Vec::new()),
@@ -237,6 +247,7 @@ fn begin(api: &Api, browser: &Browser, home: AccountId, proved: Proved<'_>) -> R
         expires_ms: 0,
         confirmed_ms: None,
         method,
+        issuer: None,
     };
     let stamp = session.current_stamp(&directory).ok_or(ApiError::AuthenticationFailed)?;
     Ok(WebSession { stamp, ..session })
@@ -260,18 +271,25 @@ async fn start(api: &Api, browser: &Browser, session: WebSession) -> Signed {
     advance(api, browser, session, None).await
 }
 
-/// Opens a session for a credential other than a password, which the caller has verified.
+/// The present state of an account, for a credential that a cut-off would have deleted.
+pub(super) fn current_account(api: &Api, id: AccountId) -> Result<Arc<Account>, ApiError> {
+    api.directory().account(id).cloned().ok_or(ApiError::AuthenticationFailed)
+}
+
+/// Opens a session for a credential other than a password, which the caller has verified against this
+/// state of its account. `issuer` is that of a sign-in link.
 pub(super) async fn open(
     api: &Api,
     browser: &Browser,
-    account: AccountId,
+    account: &Account,
     method: Method,
     remember: bool,
+    issuer: Option<Issuer>,
 ) -> Signed {
     require_confidential(api, browser)?;
     api.peers.directory_barrier().await?;
     let session = begin(api, browser, account, Proved::Other(method))?;
-    start(api, browser, WebSession { remember, ..session }).await
+    start(api, browser, WebSession { remember, issuer, ..session }).await
 }
 
 /// Makes a session recent, or a link's session an ordinary one. The caller has verified a credential of
@@ -287,7 +305,12 @@ pub(super) async fn reconfirm(
     }
     let session = if old.method == Method::Link {
         // The second factor was given when the link was used.
-        let lifted = begin(api, browser, old.home, proved)?;
+        let home = current_account(api, old.home)?;
+        let lifted = begin(api, browser, &home, proved)?;
+        // The new stamp must not carry the session across a cut-off that came during the check.
+        if !old.is_valid(&api.directory()) {
+            return Err(session_ended());
+        }
         WebSession { stage: Stage::SignedIn, verified: old.verified.clone(), ..lifted }
     } else {
         WebSession { confirmed_ms: Some(now_ms()), ..WebSession::clone(&old) }
@@ -305,13 +328,14 @@ async fn sign_in(
     let session = match input.username.trim().to_lowercase().strip_suffix(SHARED_SUFFIX) {
         Some(holder) => {
             let (holder, hash) = check_shared(&api, holder, &input.password, browser.client).await?;
-            begin(&api, &browser, holder, Proved::Shared(&hash))?
+            let holder = current_account(&api, holder)?;
+            begin(&api, &browser, &holder, Proved::Shared(&hash))?
         }
         None => {
             let account = check_password(&api, &input.username, &input.password, browser.client).await?;
             // A second factor may be newer than this node's directory.
             api.peers.directory_barrier().await?;
-            begin(&api, &browser, account.id, Proved::Password(account.password_hash.as_ref()))?
+            begin(&api, &browser, &account, Proved::Password(account.password_hash.as_ref()))?
         }
     };
     start(&api, &browser, WebSession { remember: input.remember, ..session }).await
@@ -454,9 +478,13 @@ impl Api {
         let renewed = cookie::token_hash(self, headers).and_then(|hash| {
             let old = self.sign_ins.get(&hash).filter(|old| caller.session() == Some(old.id))?;
             let directory = self.directory();
-            directory
-                .account(old.account)
-                .filter(|account| account.password_hash.as_ref() == password_hash)?;
+            let account = directory.account(old.account)?;
+            // Without a hash, only the generation tells that the account was taken back.
+            let is_cut_off = password_hash.is_none()
+                && matches!(caller.origin, Origin::Login(_, checked) if checked != account.generation());
+            if is_cut_off || account.password_hash.as_ref() != password_hash {
+                return None;
+            }
             // The caller has proved the account's own credential, so the session rests on that alone.
             let verified = Vec::from_iter(directory.has_second_factor(old.account).then_some(old.account));
             let mut session =

@@ -48,14 +48,16 @@ async fn sign_in(
     let Some((Some(account), digest)) = secrets::parse_token(&input.token) else {
         return Err(invalid().into());
     };
-    {
+    let (verified, issuer) = {
         let directory = api.directory();
-        directory.single_use_link(Some(account), &digest, now_ms())?;
-        if let Some(block) = directory.block(directory.account(account).ok_or_else(invalid)?) {
+        let issuer = directory.single_use_link(Some(account), &digest, now_ms())?.issuer;
+        let verified = directory.account(account).cloned().ok_or_else(invalid)?;
+        if let Some(block) = directory.block(&verified) {
             return Err(super::blocked(block));
         }
-    }
+        (verified, issuer)
+    };
     let change = CredentialEdit::UseSignInLink(digest).of(account);
     api.peers.change(Actor::Account(account), Origin::Client(browser.client), change).await?;
-    open(&api, &browser, account, Method::Link, false).await
+    open(&api, &browser, &verified, Method::Link, false, issuer).await
 }

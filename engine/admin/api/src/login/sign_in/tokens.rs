@@ -4,6 +4,8 @@ use crate::http::authentication::token;
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::http::extract::{JsonBody, PathParam, QueryParams};
+use crate::http::paging::{decode_cursor, encode_cursor};
+use crate::login::credentials::issued;
 use crate::router::{Route, routes};
 use crate::{Api, ApiError};
 use axum::Json;
@@ -25,6 +27,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes![
         op::ListApiTokens => list,
         op::CreateApiToken => create,
+        op::ListTokenPasswords => list_passwords,
         op::RevokeApiToken => revoke,
     ]
 }
@@ -140,16 +143,50 @@ async fn create(
     Ok(Json(wire::CreatedApiToken { token, secret }))
 }
 
+/// The holder and the number of a token that the caller manages, whether or not it still exists.
+fn managed(directory: &Directory, caller: Caller, id: &str) -> Result<(AccountId, u32), ApiError> {
+    parse_token_id(id).filter(|(holder, _)| caller.manages(directory, *holder)).ok_or_else(unknown)
+}
+
+/// A page of the passwords that a token has set, beginning with the account `from`.
+fn passwords(
+    directory: &Directory,
+    caller: Caller,
+    (holder, id): (AccountId, u32),
+    from: AccountId,
+) -> wire::Page<wire::IssuedPassword> {
+    let all = directory.passwords_issued_by(holder, (Some(id), from));
+    let own = all.take_while(|(_, password)| password.issuer.token == Some(id));
+    let (items, next) = issued::page(directory, caller, own);
+    wire::Page::with_next(items, next.map(|account| encode_cursor(&account.0)))
+}
+
+/// Handles [`op::ListTokenPasswords`].
+async fn list_passwords(
+    State(api): State<Api>,
+    caller: Caller,
+    PathParam(id): PathParam<String>,
+    QueryParams(query): QueryParams<wire::TokenPasswordQuery>,
+) -> Result<Json<wire::Page<wire::IssuedPassword>>, ApiError> {
+    let directory = api.directory();
+    let token = managed(&directory, caller, &id)?;
+    let from: u64 = match &query.after {
+        Some(cursor) => decode_cursor(cursor)?,
+        None => 0,
+    };
+    Ok(Json(passwords(&directory, caller, token, AccountId(from))))
+}
+
 /// Handles [`op::RevokeApiToken`].
 async fn revoke(
     State(api): State<Api>,
     caller: Caller,
     PathParam(id): PathParam<String>,
-) -> Result<Json<wire::Empty>, ApiError> {
-    let found = parse_token_id(&id).filter(|(account, _)| caller.manages(&api.directory(), *account));
-    let (account, id) = found.ok_or_else(unknown)?;
+) -> Result<Json<wire::RevokedApiToken>, ApiError> {
+    let (account, id) = managed(&api.directory(), caller, &id)?;
     find(&api.directory(), account, id)?;
     let change = SignInChange::RevokeToken { id };
     api.peers.change(caller.actor, caller.origin, Change::SignIn { account, change }).await?;
-    Ok(Json(wire::Empty {}))
+    let page = passwords(&api.directory(), caller, (account, id), AccountId(0));
+    Ok(Json(wire::RevokedApiToken { passwords: page.items, next: page.next }))
 }

@@ -86,6 +86,7 @@ impl Draft<'_> {
             group: None,
             created_ms: self.time_ms,
             password_ms: if new.password_hash.is_some() { self.time_ms } else { 0 },
+            cut_off: None,
         })
     }
 
@@ -135,6 +136,7 @@ impl Draft<'_> {
             group: None,
             created_ms: self.time_ms,
             password_ms: if password_hash.is_some() { self.time_ms } else { 0 },
+            cut_off: None,
         });
         Ok(id)
     }
@@ -183,7 +185,12 @@ impl Draft<'_> {
         }
         let works = account.role == Role::Operator && !account.disabled;
         self.directory.need_operator(|other| other.id != id || works)?;
+        let gets_disabled = account.disabled && !self.directory.need_account(id)?.disabled;
         self.put(account);
+        // People disable an account to lock somebody out, and would not expect enabling to let them in.
+        if gets_disabled {
+            self.cut_off(id);
+        }
         Ok(Reply::Done)
     }
 

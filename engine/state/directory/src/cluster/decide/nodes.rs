@@ -130,6 +130,11 @@ impl Draft<'_> {
             options.rebalancing.automatic = false;
         }
         self.put(Record::Options(options));
+        if before < crate::FORMAT_V0_2 && format >= crate::FORMAT_V0_2 {
+            let mut credentials = self.directory.cluster_credentials.clone();
+            credentials.cut_offs_since_ms = Some(self.time_ms);
+            self.put(Record::ClusterCredentials(credentials));
+        }
         Reply::Done
     }
 

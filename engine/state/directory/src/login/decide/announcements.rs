@@ -182,7 +182,7 @@ impl Draft<'_> {
         let account = self.directory.account(account_of(&command.change)?)?;
         let has_owner =
             account.password_ms != 0 || self.time_ms.saturating_sub(account.created_ms) >= UNCLAIMED_MS;
-        let by_token = has_owner && matches!(command.origin, Origin::Token(_) | Origin::DomainToken(_));
+        let by_token = has_owner && matches!(command.origin, Origin::Token(..) | Origin::DomainToken(..));
         let is_binding = |write: &Write| matches!(write, Write::Put(Record::OpenIdBinding(..)));
         let change = match &command.change {
             Change::Credential(CredentialChange::Account(_, edit)) => match edit {

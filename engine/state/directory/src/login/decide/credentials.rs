@@ -32,6 +32,9 @@ impl Draft<'_> {
                 self.record_passkey_use(*account, *id, credential);
                 return Ok(Reply::Done);
             }
+            CredentialChange::LdapLogin(id, login, verdict) => {
+                return self.record_ldap_login(*id, login, *verdict);
+            }
             CredentialChange::Announced(attempts) => {
                 self.announced(attempts);
                 return Ok(Reply::Done);
@@ -94,7 +97,7 @@ impl Draft<'_> {
     fn edit_credentials(&mut self, id: AccountId, edit: &CredentialEdit) -> Result<Reply, Refusal> {
         let account = self.edit(id)?;
         let mut all = self.directory.credentials(id).cloned().unwrap_or_default();
-        all.links.retain(|link| self.time_ms < link.expires_ms());
+        all.links.retain(|link| self.directory.is_valid_link(link, self.time_ms));
         match edit {
             CredentialEdit::EnableSecondFactor { secret, recovery_codes } => {
                 let recovery_codes = recovery_codes.clone();
@@ -143,12 +146,7 @@ impl Draft<'_> {
                 self.set_recovery_address(&mut all, address);
             }
             CredentialEdit::ReplacePassword(hash) => self.replace_password(account, &mut all, hash)?,
-            CredentialEdit::TakeBack(hash) => {
-                self.audit.changed("second-factor", Some(all.second_factor.take().is_some()), Some(false));
-                self.set_recovery_address(&mut all, None);
-                self.replace_password(account, &mut all, hash)?;
-                all.must_change_password = true;
-            }
+            CredentialEdit::TakeBack(hash) => return self.take_back(account, all, hash),
             CredentialEdit::AnnounceIdentity(_) => return Ok(Reply::Done),
             CredentialEdit::AddLoginName(name) => return self.add_login_name(&account, name),
             CredentialEdit::RemoveLoginName(name) => return self.remove_login_name(id, name),
@@ -158,6 +156,29 @@ impl Draft<'_> {
             CredentialEdit::RemoveRecoveryAddress => self.set_recovery_address(&mut all, None),
         }
         self.put(Record::Credentials(id, all));
+        Ok(Reply::Done)
+    }
+
+    fn take_back(
+        &mut self,
+        account: Account,
+        mut all: AccountCredentials,
+        hash: &PasswordHash,
+    ) -> Result<Reply, Refusal> {
+        let id = account.id;
+        self.audit.changed("second-factor", Some(all.second_factor.take().is_some()), Some(false));
+        self.set_recovery_address(&mut all, None);
+        if self.directory.has_cut_offs() && self.directory.is_ldap_account(id) {
+            self.supersede(&mut all, false);
+            self.refuse_ldap_password(id);
+        } else {
+            self.replace_password(account, &mut all, hash)?;
+            all.must_change_password = true;
+        }
+        self.put(Record::Credentials(id, all));
+        self.cut_off(id);
+        let time_ms = self.time_ms;
+        self.edit_cut_off(id, |cut_off| cut_off.taken_back_ms = time_ms);
         Ok(Reply::Done)
     }
 
@@ -245,7 +266,11 @@ impl Draft<'_> {
     }
 
     fn new_link(&self, purpose: LinkPurpose, digest: Digest, to: Option<&Address>) -> SingleUseLink {
-        SingleUseLink { purpose, digest, sent_to: to.cloned(), created_ms: self.time_ms }
+        // The other links are the account's own, and are deleted when it is cut off.
+        let is_for_other =
+            matches!(purpose, LinkPurpose::Invitation | LinkPurpose::SignIn | LinkPurpose::Setup);
+        let issuer = self.issuer.filter(|_| is_for_other);
+        SingleUseLink { purpose, digest, sent_to: to.cloned(), created_ms: self.time_ms, issuer }
     }
 
     fn replace_link(
@@ -271,7 +296,7 @@ impl Draft<'_> {
         if self.directory.recovery_address(id).as_ref() != Some(to) {
             return Err(Refusal::NotAllowed);
         }
-        let valid = all.valid_links(LinkPurpose::Reset, self.time_ms);
+        let valid = self.directory.valid_links(id, LinkPurpose::Reset, self.time_ms);
         if valid.filter(|link| link.created_ms <= self.time_ms).count() >= RESET_LINKS_MAX {
             return Err(CredentialRefusal::TooManyLinks.into());
         }

@@ -2,5 +2,6 @@
 
 pub(crate) mod announcements;
 pub(crate) mod credentials;
+mod cut_off;
 pub(crate) mod scram;
 pub(crate) mod sign_in;

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 struct Events {
     /// Accounts whose web sessions end.
     signed_out: BTreeSet<AccountId>,
-    /// Accounts whose password changes.
+    /// Accounts whose password changes, or that are cut off.
     new_password: BTreeSet<AccountId>,
     /// Accounts to which no link may lead any longer.
     unlinked: BTreeSet<AccountId>,
@@ -138,7 +138,7 @@ impl Draft<'_> {
             match write {
                 Write::Put(Record::Account(_, new)) => match directory.account(new.id) {
                     Some(old) => {
-                        if old.password_hash != new.password_hash {
+                        if old.password_hash != new.password_hash || old.generation() != new.generation() {
                             events.new_password.insert(new.id);
                         }
                         // An LDAP server has gained or lost its say.
@@ -253,6 +253,7 @@ impl Draft<'_> {
             let record = changed.entry(holder).or_insert_with(|| self.sign_in_record(holder));
             record.links.retain(|other| other.to != link.to);
         }
+        let mut cut_off = BTreeSet::new();
         for id in &events.new_password {
             let record = changed.entry(*id).or_insert_with(|| self.sign_in_record(*id));
             // Whoever knew the old password could have set the shared one.
@@ -274,7 +275,16 @@ impl Draft<'_> {
             if !keeps_tokens {
                 self.audit.changed("api-tokens", Some(record.tokens.len()), Some(0));
                 record.tokens.clear();
+                cut_off.insert(*id);
             }
+        }
+        // The login from which a password is learned goes on at the old server, and so do earlier ones.
+        let is_learned = matches!(
+            command.change,
+            Change::Credential(CredentialChange::Account(_, CredentialEdit::LearnPassword { .. }))
+        );
+        if !is_learned {
+            self.begin_generations(&cut_off);
         }
         let locked_by_others = events.locked.iter().filter(|id| command.actor != Actor::Account(**id));
         for id in events.signed_out.iter().chain(locked_by_others) {

@@ -223,11 +223,9 @@ export default function PasswordPanel({ account }: AccountProps) {
       <Button icon={Send} onPress={() => setOpen('settings')}>
         {t('creds-send-settings')}
       </Button>
-      {!query.data?.ldap && (
-        <Button icon={ShieldAlert} onPress={() => setOpen('take-back')}>
-          {t('take-back')}
-        </Button>
-      )}
+      <Button icon={ShieldAlert} onPress={() => setOpen('take-back')}>
+        {t('take-back')}
+      </Button>
     </>
   );
   const require = (must_change: boolean) =>
@@ -259,7 +257,9 @@ export default function PasswordPanel({ account }: AccountProps) {
           </>
         )}
       </Loaded>
-      {open === 'take-back' && <TakeBack account={account} onClose={close} />}
+      {open === 'take-back' && (
+        <TakeBack account={account} ldap={Boolean(query.data?.ldap)} onClose={close} />
+      )}
     </Card>
   );
 }

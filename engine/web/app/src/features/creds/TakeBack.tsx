@@ -2,6 +2,7 @@
 
 import { api, call, type Schemas } from '@/api';
 import { useEntryColumns } from '@/features/roles/entries';
+import { IssuedPasswords } from '@/features/session/IssuedPasswords';
 import { useT } from '@/i18n';
 import { Alert, Button, Dialog, Form, Muted, Row, Secret, Table, useForm } from '@/ui';
 import { useState } from 'react';
@@ -11,7 +12,7 @@ type Result = Schemas['TakenBack'];
 
 function Outcome({ result }: { result: Result }) {
   const [t, { time, actor, action, fields }] = [useT(), useEntryColumns()];
-  const { forwards, active_script: script, recent_changes: changes } = result;
+  const { forwards, active_script: script, recent_changes: changes, passwords = [] } = result;
   return (
     <>
       <Alert tone={result.complete ? 'success' : 'warning'}>
@@ -21,7 +22,15 @@ function Outcome({ result }: { result: Result }) {
       {result.unreachable_nodes.length > 0 && <Alert tone="danger">{t('take-back-nodes')}</Alert>}
       {!result.identities_read && <Alert tone="warning">{t('take-back-identities')}</Alert>}
       {result.held && <Alert>{t('take-back-held')}</Alert>}
-      <Secret label={t('creds-password')} value={result.password} />
+      {result.password && <Secret label={t('creds-password')} value={result.password} />}
+      {result.external_steps?.map((step) => (
+        <Alert key={step} tone="warning">
+          {t(`take-back-step-${step}`)}
+        </Alert>
+      ))}
+      {passwords.length > 0 && (
+        <IssuedPasswords rows={passwords} more={Boolean(result.more_passwords)} />
+      )}
       <p>{t(forwards.length > 0 || script ? 'take-back-review' : 'take-back-no-forwards')}</p>
       <ul>
         {forwards.map(({ kind, to, enabled }) => (
@@ -47,7 +56,9 @@ function Outcome({ result }: { result: Result }) {
   );
 }
 
-export function TakeBack({ account, onClose }: AccountProps & { onClose: () => void }) {
+type Props = AccountProps & { ldap: boolean; onClose: () => void };
+
+export function TakeBack({ account, ldap, onClose }: Props) {
   const t = useT();
   const [result, setResult] = useState<Result>();
   const form = useForm({
@@ -69,6 +80,7 @@ export function TakeBack({ account, onClose }: AccountProps & { onClose: () => v
       ) : (
         <Form form={form} submit={t('take-back')} onCancel={onClose} danger>
           <p>{t('take-back-help')}</p>
+          <p>{t(ldap ? 'take-back-help-ldap' : 'take-back-help-local')}</p>
         </Form>
       )}
     </Dialog>

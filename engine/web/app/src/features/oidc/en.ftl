@@ -5,6 +5,7 @@ oidc-back = Back to the sign-in
 error-oidc-denied = The identity provider has not signed you in ({ $reason }).
 error-oidc-no-account = No account here belongs to your identity. Give this subject identifier to your administrator:
 error-oidc-unavailable = The identity provider cannot be used now. Try again later.
+error-oidc-revoked = The sessions of this account were ended. Sign out at your identity provider, and sign in again.
 error-oidc-refused = The response of the identity provider is not valid. Sign in again.
 error-oidc-unknown-flow = This sign-in has expired, or was begun in another browser. Sign in again.
 error-oidc-foreign-host = This account cannot use single sign-on at this address. Sign in at { $host }.

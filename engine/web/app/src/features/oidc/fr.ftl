@@ -5,6 +5,7 @@ oidc-back = Retour à la connexion
 error-oidc-denied = Le fournisseur d’identité ne vous a pas connecté ({ $reason }).
 error-oidc-no-account = Aucun compte ne correspond ici à votre identité. Transmettez cet identifiant de sujet à votre administrateur :
 error-oidc-unavailable = Le fournisseur d’identité est indisponible. Réessayez plus tard.
+error-oidc-revoked = Les sessions de ce compte ont pris fin. Déconnectez-vous de votre fournisseur d’identité, puis reconnectez-vous.
 error-oidc-refused = La réponse du fournisseur d’identité n’est pas valide. Reconnectez-vous.
 error-oidc-unknown-flow = Cette connexion a expiré ou a commencé dans un autre navigateur. Reconnectez-vous.
 error-oidc-foreign-host = Ce compte ne peut pas utiliser l’authentification unique à cette adresse. Connectez-vous sur { $host }.

@@ -56,6 +56,7 @@ oidc-problem-expired = The token has expired, or is not valid yet.
 oidc-problem-type = This is not an access token. ID tokens and refresh tokens are refused.
 oidc-problem-scope = The token lacks the required scope.
 oidc-problem-inactive = The provider does not know the token, or hides it from this client.
+oidc-problem-revoked = The token is valid, but older than the last revocation of its account. Get a new one.
 oidc-problem-no-account = The token is valid, but leads to no account. Its holder may have to sign in on the web once.
 oidc-binding-help = The identity provider of this account is { $name }.
 oidc-binding-required = Single sign-on is required, so the password and the passkeys do not work. App passwords do.

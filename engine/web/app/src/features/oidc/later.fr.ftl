@@ -56,6 +56,7 @@ oidc-problem-expired = Le jeton a expiré ou n’est pas encore valide.
 oidc-problem-type = Ce n’est pas un jeton d’accès. Les jetons d’identité et de renouvellement sont refusés.
 oidc-problem-scope = Le jeton n’a pas la portée exigée.
 oidc-problem-inactive = Le fournisseur ne connaît pas ce jeton ou le cache à ce client.
+oidc-problem-revoked = Le jeton est valide, mais antérieur à la dernière révocation de son compte. Obtenez-en un nouveau.
 oidc-problem-no-account = Le jeton est valide, mais ne mène à aucun compte. Son titulaire doit peut-être se connecter une fois sur le web.
 oidc-binding-help = Le fournisseur d’identité de ce compte est { $name }.
 oidc-binding-required = L’authentification unique est exigée : le mot de passe et les clés d’accès ne fonctionnent pas, contrairement aux mots de passe d’application.

@@ -1,18 +1,21 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
-import { Badge, Button, Card, DataTable, Empty, Loaded, Row, Time, confirm, toast } from '@/ui';
+import { Badge, Button, Card, DataTable, Dialog, Empty, Loaded, Row, Time, confirm, toast } from '@/ui';
 import { KeySquare, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
+import { IssuedPasswords, type IssuedPassword } from './IssuedPasswords';
 import { TokenDialog } from './TokenDialog';
 
 type Token = Schemas['ApiToken'];
 
-function TokenTable({ rows }: { rows: Token[] }) {
+type Revoked = Schemas['RevokedApiToken'];
+
+function TokenTable({ rows, onRevoked }: { rows: Token[]; onRevoked: (left: Revoked) => void }) {
   const [t, f] = [useT(), useFormat()];
   const areas = (row: Token) =>
     row.areas ? f.list(row.areas.map((area) => t(`tokens-area-${area}`))) : t('tokens-reach-all');
-  const revoke = ({ id }: Token) =>
-    call(api.DELETE('/api-tokens/{id}', { params: { path: { id } } }));
+  const revoke = async ({ id }: Token) =>
+    onRevoked(await call(api.DELETE('/api-tokens/{id}', { params: { path: { id } } })));
   const question = (tokens: Token[]) => ({
     title: t('tokens-revoke-title', { count: tokens.length }),
     body: t('tokens-revoke-body', { names: f.list(tokens.map(({ name }) => name)) }),
@@ -105,7 +108,16 @@ function TokenTable({ rows }: { rows: Token[] }) {
 export default function TokensPanel({ jmapOnly = false }: { jmapOnly?: boolean }) {
   const t = useT();
   const [creating, setCreating] = useState(false);
+  const [left, setLeft] = useState<{ rows: IssuedPassword[]; more: boolean }>();
   const query = useGet('/api-tokens');
+  // Several tokens can be revoked at once, and their passwords are shown together.
+  const add = ({ passwords, next }: Revoked) => {
+    if (passwords.length === 0 && !next) return;
+    setLeft((old) => ({
+      rows: [...(old?.rows ?? []), ...passwords],
+      more: Boolean(old?.more || next),
+    }));
+  };
   return (
     <>
       <Card
@@ -117,8 +129,18 @@ export default function TokensPanel({ jmapOnly = false }: { jmapOnly?: boolean }
           </Button>
         }
       >
-        <Loaded query={query}>{({ items }) => <TokenTable rows={items} />}</Loaded>
+        <Loaded query={query}>{({ items }) => <TokenTable rows={items} onRevoked={add} />}</Loaded>
       </Card>
+      {left && (
+        <Dialog title={t('issued-title')} onClose={() => setLeft(undefined)} wide>
+          <IssuedPasswords {...left} />
+          <Row>
+            <Button variant="primary" onPress={() => setLeft(undefined)} autoFocus>
+              {t('done')}
+            </Button>
+          </Row>
+        </Dialog>
+      )}
       {creating && <TokenDialog jmapOnly={jmapOnly} onClose={() => setCreating(false)} />}
     </>
   );

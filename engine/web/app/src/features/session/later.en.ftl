@@ -127,8 +127,16 @@ tokens-revoke-title = { $count ->
     [one] Revoke this token?
    *[other] Revoke { $count } tokens?
 }
-tokens-revoke-body = Whatever uses { $names } loses its access at once. This cannot be undone.
+tokens-revoke-body = Whatever uses { $names } loses its access at once, and the invitations and sign-in links made with it end. This cannot be undone.
 tokens-revoked = Revoked.
+issued-title = Passwords to review
+issued-help = The passwords of these accounts were set with the revoked access, and are still valid. If an intruder had that access, take these accounts back.
+issued-account = Account
+issued-time = Password set
+issued-way = How
+issued-directly = Set directly
+issued-by-invitation = Chosen through an invitation
+issued-more = Not all passwords are shown. See the audit log.
 tokens-empty = No tokens
 tokens-empty-help = Create one for each script, with no more scope than it needs.
 

@@ -127,8 +127,16 @@ tokens-revoke-title = { $count ->
     [one] Révoquer ce jeton ?
    *[other] Révoquer { $count } jetons ?
 }
-tokens-revoke-body = Tout ce qui utilise { $names } perdra aussitôt son accès. Cette action est irréversible.
+tokens-revoke-body = Tout ce qui utilise { $names } perdra aussitôt son accès, et les invitations et liens de connexion ainsi créés prendront fin. Cette action est irréversible.
 tokens-revoked = Jeton révoqué.
+issued-title = Mots de passe à vérifier
+issued-help = Les mots de passe de ces comptes ont été définis avec l’accès révoqué et restent valides. Si un intrus disposait de cet accès, reprenez ces comptes.
+issued-account = Compte
+issued-time = Mot de passe défini
+issued-way = Mode
+issued-directly = Défini directement
+issued-by-invitation = Choisi par une invitation
+issued-more = Les mots de passe ne sont pas tous affichés. Consultez le journal d’audit.
 tokens-empty = Aucun jeton
 tokens-empty-help = Créez-en un par script, avec la seule portée dont il a besoin.
 
