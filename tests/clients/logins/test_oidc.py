@@ -221,6 +221,8 @@ def test_a_binding_follows_the_subject_until_it_is_removed(server, company):
         assert call(server, bob, "DELETE", f"{home(bob)}/oidc")[0] == 403
         assert call(server, company.admin, "DELETE", f"{home(bob)}/oidc")[0] == 200
         assert client.read_until("").startswith("* BYE") and visitor.call("GET", "/me")[0] == 401
+    assert not logs_in(server, bob["address"], second), "this token is older than the unbinding"
+    second = issuer.sign("second", email=bob["address"], email_verified=True, iat=int(time.time()) + 30)
     assert logs_in(server, bob["address"], second)
     change(server, "PATCH", home(bob), {"disabled": True})
     assert "CONTACTADMIN" in attempt(server, bob["address"], second)[1]

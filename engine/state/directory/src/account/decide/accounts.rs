@@ -185,10 +185,12 @@ impl Draft<'_> {
         }
         let works = account.role == Role::Operator && !account.disabled;
         self.directory.need_operator(|other| other.id != id || works)?;
-        let gets_disabled = account.disabled && !self.directory.need_account(id)?.disabled;
-        self.put(account);
         // People disable an account to lock somebody out, and would not expect enabling to let them in.
-        if gets_disabled {
+        // One that version 0.1.0 has disabled has no cut-off yet, and gets it when it is enabled.
+        let is_toggled = account.disabled != self.directory.need_account(id)?.disabled;
+        let needs_cut_off = is_toggled && (account.disabled || account.generation() == 0);
+        self.put(account);
+        if needs_cut_off {
             self.cut_off(id);
         }
         Ok(Reply::Done)
