@@ -4,12 +4,13 @@ import time
 from collections import Counter
 
 import mail
-from isolation_model import CUSTOMERS, DOMAINS, RESOLD, Account
+from isolation_model import CUSTOMERS, DOMAINS, LIVE, RESOLD, Account
 from isolation_site import RESELLER, SUPPORT
 
 DELIVERY = "mail reaches exactly the intended accounts"
 ENFORCEMENT = "no quota, hold or scan is evaded"
 SEPARATION = "no customer sees or sends as the other"
+REVOCATION = "a cut-off ends what was issued before it, and nothing else"
 POSTMASTER = "postmaster accepts mail"
 # Keeps a session below the server's limit on errors.
 SENDERS_MAX = 4
@@ -127,4 +128,16 @@ def check_postmaster(model, dice, site):
         expect(code == (550 if model.is_remote(address) else 250), POSTMASTER, f"{address} gets {code}")
 
 
-INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders]
+def is_observable(model, issued):
+    """Whether only a cut-off can keep an app password or an invitation from working."""
+    is_served = issued.holder in model.active() and model.state(issued.holder.address) == LIVE
+    return is_served and (issued.kind == "app password" or issued.address == issued.holder.address)
+
+
+def check_issued(model, dice, site):
+    for issued in model.issued:
+        if is_observable(model, issued):
+            expect(site.admits(issued), REVOCATION, f"the {issued.kind} of {issued.holder.address} is refused")
+
+
+INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders, check_issued]

@@ -109,6 +109,18 @@ class Copy(typing.NamedTuple):
         return self.to if isinstance(self.to, str) else self.to.key
 
 
+@dataclasses.dataclass
+class Issued:
+    """An app password or an invitation. It ends with the cut-off of its holder, or of its issuer."""
+
+    name: str
+    kind: str
+    holder: Account
+    issuer: Account
+    # The holder's address at the time. The model does not say what a move does to an invitation.
+    address: str
+
+
 class Model:
     def __init__(self):
         self.recipients, self.administrators, self.suspended, self.serial = [], {}, set(), 0
@@ -123,6 +135,8 @@ class Model:
         self.waiting = []
         # The subjects of infected messages, and the places and subjects of the copies from strangers.
         self.viruses, self.filtered = set(), set()
+        # Everything that was `Issued` and has not met a cut-off.
+        self.issued = []
         # The author of the message that is being resolved; `None` for the outside.
         self.author = None
         for customer in CUSTOMERS:

@@ -10,7 +10,7 @@ import copy
 import functools
 import random
 
-from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, SEPARATION, expect
+from isolation_invariants import DELIVERY, ENFORCEMENT, INVARIANTS, POSTMASTER, REVOCATION, SEPARATION, expect, is_observable
 from isolation_model import (
     ACCEPTED,
     CUSTOMERS,
@@ -24,6 +24,7 @@ from isolation_model import (
     Account,
     Alias,
     Destination,
+    Issued,
     Model,
     Recipient,
     Skip,
@@ -285,6 +286,45 @@ def undo(model, dice, site):
     path = f"/deleted/accounts/{site.logins[account.key]['id']}/restore"
     code = site.refusal(model.administrators[account.customer], "POST", path)
     expect(code == wanted, DELIVERY, f"the refusal is {code}")
+
+
+@operation(kind="app password")
+@operation(kind="invitation")
+def issue(model, dice, site, kind):
+    holder = pick(dice, owners(model))
+    issuer = holder if kind == "app password" else model.administrators[holder.customer]
+    issued = Issued(model.unique("secret"), kind, holder, issuer, holder.address)
+    require(is_observable(model, issued))
+    # An invitation replaces the earlier one.
+    model.issued = [one for one in model.issued if not (one.kind == kind == "invitation" and one.holder is holder)]
+    model.issued.append(issued)
+    yield f"let {issuer.address} make an {kind} for {holder.address}"
+    if kind == "invitation":
+        secret = site.request(issuer, "POST", f"{site.home(holder)}/invitation", {})["url"].split("#")[1]
+    else:
+        body = {"name": issued.name, "protocols": ["jmap"]}
+        secret = site.request(issuer, "POST", f"{site.home(holder)}/app-passwords", body)["password"]
+    site.secrets[issued.name] = secret
+
+
+@operation(by="a new password")
+@operation(by="disabling and enabling it")
+def cut_off(model, dice, site, by):
+    def concerns(account):
+        return [one for one in model.issued if account in (one.holder, one.issuer)]
+
+    account = pick(dice, [one for one in model.active() if model.state(one.address) == LIVE], concerns)
+    ended = concerns(account)
+    model.issued = [one for one in model.issued if one not in ended]
+    yield f"cut {account.address} off by {by}"
+    if by == "a new password":
+        site.logins[account.key]["password"] = site.operate("PUT", f"{site.home(account)}/password", {})["password"]
+    else:
+        for disabled in (True, False):
+            site.operate("PATCH", site.home(account), {"disabled": disabled})
+    site.close_sessions(keep=[one for one in model.active() if one is not account])
+    for issued in ended:
+        expect(not site.admits(issued), REVOCATION, f"the {issued.kind} of {issued.holder.address} still works")
 
 
 @operation()

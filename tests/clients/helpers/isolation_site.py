@@ -38,6 +38,8 @@ class Site:
         self.server, self.relay, self.old = server, relay, old
         old.answers = {f"postmaster@{domain}": ["550 5.1.1 User unknown"] * 1000 for domain in DOMAINS}
         self.staff, self.turn = {}, 0
+        # The secret of each `Issued` of the model, by its name.
+        self.secrets = {}
         self.logins, self.administrators, self.sessions, self.inboxes = {}, {}, {}, {}
 
     def create_customers(self, model):
@@ -171,6 +173,13 @@ class Site:
         return [(prefix + to, subject) for prefix, sink in (("", self.relay), (OLD, self.old))
                 for _, recipients, text in list(sink.messages)
                 if (subject := subject_of(email.message_from_bytes(text))) for to in recipients]
+
+    def admits(self, issued):
+        """Whether an app password or an invitation works."""
+        secret = self.secrets[issued.name]
+        if issued.kind == "invitation":
+            return network(self.server, None, "POST", "/api/v1/single-use-links/inspect", {"token": secret})[0] == 200
+        return network(self.server, (self.logins[issued.holder.key]["username"], secret), "GET", "/.well-known/jmap")[0] == 200
 
     def imap(self, account):
         """A session outlasts the steps, so that rights which it has cached would show."""

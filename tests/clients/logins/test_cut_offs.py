@@ -11,7 +11,7 @@ import pytest
 
 import mail
 from api import network
-from clustered import configure
+from clustered import configure, equal
 from identity_provider import Providers
 from ldap_servers import Slapd
 from nodes import PROGRAM, Cluster, Server
@@ -329,7 +329,7 @@ def test_an_upgrade_ends_nothing_and_brings_cut_offs(tmp_path, providers, slapd)
         console(first, "PATCH", home(company.bob), {"disabled": True})
         Issued(first, company.create("root", role="operator")).assert_valid()
         assert "format 4" in first.command("account", "take-back", cat["address"], "--yes", check=False).stderr
-        assert first.command("cluster", "verify", check=False).returncode == 0
+        equal(cluster)
         upgrade(third)
         mail.wait_for(lambda: all(cli(node, "cluster", "status")["format"] == NEW_FORMAT for node in cluster.nodes), "the new format")
 
