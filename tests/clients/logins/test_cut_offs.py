@@ -244,8 +244,12 @@ class Issued:
         assert call(server, self.replaced, "PUT", f"{home(self.replaced)}/password", {"password": PHRASE})[0] == 200
         self.visitor = Visitor(server)
         assert self.visitor.call("POST", "/session/link", {"token": self.link(self.tenant.ann, "sign-in-link")})[0] == 200
+        self.do("PUT", f"{home(self.tenant.bob)}/password", {})
+        console(server, "PUT", f"{home(self.tenant.bob)}/password", {})
         self.links = [self.link(self.tenant.ann, "invitation", {}), self.link(self.tenant.bob, "sign-in-link")]
-        self.passwords = {self.reset["address"]: False, self.invited["address"]: True}
+        # Whether each was chosen through an invitation, and whether it was replaced since.
+        self.passwords = {self.reset["address"]: (False, False), self.invited["address"]: (True, False),
+                          self.replaced["address"]: (False, True)}
 
     def do(self, *request):
         status, response = with_token(self.server, self.secret, *request)
@@ -265,7 +269,7 @@ class Issued:
         assert error(Visitor(self.server).call("POST", "/session/link", {"token": sign_in})) == INVALID_LINK
         assert self.visitor.call("GET", "/me")[0] == 401
         assert console(self.server, "GET", f"{home(self.tenant.ann)}/credentials")["invitation"] is None
-        assert {one["address"]: one["by_invitation"] for one in passwords} == self.passwords
+        assert {one["address"]: (one["by_invitation"], one["replaced"]) for one in passwords} == self.passwords
         assert accepted(self.server, self.reset) == EVERYWHERE
 
 

@@ -44,7 +44,7 @@ pub enum TokenCommand {
         /// The ID of the token
         id: String,
     },
-    /// List the accounts whose present password a token has set, also after its revocation
+    /// List the accounts whose password a token has set, also after its revocation
     Passwords {
         /// The ID of the token
         id: String,
@@ -95,11 +95,12 @@ const TOKENS: [Column<wire::ApiToken>; 7] = [
     ("EXPIRES (UTC)", |v| optional(v.expires_ms.map(timestamp))),
 ];
 
-const PASSWORDS: [Column<wire::IssuedPassword>; 4] = [
+const PASSWORDS: [Column<wire::IssuedPassword>; 5] = [
     ("USERNAME", |v| v.username.clone()),
     ("ADDRESS", |v| optional(v.address.as_ref())),
     ("SET (UTC)", |v| timestamp(v.set_ms)),
     ("BY INVITATION", |v| yes_no(v.by_invitation)),
+    ("CHANGED SINCE", |v| yes_no(v.replaced)),
 ];
 
 const SIGN_INS: [Column<wire::SignInEntry>; 6] = [
@@ -129,7 +130,8 @@ fn link_name(link: &wire::LinkedAccount) -> String {
 pub(crate) fn password_to_review(password: &wire::IssuedPassword) -> String {
     let name = password.address.as_ref().unwrap_or(&password.username);
     let way = if password.by_invitation { "chosen through its invitation" } else { "set by it" };
-    format!("review: the password of {name}, {way} on {}, is still valid", timestamp(password.set_ms))
+    let state = if password.replaced { "was changed by whoever knew it" } else { "is still valid" };
+    format!("review: the password of {name}, {way} on {}, {state}", timestamp(password.set_ms))
 }
 
 impl TokenCommand {

@@ -264,7 +264,7 @@ pub struct ReviewedForward {
     pub enabled: bool,
 }
 
-/// An account whose present password somebody else has set, and may know.
+/// An account whose password somebody else has set, and may know.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct IssuedPassword {
     /// The login name.
@@ -275,6 +275,8 @@ pub struct IssuedPassword {
     pub set_ms: u64,
     /// Whether it was chosen through an invitation, by the owner or by whoever else held the link.
     pub by_invitation: bool,
+    /// Whether the account has replaced it since, which whoever knew it may have done.
+    pub replaced: bool,
 }
 
 /// Something that only another server can do to keep an intruder out.

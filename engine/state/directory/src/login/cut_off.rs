@@ -67,7 +67,7 @@ pub struct Issuer {
     #[n(2)] pub token: Option<u32>,
 }
 
-/// The origin of an account's present password, if another account or a token may know it.
+/// The last password that an account was given, if another account or a token may know it.
 ///
 /// [`Directory::passwords_issued_by`] lists these records by issuer.
 #[rustfmt::skip]
@@ -77,6 +77,11 @@ pub struct IssuedPassword {
     #[n(0)] pub issuer: Issuer,
     /// Whether the password was chosen through an invitation, which its issuer could have used.
     #[n(1)] pub by_invitation: bool,
+    /// When it was set, in log time.
+    #[n(2)] pub time_ms: u64,
+    /// Whether the account has replaced it since. The record stays, because whoever knew the password may
+    /// have done that. It ends when somebody else sets or removes the password.
+    #[n(3)] pub is_replaced: bool,
 }
 
 /// When an identity provider has vouched for a user. Times are in milliseconds since the Unix epoch.
@@ -152,7 +157,7 @@ impl Directory {
         })
     }
 
-    /// The accounts whose present password an account has set, in person or with any token. They may be
+    /// The accounts whose password an account has set, in person or with any token. They may be
     /// deleted. The record outlasts the token and the issuer's rights.
     ///
     /// The order is by [`Issuer::token`], with `None` first, and then by account. The list begins at

@@ -224,7 +224,7 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Lists the accounts whose present password a token has set, also after its revocation. Accounts
+    /// Lists the accounts whose password a token has set, also after its revocation. Accounts
     /// that the caller does not manage are left out, so a page can be empty although more follow.
     ListTokenPasswords(
         /// The ID of the token.

@@ -22,7 +22,8 @@ pub(crate) fn page<'a>(
         Some(wire::IssuedPassword {
             username: account.username.to_string(),
             address: directory.primary_address(&account).map(|address| address.to_string()),
-            set_ms: account.password_ms,
+            set_ms: issued.time_ms,
+            replaced: issued.is_replaced,
             by_invitation: issued.by_invitation,
         })
     };

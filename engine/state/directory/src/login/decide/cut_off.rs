@@ -118,10 +118,20 @@ impl Draft<'_> {
             if !is_changed {
                 continue;
             }
-            let direct = self.issuer.filter(|issuer| issuer.account != *id);
-            let issuer = invited_by.or(direct).filter(|_| new.password_hash.is_some());
-            let by_invitation = invited_by.is_some();
-            changed.push((*id, issuer.map(|issuer| IssuedPassword { issuer, by_invitation })));
+            let issued = match invited_by.or(self.issuer) {
+                Some(issuer) if issuer.account == *id => {
+                    let earlier = directory.issued_passwords.get(id);
+                    earlier.map(|earlier| IssuedPassword { is_replaced: true, ..*earlier })
+                }
+                Some(issuer) if new.password_hash.is_some() => Some(IssuedPassword {
+                    issuer,
+                    by_invitation: invited_by.is_some(),
+                    time_ms: self.time_ms,
+                    is_replaced: false,
+                }),
+                _ => None,
+            };
+            changed.push((*id, issued));
         }
         for (id, issued) in changed {
             match issued {

@@ -31,6 +31,11 @@ export function IssuedPasswords({ rows, more }: { rows: IssuedPassword[]; more: 
             header: t('issued-way'),
             cell: (row) => t(row.by_invitation ? 'issued-by-invitation' : 'issued-directly'),
           },
+          {
+            id: 'state',
+            header: t('issued-state'),
+            cell: (row) => t(row.replaced ? 'issued-replaced' : 'issued-valid'),
+          },
         ]}
       />
       {more && <Alert tone="warning">{t('issued-more')}</Alert>}
