@@ -110,6 +110,7 @@ impl Fill {
                 administrator: Administrator::New(account(number)?),
                 state: estafette_directory::DomainState::Live,
                 language: None,
+                basis: None,
             };
             if let Reply::Domain { id, .. } = writer.apply(Change::CreateDomain(new))? {
                 domains.push(id);

@@ -135,6 +135,7 @@ async fn create_accounts(cluster: &Cluster) -> Result<Vec<AccountId>, String> {
         administrator: Administrator::New(new_account("admin", ShardId(1)).ok_or("invalid account name")?),
         state: estafette_directory::DomainState::Live,
         language: None,
+        basis: None,
     };
     insist(cluster, Change::CreateDomain(domain)).await?;
     let live = cluster.live(FIRST_NODE.0).ok_or("the first node is down")?;

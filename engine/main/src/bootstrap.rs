@@ -180,6 +180,7 @@ async fn create_demo_domain(
         administrator,
         state: estafette_directory::DomainState::Live,
         language: None,
+        basis: None,
     };
     match services.peers.system_change(Change::CreateDomain(domain)).await? {
         Reply::Domain { id, .. } => Ok(id),

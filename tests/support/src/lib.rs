@@ -178,6 +178,7 @@ fn example_domain(shard: ShardId) -> NewDomain {
         }),
         state: estafette_directory::DomainState::Live,
         language: None,
+        basis: None,
     }
 }
 

@@ -108,7 +108,7 @@ impl Job<'_> {
     fn suppression(&self, account: AccountId, sender: &Address) -> Option<&'static str> {
         // The reply would wait in the queue, and be out of date at its release.
         let directory = self.context.acceptor.directory().read();
-        let customer = directory.domain_named(&sender.domain).map(|domain| domain.customer);
+        let customer = directory.proven_domain(&sender.domain).map(|domain| domain.customer);
         let is_held =
             directory.is_sending_stopped(account) && customer != directory.customer_of_account(account);
         is_held.then_some("Auto-reply suppressed: the account's outgoing mail is held")

@@ -157,7 +157,7 @@ impl Origin<'_> {
     fn srs_domain(&self, directory: &Directory, sender: &Address) -> Option<Domain> {
         let hops = self.forwarders().filter(|_| !directory.srs().disabled && !self.keeps_sender)?;
         // Only a login entitles to the SPF record of the sender's domain.
-        let own = directory.domain_named(&sender.domain).filter(|_| self.entry.submitter.is_some());
+        let own = directory.proven_domain(&sender.domain).filter(|_| self.entry.submitter.is_some());
         let Some(own) = own else { return self.forwarding_domain(directory) };
         // Another customer could point the MX of its domain at a server of its own, and read the bounce.
         match self.owner_domain(directory).is_some_and(|owner| owner.customer == own.customer) {

@@ -60,6 +60,7 @@ fn new_domain(name: &str, description: &str, plan_source: PlanSource) -> Change 
         administrator: Administrator::New(new_account("admin", "")),
         state: estafette_directory::DomainState::Live,
         language: None,
+        basis: None,
     })
 }
 

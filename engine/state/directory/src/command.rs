@@ -521,6 +521,8 @@ pub enum Change {
     #[n(69)] Branding(#[n(0)] Option<CustomerId>, #[n(1)] Box<crate::BrandingChange>),
     /// Starts the cold tier, or requests work from it.
     #[n(76)] ColdTier(#[n(0)] crate::ColdTierChange),
+    /// Records what the DNS says of the name of a domain, or an operator's waiver.
+    #[n(77)] Claim(#[n(0)] crate::ClaimChange),
 }
 
 /// The arguments of [`Change::InitCluster`].
@@ -578,6 +580,8 @@ pub struct NewDomain {
     #[cbor(n(7), default)] pub state: crate::DomainState,
     /// The language of its service mail; `None` follows the parent domain, or else the server.
     #[n(8)] pub language: Option<crate::Language>,
+    /// What is known of the name's owner. With `None`, the domain is proven unless it is preparing.
+    #[n(9)] pub basis: Option<crate::NameBasis>,
 }
 
 /// The administrator of a new domain.

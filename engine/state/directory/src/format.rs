@@ -1,5 +1,6 @@
 //! The cluster format of each command. The directory refuses a command whose format is not active.
 
+use crate::domain::claims::ClaimChange;
 use crate::ldap::LdapChange;
 use crate::{
     AclChange, Activity, CertificateChange, Change, ColdTierChange, CredentialChange, CredentialEdit,
@@ -27,6 +28,7 @@ cluster_formats!(Change {
     Webhook: 0,
     OpenId: 0,
     ColdTier: 0,
+    Claim: 0,
 });
 
 cluster_formats!(PermissionsChange {
@@ -79,6 +81,8 @@ cluster_formats!(CredentialEdit {
         UseSignInLink,
     ],
 });
+
+cluster_formats!(ClaimChange { FORMAT_V0_2: [Prove, Displace, NoteMx] });
 
 cluster_formats!(ColdTierChange { FORMAT_COLD_TIER: [Init, Run, Recall, Resume] });
 

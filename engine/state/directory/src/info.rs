@@ -104,6 +104,7 @@ impl Directory {
             administrator: username(domain.administrator).unwrap_or_default(),
             language: self.domain_sending(domain.id).language,
             state: domain.state,
+            proof: self.proof_info(domain),
             suspended: self.is_suspended(domain.id),
             suspended_with: self.suspended_with(domain).map(str::to_owned),
             catch_all: domain.catch_all.and_then(|to| match to {

@@ -90,6 +90,7 @@ pub use destinations::Binding;
 pub use domain::certificates::{
     CertificateChange, CertifiedHost, IssuanceCause, IssuanceFailure, NodeNames, StoredCertificate,
 };
+pub use domain::claims::{ClaimChange, NameBasis, Ownership, ProofMethod, ProofRecord, is_provisional_name};
 pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey};
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};

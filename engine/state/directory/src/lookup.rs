@@ -175,7 +175,16 @@ impl Directory {
         } else {
             Username::parse(name).ok().and_then(|username| self.account_named(&username))
         };
-        let account = account.or_else(|| self.account_with_login_name(name))?;
+        let account = match account {
+            // An address in a claim does not take the place of another customer's login name.
+            Some(found) if found.domain.is_some_and(|id| self.is_claim_id(id)) => {
+                let customer = self.customer_of_account(found.id);
+                let other = self.account_with_login_name(name);
+                other.filter(|other| self.customer_of_account(other.id) != customer).unwrap_or(found)
+            }
+            Some(found) => found,
+            None => self.account_with_login_name(name)?,
+        };
         Some(Login { account: Arc::clone(account), block: self.block(account) })
     }
 

@@ -133,6 +133,10 @@ pub struct HostedDomain {
     #[cbor(n(19), default)] pub state: crate::DomainState,
     /// The log time at which it last ceased to be live. The accounts of that time count as moved.
     #[n(20)] pub live_until_ms: Option<u64>,
+    /// The proof of its names; `None` if version 0.1.0 has written it. See [`crate::Directory::is_unproven`].
+    #[n(24)] pub ownership: Option<crate::Ownership>,
+    /// The log time since which its MX records have named only other servers.
+    #[n(25)] pub mx_elsewhere_ms: Option<u64>,
 }
 
 /// The recipient of mail to a domain's unknown addresses.

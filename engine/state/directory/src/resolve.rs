@@ -769,7 +769,9 @@ impl Directory {
     pub fn postmaster_domain(&self) -> Option<&HostedDomain> {
         let chosen = self.settings.postmaster_domain.and_then(|id| self.domains.get(&id));
         let all = || chosen.into_iter().chain(self.domains.values()).map(|entry| entry.record.as_ref());
-        all().find(|domain| self.receiving_domain(&domain.name).is_some()).or_else(|| all().next())
+        all()
+            .find(|domain| self.receiving_domain(&domain.name).is_some())
+            .or_else(|| all().find(|domain| !self.is_claim(domain)))
     }
 
     /// Expands `postmaster` without a domain (RFC 5321 §4.5.1).

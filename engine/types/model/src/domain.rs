@@ -101,6 +101,48 @@ impl PlanUsage {
     }
 }
 
+named_enum! {
+    /// The reason why a name counts as that of its customer.
+    pub enum ProofMethod {
+        /// The name has had the customer's TXT record.
+        Txt = (0, "txt"),
+        /// An MX record has named this server, and no other customer has had or claimed the name.
+        Mx = (1, "mx"),
+        /// The name lies below a domain of the customer that is in service.
+        Parent = (2, "parent"),
+        /// An operator in person has waived the proof.
+        Operator = (3, "operator"),
+        /// The allowance of the customer's reseller waives the proof.
+        Reseller = (4, "reseller"),
+        /// The domain was live or migrating before proofs were recorded.
+        Earlier = (5, "earlier"),
+    }
+}
+
+/// A TXT record that proves a name for one customer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ProofRecord {
+    /// The name of the record, in A-labels and without a final dot.
+    pub name: String,
+    /// The text of the record.
+    pub value: String,
+}
+
+/// Whether a domain is known to belong to its customer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DomainProof {
+    /// The proof or the waiver; `null` while the domain is only a claim.
+    pub method: Option<ProofMethod>,
+    /// The time of the proof or the waiver, in milliseconds since the Unix epoch.
+    pub time_ms: Option<u64>,
+    /// The username of the operator who has waived the proof, or `console`.
+    pub waived_by: Option<String>,
+    /// The name that the domain gets with its proof, if it has a provisional name meanwhile.
+    pub claimed_name: Option<String>,
+    /// The records that would prove the claim, one for each of its names. Empty for a proven domain.
+    pub records: Vec<ProofRecord>,
+}
+
 /// A hosted domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Domain)]
@@ -131,6 +173,8 @@ pub struct DomainInfo {
     pub language: Option<crate::Language>,
     /// Which server is responsible for its mail.
     pub state: crate::DomainState,
+    /// Whether it is known to belong to its customer.
+    pub proof: DomainProof,
     /// Whether mail and logins are rejected.
     pub suspended: bool,
     /// The name of the customer or the parent domain whose suspension covers this domain.

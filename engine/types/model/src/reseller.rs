@@ -17,7 +17,7 @@ pub struct ResellerAllowance {
     pub mailboxes: Option<u32>,
     /// The sum of the storage that the customers' plans and extras allow, in bytes.
     pub storage_bytes: Option<u64>,
-    /// Whether the reseller's domains may go live although their MX records name another server.
+    /// Whether the domains that the reseller enters need no proof.
     pub any_domain: bool,
 }
 

@@ -66,6 +66,7 @@ fn initial_state() -> Vec<Change> {
         administrator: Administrator::New(account("admin")),
         state: estafette_directory::DomainState::Live,
         language: None,
+        basis: None,
     };
     vec![
         Change::SetShards { shards: vec![ShardId(1), ShardId(2)] },

@@ -234,13 +234,13 @@ impl Public {
         ClientHosts { imap, pop, smtp, web, service_name: brand.name.map(str::to_owned) }
     }
 
-    /// The host names for a domain or domain alias; `None` if it is not hosted.
+    /// The host names for a domain or domain alias; `None` if it is not hosted, or is only a claim.
     pub(crate) fn hosts_for(&self, name: &Domain) -> Option<ClientHosts> {
         let directory = self.directory.read();
-        Some(self.client_hosts(&directory, Some(directory.domain_named(name)?.id)))
+        Some(self.client_hosts(&directory, Some(directory.proven_domain(name)?.id)))
     }
 
     pub(crate) fn hosts(&self, domain: &Domain) -> bool {
-        self.directory.read().is_local_domain(domain)
+        self.directory.read().proven_domain(domain).is_some()
     }
 }

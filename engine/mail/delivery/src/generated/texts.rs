@@ -56,7 +56,7 @@ pub fn language(directory: &Directory, account: Option<AccountId>, domain: Optio
 
 /// Returns the language for the reader of an address, which is English if its domain is not hosted.
 pub fn language_at(directory: &Directory, address: &Address) -> Language {
-    let Some(domain) = directory.domain_named(&address.domain) else { return Language::En };
+    let Some(domain) = directory.proven_domain(&address.domain) else { return Language::En };
     language(directory, directory.owners(address).first().copied(), Some(domain.id))
 }
 

@@ -254,7 +254,7 @@ impl Job<'_> {
             });
         let flow = || {
             let directory = self.context.acceptor.directory().read();
-            let domain = lane.sender.as_ref().and_then(|name| directory.domain_named(name));
+            let domain = lane.sender.as_ref().and_then(|name| directory.proven_domain(name));
             let customer = domain.and_then(|domain| directory.customer_of_domain(domain.id));
             Flow {
                 source: Scope::of_source(source, &settings.hostname),

@@ -133,6 +133,7 @@ impl Node {
             administrator: Administrator::New(account("admin", 1)),
             state: estafette_directory::DomainState::Live,
             language: None,
+            basis: None,
         };
         let Reply::Domain { id, .. } = self.change(Change::CreateDomain(domain)).await else { panic!() };
         for (name, shard) in [("a", 1), ("b", 2), ("c", 1)] {

@@ -92,6 +92,7 @@ impl Change {
             Change::ActivateFormat { .. } => "cluster.format",
             Change::SetRebalancing(_) => "cluster.rebalancing",
             Change::ColdTier(change) => change.code(),
+            Change::Claim(change) => change.code(),
         }
     }
 }

@@ -240,6 +240,9 @@ impl Directory {
         if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
             return Ok(Ok(reply));
         }
+        if matches!(&command.change, Change::Claim(crate::ClaimChange::NoteMx { .. })) {
+            return Ok(Ok(reply));
+        }
         let is_progress = matches!(&command.change, Change::Webhook(change) if change.is_bookkeeping());
         if is_progress || command.change.is_webmail_preference() {
             return Ok(Ok(reply));
@@ -431,6 +434,7 @@ impl Draft<'_> {
             Change::CreatePlan(fields) => self.create_plan(fields),
             Change::ChangePlan { plan, fields } => self.change_plan(*plan, fields),
             Change::DeletePlan { plan } => self.delete_plan(*plan),
+            Change::Claim(change) => self.change_claim(change),
             Change::CreateDomain(new) => self.create_domain(new),
             Change::ChangeDomain { domain, change } => self.change_domain(*domain, change),
             Change::DeleteDomain { domain } => self.delete_domain(*domain),

@@ -23,9 +23,9 @@ impl Directory {
     }
 
     /// The account or alias that takes an address, and the accounts that such an alias lists. An unproven
-    /// domain has none: by claiming a name, a reseller could otherwise end everybody's addresses there.
+    /// domain has none: by claiming a name, a customer could otherwise end everybody's addresses there.
     pub(crate) fn recovery_holders(&self, address: &Address) -> Vec<Node> {
-        if self.domain_named(&address.domain).is_some_and(|domain| self.is_unproven_resale(domain)) {
+        if self.domain_named(&address.domain).is_some_and(|domain| self.counts_as_outside(domain)) {
             return Vec::new();
         }
         let overlay = Overlay::saving(self);

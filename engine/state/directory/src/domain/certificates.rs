@@ -195,8 +195,8 @@ impl Directory {
         self.node_names.iter().map(|(node, names)| (*node, names))
     }
 
-    /// All hosted domains and domain aliases, in arbitrary order.
+    /// All hosted domains and domain aliases but those of claims, in arbitrary order.
     pub fn hosted_names(&self) -> impl Iterator<Item = (&Domain, DomainId)> {
-        self.names.iter().map(|(name, id)| (name, *id))
+        self.names.iter().map(|(name, id)| (name, *id)).filter(|(_, id)| !self.is_claim_id(*id))
     }
 }

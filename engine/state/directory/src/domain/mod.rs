@@ -1,6 +1,7 @@
-//! The keys and certificates of domains, and the commands on domains, aliases and plans.
+//! The claims, keys and certificates of domains, and the commands on domains, aliases and plans.
 
 pub(crate) mod certificates;
+pub(crate) mod claims;
 pub(crate) mod decide;
 pub(crate) mod dkim;
 pub(crate) mod prefix;

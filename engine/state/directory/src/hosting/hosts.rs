@@ -78,9 +78,11 @@ impl Directory {
             .find(|host| host.name == *name && host.only_for.is_none_or(|of| of == service))
     }
 
-    /// Whether `host` is directly below one of the domain's names, and is no other hosted domain.
+    /// Whether `host` is directly below one of the domain's names, and is no other hosted domain. A claim
+    /// neither controls a name nor takes one away.
     pub fn controls_host(&self, domain: DomainId, host: &Domain) -> bool {
-        self.zone_of_host(host) == Some(domain) && self.names.get(host).is_none_or(|owner| *owner == domain)
+        self.zone_of_host(host) == Some(domain)
+            && self.proven_domain(host).is_none_or(|owner| owner.id == domain)
     }
 
     /// Whether `host` is an own host name of any domain.
@@ -89,7 +91,7 @@ impl Directory {
     }
 
     fn zone_of_host(&self, host: &Domain) -> Option<DomainId> {
-        self.names.get(&Domain::parse(host.as_str().split_once('.')?.1).ok()?).copied()
+        Some(self.proven_domain(&Domain::parse(host.as_str().split_once('.')?.1).ok()?)?.id)
     }
 }
 

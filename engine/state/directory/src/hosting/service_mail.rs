@@ -24,11 +24,11 @@ impl Directory {
         &self.options.service_mail
     }
 
-    /// Returns the hosted name that is `name` or its closest parent, and its domain.
+    /// Returns the hosted name that is `name` or its closest parent, and its domain. Claims do not count.
     pub fn closest_hosted(&self, name: &str) -> Option<(Domain, DomainId)> {
         std::iter::successors(Some(name), |name| Some(name.split_once('.')?.1)).find_map(|name| {
             let name = Domain::parse(name).ok()?;
-            let id = *self.names.get(&name)?;
+            let id = self.proven_domain(&name)?.id;
             Some((name, id))
         })
     }

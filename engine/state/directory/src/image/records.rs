@@ -17,6 +17,7 @@ use crate::store::indexes::{LocalPartEntry, Usage};
 use crate::store::references::{IdMap, References};
 use crate::store::table::Owner;
 use crate::store::tables::Record;
+use crate::{Ownership, ProofMethod};
 use estafette_record::encode;
 use estafette_types::{AccountId, CustomerId, DomainId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -285,6 +286,21 @@ impl Planner<'_> {
         }
     }
 
+    /// An image file is not trusted, so its proofs give way to the waiver of the operator who imports it.
+    /// A claim stays a claim.
+    fn review_ownership(&self, domain: &mut HostedDomain) {
+        domain.mx_elsewhere_ms = None;
+        if !self.now.read().records_proofs() {
+            domain.ownership = None;
+        } else if self.request.is_import && !self.old.is_unproven(domain) {
+            domain.ownership = Some(Ownership::Proven {
+                method: ProofMethod::Operator,
+                time_ms: domain.created_ms,
+                waived_by: Some(crate::decide::CONSOLE.to_owned()),
+            });
+        }
+    }
+
     /// Stages a domain without its accounts, and returns its live ID.
     fn domain(&mut self, old: &HostedDomain) -> Result<DomainId, RestoreError> {
         let owner = Owner::Domain(old.id);
@@ -299,6 +315,7 @@ impl Planner<'_> {
         }
         domain.parent.translate(&self.ids);
         self.inherit_suspension(old, &mut domain);
+        self.review_ownership(&mut domain);
         if domain.catch_all.take_if(|to| !to.translate(&self.ids)).is_some() {
             self.problem(owner, "its catch-all leads to an account that does not exist here");
         }

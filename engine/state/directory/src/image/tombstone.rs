@@ -148,6 +148,13 @@ impl<'a> Review<'a> {
 }
 
 impl Directory {
+    /// Whether a domain had this name or domain alias when it was deleted.
+    pub(crate) fn was_name_of_deleted_domain(&self, name: &Domain) -> bool {
+        let fact = digest(("name", name));
+        let domains = Owner::Domain(DomainId(0))..=Owner::Domain(DomainId(u64::MAX));
+        self.tombstones.range(domains).any(|(_, tombstone)| tombstone.facts.contains_key(&fact))
+    }
+
     /// The tombstone of an owner in the directory `old`.
     pub(super) fn tombstone_for(&self, old: &Directory, owner: Owner) -> Option<&Tombstone> {
         self.tombstones.get(&owner).filter(|tombstone| Some(tombstone.created_ms) == old.creation_of(owner))

@@ -1,6 +1,6 @@
 //! Decides the state of a domain, and its old server.
 //!
-//! Invariant: only an operator lets a domain capture mail, or sends the mail of a live domain away.
+//! Invariant: only a proven domain captures mail, and only an operator sends the mail of a live domain away.
 
 use super::{
     AccountMigration, DomainState, MigrationChange, MigrationPhase, MigrationRefusal, OldServer, OldService,
@@ -13,6 +13,7 @@ use crate::model::{Account, HostedDomain};
 use crate::refusal::Refusal;
 use crate::store::table::Owner;
 use crate::store::tables::{Record, RecordName};
+use crate::{Ownership, ProofMethod, RoleRefusal};
 use estafette_types::{AccountId, DomainId};
 
 /// The ports to which a customer may direct incoming mail (RFC 5321) and submission (RFC 8314 §7.3).
@@ -113,14 +114,17 @@ impl Draft<'_> {
     ) -> Result<(), Refusal> {
         let is_open = match (domain.state, state) {
             (DomainState::Migrating, DomainState::Live) => true,
-            // The proposer has checked the MX records of a reseller's domain.
-            (DomainState::Preparing, DomainState::Live) => self.reseller.is_some(),
+            // A customer does not end a preparation that an operator has chosen.
+            (DomainState::Preparing, DomainState::Live) => {
+                self.reseller.is_some() || (domain.is_proven_by_dns() && domain.live_until_ms.is_none())
+            }
             _ => false,
         };
         if !self.by_operator && !is_open {
             return Err(Refusal::NotAllowed);
         }
         self.need_old_server_right(domain.id)?;
+        self.carry_proof(&mut domain)?;
         if force {
             self.audit.set("forced", true);
         } else {
@@ -137,6 +141,21 @@ impl Draft<'_> {
             domain.live_until_ms = Some(self.time_ms);
         }
         self.put(HostedDomain { state, ..domain });
+        Ok(())
+    }
+
+    /// Keeps a claim in preparation, and a proven domain proven in whichever state it gets. Until the
+    /// cluster format records proofs, only the proposer checks the former.
+    fn carry_proof(&self, domain: &mut HostedDomain) -> Result<(), Refusal> {
+        if self.directory.is_claim(domain) {
+            return Err(RoleRefusal::Unproven { name: domain.name.to_string() }.into());
+        }
+        if self.directory.records_proofs() && !matches!(domain.ownership, Some(Ownership::Proven { .. })) {
+            let is_waived = domain.state == DomainState::Preparing;
+            let method = if is_waived { ProofMethod::Reseller } else { ProofMethod::Earlier };
+            domain.ownership = Some(Ownership::Proven { method, time_ms: self.time_ms, waived_by: None });
+        }
+        domain.mx_elsewhere_ms = None;
         Ok(())
     }
 

@@ -196,7 +196,9 @@ impl Directory {
 
     /// The provider to which the domain of a login name leads, whether or not such an account exists.
     pub fn openid_provider_by_domain(&self, name: &str) -> Option<&Arc<OpenIdProvider>> {
-        self.openid_provider_in(self.customer_of_domain(self.domain_of_login_name(name)?)?)
+        // The provider of a claim would otherwise get the tokens of the real domain's users.
+        let domain = self.domain_of_login_name(name).filter(|id| !self.is_claim_id(*id))?;
+        self.openid_provider_in(self.customer_of_domain(domain)?)
     }
 
     /// The provider for a client that names no account: that of the customer whose own host name it has
@@ -281,6 +283,8 @@ impl Directory {
         let account = self.account_at(&address)?;
         let is_candidate = account.addresses.first()?.local.folded() == address.local.folded()
             && !account.role.is_provider()
+            // The server's provider vouches for the real owner of the address, who may be a stranger to a claim.
+            && (provider.customer.is_some() || self.proven_domain(&address.domain).is_some())
             && self.openid_provider_of(account)?.customer == provider.customer
             && self.openid_login(account.id).is_none();
         is_candidate.then_some(account)

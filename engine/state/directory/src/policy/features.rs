@@ -136,12 +136,12 @@ impl Directory {
             || self.stays_inside(domain, to)
     }
 
-    /// Whether mail that `domain` passes on to a destination stays with its customer. Mail to a
-    /// reseller's unproven domain follows the MX records, and that domain gets none itself.
+    /// Whether mail that `domain` passes on to a destination stays with its customer. Mail to an
+    /// unproven domain follows the MX records, and that domain gets none itself.
     pub(crate) fn stays_inside(&self, domain: DomainId, to: &Destination) -> bool {
         let there = || self.domain_named(&self.destination_address(to)?.domain);
         self.customer_of_destination(to) == self.customer_of_domain(domain)
-            && there().is_none_or(|there| there.id == domain || !self.is_unproven_resale(there))
+            && there().is_none_or(|there| there.id == domain || !self.counts_as_outside(there))
     }
 }
 

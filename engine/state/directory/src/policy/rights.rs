@@ -7,6 +7,7 @@ use crate::account::owner::OwnerChange;
 use crate::cluster::ShardMove;
 use crate::command::{AccountChange, Administrator, Change, NewDomain};
 use crate::domain::certificates::CertificateChange;
+use crate::domain::claims::ClaimChange;
 use crate::model::{Account, PlanSource, Role, Services};
 use crate::policy::filter::FilterScope;
 use crate::policy::permissions::{Activity, Denial, Permission, PermissionScope, PermissionsChange, Right};
@@ -53,6 +54,10 @@ impl Directory {
             Change::ChangeFilter { scope: FilterScope::Domain(domain), .. } => Some(*domain),
             Change::RemoveDomainAlias { name } | Change::Dkim { name, .. } => self.names.get(name).copied(),
             Change::Certificate(CertificateChange::Request { domain, .. }) => *domain,
+            Change::Claim(ClaimChange::Prove { domain, .. } | ClaimChange::NoteMx { domain, .. }) => {
+                Some(*domain)
+            }
+            Change::Claim(ClaimChange::Displace(name)) => self.names.get(name).copied(),
             Change::Hosting(change) => self.domain_of_hosting(change),
             Change::Migration(change) if change.account().is_none() => change.domain(),
             Change::Permissions(
@@ -126,6 +131,11 @@ impl Directory {
         }
         if matches!(change, Change::Permissions(PermissionsChange::Note(_))) {
             return require(self.is_staff(actor) || account.role == Role::Support);
+        }
+        if let Change::CreateDomain(new) = change
+            && let PlanSource::Customer(customer) = new.plan_source
+        {
+            return self.may_add_domain(actor, customer, new);
         }
         let domain = self.domain_of(change).ok_or(Refusal::NotAllowed)?;
         let right = if self.administers(actor, domain) {
@@ -202,7 +212,8 @@ impl Directory {
                 let name = new.name.as_str();
                 let parents = name.match_indices('.').filter_map(|(dot, _)| name.get(dot + 1..));
                 let mut hosted = parents
-                    .filter_map(|parent| self.names.get(&estafette_types::Domain::parse(parent).ok()?));
+                    .filter_map(|parent| self.names.get(&estafette_types::Domain::parse(parent).ok()?))
+                    .filter(|id| !self.is_claim_id(**id));
                 require(hosted.next().is_none_or(|nearest| self.administers(actor, *nearest)))
             }
             // The old server gets the mail and the passwords of all unmoved accounts.
@@ -215,7 +226,8 @@ impl Directory {
             Change::DeleteDomain { domain } => {
                 let entry = self.domains.get(domain).ok_or(Refusal::NotAllowed)?;
                 let parent = self.root_of(&entry.record);
-                require(parent != *domain && self.administers(actor, parent))?;
+                let is_own_subdomain = parent != *domain && self.administers(actor, parent);
+                require(is_own_subdomain || self.may_withdraw(actor, &entry.record))?;
                 entry.accounts.iter().try_for_each(|id| opens(*id))
             }
             _ => Ok(()),
@@ -344,7 +356,7 @@ fn administrator_may(change: &Change) -> bool {
         Change::Permissions(change) => !matches!(change, PermissionsChange::AssignAdministrator { .. }),
         Change::ImapImport { change, .. } => !change.is_bookkeeping(),
         Change::Migration(change) => !change.is_internal(),
-        // Only subdomains: see `domain_of` and `check_reach`.
+        // Only subdomains and claims: see `domain_of` and `check_reach`.
         Change::CreateDomain(_) | Change::DeleteDomain { .. } => true,
         Change::CreateAccount { .. }
         | Change::ChangeAccount { .. }

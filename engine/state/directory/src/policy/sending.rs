@@ -226,7 +226,7 @@ impl Directory {
 
     /// [`Directory::domain_sending`] by name or domain alias; `None` if the domain is not hosted.
     pub fn sending_of(&self, name: &Domain) -> Option<&DomainSending> {
-        self.names.get(name).map(|domain| self.domain_sending(*domain))
+        self.proven_domain(name).map(|domain| self.domain_sending(domain.id))
     }
 
     /// The sending settings of an account, which are the defaults if none were changed.
@@ -273,7 +273,7 @@ impl Directory {
 
     /// The pool to which an operator has moved the customer of the `sender` domain, or else of the `author`.
     pub fn customer_pool(&self, sender: Option<&Domain>, author: Option<AccountId>) -> Option<&str> {
-        let of_sender = sender.and_then(|name| self.customer_of_domain(*self.names.get(name)?));
+        let of_sender = sender.and_then(|name| Some(self.proven_domain(name)?.customer));
         let of_author = author.and_then(|id| self.customer_of_account(id));
         [of_sender, of_author].into_iter().find_map(|id| self.customer(id?)?.pool.as_deref())
     }

@@ -36,7 +36,7 @@ pub struct Allowance {
     #[n(3)] pub mailboxes: Option<u32>,
     /// The storage, in bytes.
     #[n(4)] pub storage_bytes: Option<u64>,
-    /// Whether its domains may go live although their MX records name another server.
+    /// Whether the domains that it enters need no proof.
     #[n(5)] pub any_domain: bool,
 }
 

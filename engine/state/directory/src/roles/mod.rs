@@ -11,13 +11,14 @@ mod decide;
 mod rights;
 
 pub use allowance::{Allowance, Totals};
+pub(crate) use rights::is_within;
 
 use crate::login::password::PasswordHash;
 use crate::model::{Account, PlanId, Role};
 use crate::store::table::{Indexing, Owner};
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, CustomerId, Domain, DomainId, Username};
+use estafette_types::{AccountId, CustomerId, DomainId, Username};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -107,6 +108,12 @@ pub enum RoleRefusal {
         /// The name that was asked for.
         #[n(0)] name: String,
     },
+    /// The domain is only a claim.
+    #[error("{name} is not proven to belong to its customer; see `estafette domain proof {name}`")]
+    #[n(6)] Unproven {
+        /// The name of the domain.
+        #[n(0)] name: String,
+    },
 }
 
 impl RoleRefusal {
@@ -118,6 +125,7 @@ impl RoleRefusal {
             RoleRefusal::Exceeded { .. } => "allowance-exceeded",
             RoleRefusal::Unlimited { .. } => "allowance-needs-limit",
             RoleRefusal::ForeignName { .. } => "foreign-name",
+            RoleRefusal::Unproven { .. } => "unproven-name",
         }
     }
 }
@@ -152,42 +160,6 @@ impl Directory {
     /// The reseller of a domain's customer; `None` also if the domain is deleted.
     pub fn reseller_of_domain(&self, domain: DomainId) -> Option<AccountId> {
         self.reseller_of(self.customer_of_domain(domain)?)
-    }
-
-    /// Whether a domain may be somebody else's, so that nobody sends in its name. It is preparing, and
-    /// nobody has vouched for it.
-    ///
-    /// For a reseller's domain, only the allowance vouches. For any other, an operator in person does,
-    /// by creating it on the control socket or by naming its old server. So does its having been live.
-    pub fn is_unproven(&self, domain: &crate::HostedDomain) -> bool {
-        if domain.state != crate::DomainState::Preparing {
-            return false;
-        }
-        if self.reseller_of(domain.customer).is_some() {
-            return self.is_unproven_resale(domain);
-        }
-        let is_vouched_for = domain.created_by == crate::decide::CONSOLE
-            || domain.live_until_ms.is_some()
-            || self.old_server(domain.id).is_some_and(|server| server.by_operator);
-        !is_vouched_for
-    }
-
-    /// Whether a domain is [unproven](Directory::is_unproven) and a reseller's. It is then outside for
-    /// the other domains of its customer.
-    ///
-    /// Commands are decided by this narrower rule, because all replicas of one cluster format must
-    /// decide alike.
-    pub(crate) fn is_unproven_resale(&self, domain: &crate::HostedDomain) -> bool {
-        let allowance = || self.allowance(self.reseller_of(domain.customer)?);
-        domain.state == crate::DomainState::Preparing && allowance().is_some_and(|one| !one.any_domain)
-    }
-
-    /// Whether a name is that of an [unproven](Directory::is_unproven) domain, of another customer than
-    /// the account's. For that account it is still an outside domain. No command is decided by this.
-    pub(crate) fn is_claimed_by_stranger(&self, account: AccountId, name: &Domain) -> bool {
-        self.domain_named(name).is_some_and(|domain| {
-            self.is_unproven(domain) && self.customer_of_account(account) != Some(domain.customer)
-        })
     }
 
     /// The customers of a reseller, oldest first. Any other account has none.

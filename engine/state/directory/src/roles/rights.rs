@@ -19,7 +19,7 @@ fn require(is_allowed: bool) -> Result<(), Refusal> {
 }
 
 /// Whether `name` is `parent` or lies below it.
-fn is_within(name: &str, parent: &str) -> bool {
+pub(crate) fn is_within(name: &str, parent: &str) -> bool {
     name.strip_suffix(parent).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
@@ -105,16 +105,16 @@ impl Directory {
         deleted.filter(|domain| self.reseller_of(domain.customer) == Some(actor)).ok_or(Refusal::NotAllowed)
     }
 
-    /// Whether a name is, contains or lies within a name of a domain for which `is_foreign` holds. It
-    /// examines all hosted names.
+    /// Whether a name is, contains or lies within a name of a domain for which `is_foreign` holds.
+    /// Claims do not count. It examines all hosted names.
     pub fn overlaps_domain(&self, name: &Domain, is_foreign: impl Fn(DomainId) -> bool) -> bool {
         let name = name.as_str();
         let hosted = || self.names.iter().map(|(other, id)| (other.as_str(), *id));
         // A name below several hosted domains belongs to the nearest one.
-        let nearest =
-            hosted().filter(|(other, _)| is_within(name, other)).max_by_key(|(other, _)| other.len());
+        let above = hosted().filter(|(other, id)| is_within(name, other) && !self.is_claim_id(*id));
+        let nearest = above.max_by_key(|(other, _)| other.len());
         nearest.is_some_and(|(_, id)| is_foreign(id))
-            || hosted().any(|(other, id)| is_within(other, name) && is_foreign(id))
+            || hosted().any(|(other, id)| is_within(other, name) && is_foreign(id) && !self.is_claim_id(id))
     }
 
     /// Refuses a name that overlaps a stranger's domain, or one whose deletion only somebody else can
@@ -122,8 +122,10 @@ impl Directory {
     fn check_claim(&self, actor: AccountId, name: &Domain) -> Result<(), Refusal> {
         let is_foreign = self.overlaps_domain(name, |id| self.reseller_of_domain(id) != Some(actor));
         let name = name.as_str();
-        let mut reserved =
-            self.deleted_domains().filter(|one| self.own_deleted(actor, one.domain.id).is_err());
+        let is_strangers_claim =
+            |domain: &HostedDomain| self.is_claim(domain) && self.reseller_of(domain.customer) != Some(actor);
+        let deleted = self.deleted_domains().filter(|one| !is_strangers_claim(&one.domain));
+        let mut reserved = deleted.filter(|one| self.own_deleted(actor, one.domain.id).is_err());
         let is_taken = !name.contains('.')
             || is_foreign
             || reserved.any(|one| {

@@ -87,6 +87,8 @@ tables! {
         pub(crate) full_customers: BTreeSet<CustomerId>,
         /// The domains that have host names of their own.
         pub(crate) domains_with_hosts: BTreeSet<DomainId>,
+        /// The domains that are preparing, which include all claims.
+        pub(crate) preparing: BTreeSet<DomainId>,
         /// Accounts by username.
         pub(crate) usernames: NameIndex,
         /// Each further login name in lower case, with its account, which may be deleted.
@@ -275,6 +277,8 @@ tables! {
             owner: retired_in, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
+        /// The digests of the names that several customers have claimed, or that were domain aliases.
+        71 DisputedName([u8; 32] => ()) in disputed_names: BTreeMap<[u8; 32], ()> { ..Table::SERVER }
         /// The aliases that the sync with an LDAP server maintains. The cost of each alias covers its mark.
         73 LdapAlias(AliasId => LdapAliasKind) in ldap_aliases: BTreeMap<AliasId, LdapAliasKind> {
             owner: domain_by_alias, lifetime: SetAside, restore: Copied, cost: to_nobody,

@@ -6,6 +6,7 @@
 mod administration;
 mod branding;
 mod budgets;
+mod claims;
 mod cold_tier;
 mod customers;
 mod cut_offs;
@@ -123,6 +124,8 @@ fn domain() -> HostedDomain {
         former_names: vec![(name("example.edu"), 9)],
         state: crate::DomainState::Migrating,
         live_until_ms: Some(300),
+        ownership: None,
+        mx_elsewhere_ms: None,
     }
 }
 
@@ -402,6 +405,7 @@ fn all_records() -> Vec<Record> {
         erasure::records(),
         migration::records(),
         ldap::records(),
+        claims::records(),
         webhooks::records(),
         lists::records(),
         openid::records(),
@@ -688,6 +692,7 @@ fn commands() {
         lists::changes(),
         openid::changes(),
         cold_tier::changes(),
+        claims::changes(),
         budgets::changes(),
     ]
     .concat();

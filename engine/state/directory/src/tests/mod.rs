@@ -6,6 +6,7 @@ mod audit;
 mod boundaries;
 mod budgets;
 mod certificates;
+mod claims;
 mod cluster;
 mod cluster_properties;
 mod credentials;
@@ -303,5 +304,6 @@ pub(crate) fn new_domain(domain: &str, plan_source: PlanSource) -> NewDomain {
         administrator: Administrator::New(new_account("admin")),
         state: crate::DomainState::Live,
         language: None,
+        basis: None,
     }
 }

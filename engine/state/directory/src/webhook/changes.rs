@@ -227,6 +227,7 @@ impl<'a> Changes<'a> {
             ("administrator", old.administrator != new.administrator),
             ("catch_all", old.catch_all != new.catch_all),
             ("state", old.state != new.state),
+            ("proof", self.before.is_claim(old) != self.before.is_claim(new)),
         ];
         let event = |kind| self.about_domain(kind, new);
         let switch = switched(old.suspended, new.suspended, Type::DomainSuspended, Type::DomainResumed);

@@ -42,13 +42,26 @@ impl Draft<'_> {
                 return Err(Refusal::NotSubdomain { name: name.to_string(), parent: parent.to_owned() });
             }
         }
+        let mut domain = HostedDomain::clone(&entry.record);
+        if domain.claimed_name().is_some() {
+            domain.ownership = Some(crate::Ownership::Claimed { name: None });
+        }
+        self.put_renamed(domain, name);
+        self.put(Record::DomainAlias(old.clone(), id));
+        Ok(Reply::Done)
+    }
+
+    /// Writes a domain under a name that is free, together with the grants for its addresses.
+    pub(crate) fn put_renamed(&mut self, domain: HostedDomain, name: &Domain) {
+        let directory = self.directory;
+        let id = domain.id;
+        let old = &domain.name.clone();
         self.audit.changed("name", Some(old), Some(name));
-        let mut former_names = entry.record.former_names.clone();
+        let mut former_names = domain.former_names.clone();
         former_names.retain(|(former, _)| former != name);
         former_names.push((old.clone(), self.time_ms));
         former_names.drain(..former_names.len().saturating_sub(FORMER_NAMES_MAX));
-        self.put(HostedDomain { name: name.clone(), former_names, ..HostedDomain::clone(&entry.record) });
-        self.put(Record::DomainAlias(old.clone(), id));
+        self.put(HostedDomain { name: name.clone(), former_names, mx_elsewhere_ms: None, ..domain });
         // Send-as grants are stored under the domain's own name.
         let is_old = |(pattern, grant): (&SenderPattern, &Grant)| {
             grant.domain == Some(id) && pattern.domain() == Some(old)
@@ -64,7 +77,6 @@ impl Draft<'_> {
             let grants = others.chain(renamed).collect();
             self.put(Record::SendAs(*account, grants));
         }
-        Ok(Reply::Done)
     }
 
     pub(crate) fn move_account(

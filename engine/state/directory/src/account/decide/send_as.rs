@@ -1,11 +1,11 @@
 //! Decides commands on "send as" grants.
 
-use crate::account::send_as::{GRANTS_MAX, Grants, SenderPattern};
+use crate::account::send_as::{GRANTS_MAX, Grant, Grants, SenderPattern};
 use crate::command::Reply;
 use crate::decide::Draft;
 use crate::refusal::Refusal;
 use crate::store::tables::{Record, RecordName};
-use estafette_types::AccountId;
+use estafette_types::{AccountId, Domain};
 
 impl Draft<'_> {
     pub(crate) fn set_send_as(
@@ -26,7 +26,14 @@ impl Draft<'_> {
             }
         }
         let canonical = self.directory.canonical_pattern(sender);
-        if granted {
+        let is_outside = |name: &Domain| {
+            self.directory.records_proofs() && self.directory.is_claimed_by_stranger(id, name)
+        };
+        if granted && sender.domain().is_some_and(is_outside) {
+            // The grant is for the real domain of that name, and not for a stranger's claim to it.
+            self.audit.set("send-as", sender.folded(None).to_string());
+            grants.insert(sender.folded(None), Grant { domain: None, binding: None });
+        } else if granted {
             self.audit.set("send-as", canonical.to_string());
             grants.insert(canonical, self.directory.grant_for(sender));
         } else {

@@ -99,7 +99,7 @@ impl Draft<'_> {
         self.audit.set("names", names.join(", "));
         for name in names {
             let parent = name.split_once('.').and_then(|(_, parent)| Domain::parse(parent).ok());
-            let owner = parent.and_then(|parent| self.directory.names.get(&parent).copied());
+            let owner = parent.and_then(|parent| Some(self.directory.proven_domain(&parent)?.id));
             if domain.is_some() && owner != domain {
                 return Err(Refusal::NotAllowed);
             }

@@ -19,7 +19,7 @@ const PREFIX_MAX: usize = 32;
 
 impl Draft<'_> {
     pub(crate) fn create_domain(&mut self, new: &NewDomain) -> Result<Reply, Refusal> {
-        self.check_new_name(&new.name)?;
+        self.check_entered_name(new)?;
         check_text("description", &new.description, true)?;
         let (customer, parent) = self.place_of(new)?;
         let plan = self.directory.need_plan(&customer)?;
@@ -30,6 +30,7 @@ impl Draft<'_> {
         let id = self.next_domain()?;
         let mut prefix = self.prefix_for(&new.name, new.prefix.as_ref())?;
         prefix.domain = Some(id);
+        let state = if new.chooses_preparation() { new.state } else { self.first_state(new.state, parent)? };
         let mut domain = HostedDomain {
             id,
             name: new.name.clone(),
@@ -50,9 +51,12 @@ impl Draft<'_> {
             address_book: true,
             former_names: Vec::new(),
             session_epoch: 0,
-            state: self.first_state(new.state, parent)?,
+            state,
             live_until_ms: None,
+            ownership: None,
+            mx_elsewhere_ms: None,
         };
+        self.apply_basis(&mut domain, new.basis)?;
         let (administrator, made) = match &new.administrator {
             Administrator::New(account) => {
                 let made = self.new_administrator(&domain, plan, account, &mut prefix)?;
@@ -72,7 +76,8 @@ impl Draft<'_> {
         self.audit.changed("state", None, Some(domain.state).filter(|state| *state != DomainState::Live));
         self.audit.set("administrator", &administrator.username);
         self.put(prefix);
-        self.put(domain);
+        self.put(domain.clone());
+        self.keep_administrators(&domain);
         self.set_language(id, new.language);
         self.put_default_addresses(id, administrator.id, made)?;
         Ok(Reply::Domain { id, administrator: administrator.id, username: administrator.username })
@@ -319,6 +324,7 @@ impl Draft<'_> {
         self.remove(RecordName::DomainAlias(name.clone()));
         self.remove(RecordName::Dkim(name.clone()));
         self.forget_srs_domain(name);
+        self.note_disputed(name);
         Ok(Reply::Done)
     }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod aliases;
 pub(crate) mod certificates;
+pub(crate) mod claims;
 pub(crate) mod domains;
 pub(crate) mod plans;
 pub(crate) mod signing;

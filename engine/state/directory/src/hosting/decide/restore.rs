@@ -14,7 +14,7 @@ use crate::store::indexes::{DomainEntry, Usage};
 use crate::store::references::{References, Without};
 use crate::store::table::Owner;
 use crate::store::tables::{Directory, Record, RecordName};
-use estafette_types::{AccountId, DomainId, LocalPart};
+use estafette_types::{AccountId, Domain, DomainId, LocalPart};
 use std::collections::BTreeSet;
 
 pub(crate) fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
@@ -22,6 +22,16 @@ pub(crate) fn records(image: &Image) -> Result<Vec<Record>, Refusal> {
 }
 
 impl Directory {
+    /// The name and the domain aliases with which a deleted domain would return.
+    pub fn names_of_deleted(&self, domain: &HostedDomain) -> Vec<Domain> {
+        let set_aside = self.deleted_domain(domain.id).and_then(|deleted| deleted.set_aside.records());
+        let aliases = set_aside.into_iter().flatten().filter_map(|record| match record {
+            Record::DomainAlias(name, _) => Some(name),
+            _ => None,
+        });
+        std::iter::once(domain.name.clone()).chain(aliases).collect()
+    }
+
     /// The alias that the deletion of an account has made for one of its default addresses.
     pub(crate) fn stand_in(&self, id: AccountId, entry: &DomainEntry, local: &LocalPart) -> Option<AliasId> {
         let alias = self.alias(self.holder_in(entry, local).alias?)?;

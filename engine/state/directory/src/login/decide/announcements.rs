@@ -160,7 +160,8 @@ impl Directory {
 
     fn recovery_destination(&self, id: AccountId) -> Option<Destination> {
         let address = self.recovery_address(id)?;
-        Some(match self.account_at(&address) {
+        let is_hosted = self.proven_domain(&address.domain).is_some();
+        Some(match self.account_at(&address).filter(|_| is_hosted) {
             Some(holder) => Destination::Account(holder.id),
             None => Destination::Address(address),
         })

@@ -1,0 +1,94 @@
+//! Tests of claims: their proof, their displacement, and the formats in which they count.
+
+use super::*;
+use crate::{ClaimChange, DomainChange, DomainState, FORMAT_V0_2, NameBasis, ProofMethod, RoleRefusal};
+
+fn with_proofs() -> Bench {
+    let mut bench = Bench::new();
+    bench.done(Change::ActivateFormat { format: FORMAT_V0_2 });
+    bench
+}
+
+fn entry(domain: &str, basis: Option<NameBasis>) -> Change {
+    let new = new_domain(domain, PlanSource::Plan(PlanId(1)));
+    Change::CreateDomain(NewDomain { basis, state: DomainState::Preparing, ..new })
+}
+
+fn enter(bench: &mut Bench, domain: &str, basis: Option<NameBasis>) -> DomainId {
+    let Ok(Reply::Domain { id, .. }) = bench.run(Actor::Console, entry(domain, basis)) else { panic!() };
+    id
+}
+
+fn prove(domain: DomainId, names: &[&str]) -> Change {
+    let names = names.iter().map(|text| name(text)).collect();
+    Change::Claim(ClaimChange::Prove { domain, names, method: ProofMethod::Txt })
+}
+
+fn set_state(domain: DomainId, state: DomainState) -> Change {
+    Change::ChangeDomain { domain, change: DomainChange { state: Some(state), ..Default::default() } }
+}
+
+#[test]
+fn a_proof_covers_all_names_and_precedes_the_service() {
+    let mut bench = with_proofs();
+    let id = enter(&mut bench, "own.test", Some(NameBasis::Claim));
+    bench.done(Change::AddDomainAlias { domain: id, name: name("bank.test") });
+    let unproven = Err(RoleRefusal::Unproven { name: "own.test".into() }.into());
+    assert_eq!(bench.run(Actor::Console, set_state(id, DomainState::Live)), unproven);
+    assert_eq!(bench.run(Actor::System, prove(id, &["own.test"])), unproven);
+    bench.done(prove(id, &["own.test", "bank.test"]));
+    assert_eq!(bench.directory.domain_state(id), DomainState::Preparing);
+    bench.done(set_state(id, DomainState::Live));
+}
+
+#[test]
+fn a_displaced_claim_keeps_its_accounts_under_a_provisional_name() {
+    let mut bench = with_proofs();
+    let first = enter(&mut bench, "shop.test", Some(NameBasis::Claim));
+    let second = enter(&mut bench, "shop.test", Some(NameBasis::Contest));
+    let displace = || Change::Claim(ClaimChange::Displace(name("shop.test")));
+    bench.done(displace());
+    bench.done(prove(second, &["shop.test"]));
+    let holder = |address_text: &str| bench.directory.account_at(&address(address_text))?.domain;
+    assert_eq!(holder("admin@shop.test"), Some(second));
+    assert_eq!(holder(&format!("admin@shop.test.claim-{}.invalid", first.0)), Some(first));
+    let taken = Err(Refusal::NameTaken { name: "shop.test".into() });
+    assert_eq!(bench.run(Actor::System, displace()), taken);
+    assert_eq!(bench.run(Actor::System, prove(first, &["shop.test"])), taken);
+    assert_eq!(bench.run(Actor::Console, entry("shop.test", Some(NameBasis::Contest))), taken);
+}
+
+#[test]
+fn commands_ignore_claims_until_the_format_is_active() {
+    let mut bench = Bench::new();
+    let prepared = enter(&mut bench, "early.test", None);
+    let (live, _) = bench.domain("live.test");
+    let refused = bench.run(Actor::Console, entry("new.test", Some(NameBasis::Claim)));
+    assert_eq!(refused, Err(Refusal::FormatNotActive { format: FORMAT_V0_2 }));
+    let counts = |bench: &Bench| {
+        let is_held = !bench.directory.recovery_holders(&address("admin@early.test")).is_empty();
+        [is_held, bench.directory.overlaps_domain(&name("shop.early.test"), |_| true)]
+    };
+    assert_eq!(counts(&bench), [true; 2]);
+    bench.done(Change::ActivateFormat { format: FORMAT_V0_2 });
+    assert_eq!(counts(&bench), [false; 2]);
+    bench.done(set_state(live, DomainState::Preparing));
+    assert_eq!(Vec::from_iter(bench.directory.claims().map(|domain| domain.id)), [prepared]);
+}
+
+#[test]
+fn a_domain_has_moved_away_after_three_days() {
+    const DAY_MS: u64 = crate::decide::DAY_MS;
+    let mut bench = with_proofs();
+    let (domain, _) = bench.domain("gone.test");
+    let note = |is_elsewhere| Change::Claim(ClaimChange::NoteMx { domain, is_elsewhere });
+    let has_moved = |bench: &Bench, days: u64| {
+        bench.directory.domain(domain).unwrap().has_moved_away(bench.now_ms + days * DAY_MS)
+    };
+    bench.done(note(true));
+    bench.now_ms += DAY_MS;
+    bench.done(note(true));
+    assert!(!has_moved(&bench, 1) && has_moved(&bench, 2));
+    bench.done(note(false));
+    assert!(!has_moved(&bench, 9));
+}
