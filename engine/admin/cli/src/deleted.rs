@@ -102,8 +102,10 @@ impl DeletedCommand {
                         output.done(&restored, &format!("account {name} restored"))
                     }
                     Kind::Domain => {
-                        let restored =
-                            client.send(&op::RestoreDomain { id }, &wire::DomainRestore { plan })?;
+                        let restored = client.send(
+                            &op::RestoreDomain { id },
+                            &wire::DomainRestore { plan, waive_proof: false },
+                        )?;
                         output.done(&restored, &format!("domain {name} restored"))
                     }
                 }

@@ -45,6 +45,8 @@ pub enum DomainCommand {
     /// With --check, the exit status is 0 if the records work, even with warnings; 1 if one is
     /// missing or wrong; and 75 if only a DNS look-up failed, so that the check should be repeated.
     Dns(crate::domain_dns::Dns),
+    /// Show whether a domain is proven to belong to its customer, and the TXT records that would prove it
+    Proof(crate::domain_proof::Proof),
     /// Change a domain; omitted options are unchanged
     #[command(alias = "update")]
     Change(Box<Change>),
@@ -126,6 +128,12 @@ pub struct Create {
     /// Which server is responsible for its mail [default: live]
     #[arg(long, value_enum)]
     state: Option<wire::DomainState>,
+    /// Do not vouch for the name: the domain is only a claim until the DNS proves it
+    #[arg(long)]
+    require_proof: bool,
+    /// Go on although another customer has an unproven claim to the name
+    #[arg(long)]
+    contest: bool,
     /// The prefix of usernames, as in example0001 [default: derived from the name]
     #[arg(long)]
     prefix: Option<String>,
@@ -242,7 +250,7 @@ const COLUMNS: [Column<wire::DomainOverview>; 10] = [
     ("DESCRIPTION", |v| v.domain.description.clone()),
 ];
 
-const FIELDS: [Column<wire::DomainDetails>; 24] = [
+const FIELDS: [Column<wire::DomainDetails>; 25] = [
     ("name", |v| v.domain.name.clone()),
     ("domain aliases", |v| joined(&v.domain.aliases)),
     ("prefix", |v| v.domain.prefix.clone()),
@@ -254,6 +262,7 @@ const FIELDS: [Column<wire::DomainDetails>; 24] = [
     ("default quota", |v| bytes(v.domain.default_quota_bytes)),
     ("administrator", |v| v.domain.administrator.clone()),
     ("state", |v| v.domain.state.to_string()),
+    ("proof", |v| v.domain.proof.method.map_or("none", wire::ProofMethod::as_str).to_owned()),
     ("suspended", |v| yes_no(v.domain.suspended)),
     ("catch-all", |v| optional(v.domain.catch_all.as_ref())),
     ("manager host", |v| own_host(v, v.domain.manager_host.as_ref())),
@@ -284,7 +293,10 @@ fn default_addresses(details: &wire::DomainDetails) -> String {
 
 fn rename(context: &Context, client: &mut Client, old: &str, name: String) -> Result<(), CliError> {
     let sentence = format!("{old} is now {name}; publish the records of `estafette domain dns {name}`");
-    let details = client.send(&op::RenameDomain { domain: old.to_owned() }, &wire::DomainRename { name })?;
+    let details = client.send(
+        &op::RenameDomain { domain: old.to_owned() },
+        &wire::DomainRename { name, waive_proof: false },
+    )?;
     context.output.done(&details, &sentence)
 }
 
@@ -313,6 +325,7 @@ impl DomainCommand {
             }
             DomainCommand::Dkim(command) => return command.run(context, &mut client),
             DomainCommand::Sending(sending) => return sending.run(context, &mut client),
+            DomainCommand::Proof(proof) => return proof.run(context, &mut client),
             DomainCommand::Dns(dns) => return dns.run(context, &mut client),
             DomainCommand::List { plan, options } => {
                 let wire::ListQuery { search, sort, order, .. } = options.query(None);
@@ -339,7 +352,11 @@ impl DomainCommand {
             }
             DomainCommand::Alias(DomainAliasCommand::Add { name, alias }) => {
                 let sentence = format!("{alias} is now an alias of {name}");
-                (client.call(&op::AddDomainAlias { domain: name, alias })?, sentence)
+                (
+                    client
+                        .query(&op::AddDomainAlias { domain: name, alias }, &wire::ProofQuery::default())?,
+                    sentence,
+                )
             }
             DomainCommand::Alias(DomainAliasCommand::Remove { name, alias }) => {
                 let removed = client.call(&op::RemoveDomainAlias { domain: name, alias: alias.clone() })?;
@@ -383,6 +400,7 @@ impl Change {
             address_book: self.address_book,
             state: self.state,
             force: self.force,
+            waive_proof: false,
             language: self
                 .language
                 .map(|name| wire::Language::ALL.into_iter().find(|one| one.as_str() == name)),
@@ -421,15 +439,19 @@ impl Create {
             onboarding,
             administrator: self.administrator,
             state: self.state,
+            waive_proof: self.require_proof.then_some(false),
+            contest: self.contest,
         };
         let created = client.send(&op::CreateDomain {}, &body)?;
         let wire::Credentials { username, password } = &created.administrator;
-        let name = &body.name;
+        let name = &created.details.domain.name;
         let password = with_password(password.as_deref());
         context
             .output
             .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))?;
-        if body.state.is_some() {
+        if created.details.domain.proof.method.is_none() {
+            context.output.line(&crate::domain_proof::describe(&created.details.domain))?;
+        } else if body.state.is_some() {
             crate::migration::explain_state(context, client, name)?;
         }
         context.output.lines(&onboarding_lines(created.onboarding.as_ref()))

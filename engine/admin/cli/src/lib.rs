@@ -35,6 +35,7 @@ mod customer;
 mod deleted;
 mod domain;
 mod domain_dns;
+mod domain_proof;
 mod erase;
 mod error;
 mod export;

@@ -86,7 +86,7 @@ pub struct AllowanceOptions {
     /// Sum of the storage in the customers' plans and extras: a size or 'unlimited'
     #[arg(long, value_name = "SIZE", value_parser = units::size_limit)]
     storage: Option<Limit<u64>>,
-    /// Let its domains go live even if their MX records name another server
+    /// Waive the proof of the domains that it enters
     #[arg(long, value_name = "yes|no", value_parser = units::yes_or_no)]
     any_domain: Option<bool>,
 }

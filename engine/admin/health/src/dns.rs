@@ -6,7 +6,7 @@
 //!
 //! Invariants:
 //! - A result holds only for the name and the state that the domain had.
-//! - The background pass writes nothing to the directory. In particular, it generates no DKIM key.
+//! - The background pass generates no DKIM key. It writes only that MX records have moved away or back.
 //! - The lock of the results is never held while the directory is locked.
 
 use crate::{Health, NAMES_MAX};
@@ -174,9 +174,15 @@ async fn share(health: &Health, checked: Checked) {
     let _ = health.peers.call_all(SHARE, health.peers.connected(), &AsJson(checked)).await;
 }
 
+/// Shares the result of a check, and follows the domain's MX records by it.
+async fn conclude(health: &Health, domain: &HostedDomain, checked: Checked) {
+    crate::claims::watch_mx(health, domain, &checked).await;
+    share(health, checked).await;
+}
+
 /// Records a check of all records of a domain, which began at `began_ms`.
 pub(super) async fn note(health: &Health, domain: &HostedDomain, began_ms: u64, dns: &wire::DomainDns) {
-    share(health, Checked::new(domain, began_ms, true, Some(dns))).await;
+    conclude(health, domain, Checked::new(domain, began_ms, true, Some(dns))).await;
 }
 
 /// Has all records of a domain checked in the background. Returns false if too many checks are waiting.
@@ -196,14 +202,14 @@ async fn check_all(health: Arc<Health>, domain: Arc<HostedDomain>) {
     let _permit = health.checks.dns.running.acquire(claimant).await;
     let began_ms = now_ms();
     let dns = timeout(TIME_MAX, health.records.look_up(&domain.name)).await.ok().and_then(Result::ok);
-    share(&health, Checked::new(&domain, began_ms, true, dns.as_ref())).await;
+    conclude(&health, &domain, Checked::new(&domain, began_ms, true, dns.as_ref())).await;
     health.checks.dns.requested.lock().remove(&domain.id);
 }
 
 async fn check_required(health: Arc<Health>, domain: Arc<HostedDomain>) {
     let began_ms = now_ms();
     let dns = timeout(TIME_MAX, health.records.look_up_required(&domain.name)).await.ok();
-    share(&health, Checked::new(&domain, began_ms, false, dns.as_ref())).await;
+    conclude(&health, &domain, Checked::new(&domain, began_ms, false, dns.as_ref())).await;
 }
 
 pub(super) fn start(health: &Arc<Health>, jobs: &mut Jobs) {
@@ -255,6 +261,9 @@ pub(super) struct Summary {
     pub(super) faulty: u64,
     /// The names of the newest faulty domains.
     pub(super) names: Vec<String>,
+    /// The number of live domains whose MX records have led elsewhere for days, and the newest of them.
+    pub(super) moved: u64,
+    pub(super) moved_names: Vec<String>,
     /// The domain of the latest check, and what that check found for the server's own host names.
     pub(super) hosts: Option<(String, DnsStatus)>,
     /// Whether every domain is known to be correct or faulty.
@@ -295,6 +304,9 @@ fn summarize(health: &Health) -> Summary {
             latest = Some((checked, domain));
         }
     }
+    let moved = || domains.iter().rev().filter(|domain| domain.has_moved_away(now_ms));
+    summary.moved = moved().count() as u64;
+    summary.moved_names = moved().take(NAMES_MAX).map(|domain| domain.name.to_string()).collect();
     summary.hosts = latest.map(|(checked, domain)| (domain.name.to_string(), checked.hosts));
     summary.is_complete = summary.correct + summary.faulty == domains.len() as u64;
     summary

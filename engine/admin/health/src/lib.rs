@@ -11,6 +11,7 @@
 //!   metrics computes nothing.
 #![forbid(unsafe_code)]
 
+mod claims;
 mod cold_tier;
 mod declared_metrics;
 mod dns;
@@ -103,6 +104,7 @@ impl Health {
         nodes::serve(self);
         stalls::serve(self);
         dns::start(self, jobs);
+        claims::start(self, jobs);
         jobs.add(Job::every("health-checks", INTERVAL), self, |health| async move {
             health.check_server().await;
             Ok(Done)
@@ -184,6 +186,7 @@ impl Health {
 #[derive(Default)]
 struct Checks {
     dns: dns::Results,
+    claims: claims::Schedule,
     domains: Survey<dns::Summary>,
     queue: Survey<queue::Stuck>,
     certificates: Survey<Option<server::Certificates>>,

@@ -134,6 +134,9 @@ impl Cluster {
         // Once a domain works, the faults of others are no longer part of the server's set-up.
         let is_step = summary.correct == 0 || summary.faulty == 0;
         list.add("domains-dns", Notice, &remedy, outcome.if_complete(summary.is_complete)).setup(is_step);
+        let moved = Outcome { names: summary.moved_names.clone(), ..Outcome::counting(summary.moved) };
+        let remedy = page(summary.moved_names.first().filter(|_| summary.moved == 1));
+        list.add("domains-moved", Warning, &remedy, moved.if_complete(summary.is_complete));
     }
 
     pub(super) fn backups(&self, list: &mut List, now_ms: u64) {

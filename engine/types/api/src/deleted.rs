@@ -53,6 +53,8 @@ pub struct DeletedDomain {
 pub struct DomainRestore {
     /// The name of a plan to use in place of the one that the domain had.
     pub plan: Option<String>,
+    /// Whether the name may overlap another customer's. Only an operator in person may set this. The control socket implies it.
+    pub waive_proof: bool,
 }
 
 /// How long deletions can be undone.

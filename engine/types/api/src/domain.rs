@@ -2,7 +2,7 @@
 
 use crate::{Credentials, DomainDetails, Quota, Role};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 /// The response to `POST /domains`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -48,9 +48,16 @@ pub struct NewDomain {
     pub language: Option<crate::Language>,
     /// The invitation and the welcome mail for the administrator. By default nothing is sent.
     pub onboarding: Option<crate::Onboarding>,
-    /// The state, which only operators choose. The default is `live`, but a subdomain that a customer
-    /// adds to a preparing domain is preparing too.
+    /// The state. The default is `live`, and only operators choose `migrating`. A domain whose name is not
+    /// proven is `preparing` in any case, and so is a subdomain that a customer adds to a preparing domain.
     pub state: Option<crate::DomainState>,
+    /// Whether the name needs no proof, and may be reserved or overlap another customer's domain. Only an
+    /// operator in person may set this. The default is `true` on the control socket, and otherwise `false`.
+    pub waive_proof: Option<bool>,
+    /// Whether to go on although another customer has an unproven claim to the name. Without a proof or a
+    /// waiver, the domain then has a provisional name until it is proven; see `domain.name` in the response.
+    #[serde(default)]
+    pub contest: bool,
 }
 
 /// The administrator account that is created together with a domain.
@@ -114,13 +121,26 @@ pub struct DomainUpdate {
     pub smtp_host: Option<Option<String>>,
     /// Whether its accounts see each other in a read-only address book.
     pub address_book: Option<bool>,
-    /// The state. Only operators set another one than `live`, or end `preparing`.
+    /// The state. Only operators set another one than `live`. A domain leaves `preparing` only with a
+    /// proof, which is looked up if necessary, or with a waiver.
     pub state: Option<crate::DomainState>,
     /// The language of its service mail; `null` follows the parent domain, or else the server.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub language: Option<Option<crate::Language>>,
     /// Changes the state even if accounts would miss mail.
     pub force: bool,
+    /// Waives the proof of a claim. Only an operator in person may set this. On the control socket, a
+    /// change of the state implies it.
+    pub waive_proof: bool,
+}
+
+/// The query that enters a further name of a domain.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ProofQuery {
+    /// Whether the name needs no proof. Only an operator in person may set this. The control socket implies it.
+    pub waive_proof: bool,
 }
 
 /// The body of `PUT /domains/{domain}/catch-all`.

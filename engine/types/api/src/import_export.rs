@@ -298,6 +298,9 @@ pub struct ExportQuery {
 pub struct DomainRename {
     /// The new name, which is free or an alias of this domain.
     pub name: String,
+    /// Whether the name needs no proof. Only an operator in person may set this. The control socket implies it.
+    #[serde(default)]
+    pub waive_proof: bool,
 }
 
 /// The body of `POST /accounts/{account}/move`.

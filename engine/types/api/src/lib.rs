@@ -113,7 +113,9 @@ pub use credential::{
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
-pub use domain::{CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain, RemovedDomainAlias};
+pub use domain::{
+    CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain, ProofQuery, RemovedDomainAlias,
+};
 pub use erasure::{Erasure, ErasureRemains, NewErasure, RemainingBackup};
 pub use error::{ErrorBody, ErrorValue};
 pub use estafette_model::*;

@@ -203,16 +203,16 @@ async fn restore_domain(
     JsonBody(input): JsonBody<wire::DomainRestore>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let domain = DomainId(id);
-    let restore = {
+    let (restore, deleted) = {
         let directory = api.directory();
         let plan = input.plan.map(|plan| caller.plan(&directory, &plan)).transpose()?;
         let restore = HostingChange::RestoreDomain { domain, plan: plan.map(|plan| plan.id) };
         caller.require_permission(&directory, &Change::Hosting(restore.clone()))?;
         let deleted = directory.deleted_domain(domain).ok_or(Refusal::UnknownDomain)?;
         require_domain(&directory, deleted.domain.parent)?;
-        domains::claims::check_restore(&directory, caller, &deleted.domain)?;
-        restore
+        (restore, deleted.domain.clone())
     };
+    domains::claims::check_restore(&api, caller, &deleted, input.waive_proof).await?;
     change(&api, caller, restore).await?;
     domains::details(&api.directory(), domain).map(Json)
 }

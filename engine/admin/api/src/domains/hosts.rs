@@ -3,7 +3,7 @@
 use crate::http::caller::Caller;
 use crate::http::error::Coded;
 use crate::{Api, ApiError};
-use estafette_directory::{HostService, HostingChange, Refusal};
+use estafette_directory::{HostService, HostingChange, Refusal, RoleRefusal};
 use estafette_types::{Domain, DomainId};
 
 /// The members of the request, in the order of [`HostService::ALL`].
@@ -35,6 +35,9 @@ pub(super) fn changes(
                 changes.push(HostingChange::Host { domain, host, service });
             }
             _ => {
+                if let Some(claim) = directory.domain(domain).filter(|one| directory.is_claim(one)) {
+                    return Err(Refusal::from(RoleRefusal::Unproven { name: claim.name.to_string() }).into());
+                }
                 let name = directory.domain(domain).ok_or(Refusal::UnknownDomain)?.name.as_str();
                 let message =
                     format!("choose an unused name directly below the domain, such as {service}.{name}");

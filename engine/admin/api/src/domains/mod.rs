@@ -86,7 +86,9 @@ fn plan_source(
 ) -> Result<PlanSource, ApiError> {
     match (&input.plan, &input.customer, &input.subdomain_of) {
         (Some(plan), None, None) => Ok(PlanSource::Plan(caller.plan(directory, plan)?.id)),
-        (None, Some(name), None) => Ok(PlanSource::Customer(caller.customer(directory, name)?.id)),
+        (None, Some(name), None) => {
+            Ok(PlanSource::Customer(caller.administered_customer(directory, name)?.id))
+        }
         (None, None, Some(of)) => Ok(PlanSource::Subdomain { of: caller.domain(directory, of)?.id }),
         (None, None, None) => Err(ApiError::invalid(
             "plan",
@@ -144,13 +146,11 @@ async fn create(
     let (plan_source, shard) = {
         let directory = api.directory();
         let plan_source = plan_source(&directory, caller, &input)?;
-        if !matches!(plan_source, PlanSource::Subdomain { .. }) {
+        if matches!(plan_source, PlanSource::Plan(_)) {
             caller.require_seller(&directory)?;
         }
         (plan_source, directory.emptiest_shard().ok_or(ApiError::NotReady)?)
     };
-    let state =
-        claims::first_state(&api, caller, &name, plan_source, input.state.unwrap_or_default()).await?;
     let onboarding = Onboarding::parse(input.onboarding)?;
     let existing = match (&input.administrator, plan_source) {
         (Some(account), _) => Some(caller.account(&api.directory(), account)?.id),
@@ -168,7 +168,7 @@ async fn create(
             new_administrator(&api, caller, &name, prefix, new, shard).await?
         }
     };
-    let new = NewDomain {
+    let mut new = NewDomain {
         name,
         prefix: input.prefix,
         plan_source,
@@ -176,9 +176,12 @@ async fn create(
         contact,
         default_quota_bytes: input.default_quota_bytes,
         administrator,
-        state,
+        state: input.state.unwrap_or_default(),
         language: input.language,
+        basis: None,
     };
+    let entry = claims::Entry { waive_proof: input.waive_proof, contest: input.contest };
+    claims::enter(&api, caller, &mut new, entry).await?;
     let reply = api.peers.change(caller.actor, caller.origin, Change::CreateDomain(new)).await?;
     let Reply::Domain { id, administrator, username } = reply else { return Err(ApiError::Unexpected) };
     api.store_scram_verifier(administrator, &password).await;
@@ -219,7 +222,7 @@ async fn change(
         };
         (domain, change)
     };
-    claims::check_state(&api, caller, domain, change.state).await?;
+    claims::prove_for_change(&api, caller, domain, change.state, input.waive_proof).await?;
     let hosts = [input.manager_host, input.imap_host, input.pop_host, input.smtp_host];
     let hosts = hosts::changes(&api, caller, domain, hosts)?;
     let address_book = input.address_book.filter(|on| *on != api.directory().has_address_book(domain));
@@ -273,9 +276,10 @@ async fn add_alias(
     caller: Caller,
     Authorized(hosted): Authorized<Arc<HostedDomain>>,
     PathParam(name): PathParam<String>,
+    QueryParams(query): QueryParams<wire::ProofQuery>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let name = domain_name(&name)?;
-    claims::check_further_name(&api, caller, &hosted, &name).await?;
+    claims::check_further_name(&api, caller, &hosted, &name, query.waive_proof).await?;
     let domain = hosted.id;
     api.peers.change(caller.actor, caller.origin, Change::AddDomainAlias { domain, name }).await?;
     details(&api.directory(), domain).map(Json)

@@ -56,6 +56,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     domains::aliases::routes,
     domains::branding::routes,
     domains::certificates::routes,
+    domains::claims::routes,
     domains::customers::routes,
     domains::dns::routes,
     domains::list_policy::routes,

@@ -257,10 +257,10 @@ impl TableArguments {
                 }
                 Some(_) => return Err(problem("the name belongs to another domain")),
             }
-            session.change_without_body(&op::AddDomainAlias {
-                domain: target.to_owned(),
-                alias: domain.to_owned(),
-            })?;
+            if !session.dry_run {
+                let add = op::AddDomainAlias { domain: target.to_owned(), alias: domain.to_owned() };
+                session.client.query(&add, &wire::ProofQuery::default())?;
+            }
             return Ok(format!("make it a domain alias of {target}"));
         }
         session.require_domain(domain)?;

@@ -21,7 +21,8 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Creates a domain with its administrator and its default addresses.
+    /// Creates a domain with its administrator and its default addresses. It is only a claim until its name is
+    /// proven. An administrator of all domains of a customer may add further ones to that customer.
     CreateDomain() {
         route: POST "/domains",
         query: none,
@@ -85,14 +86,31 @@ operations! {
         served: AfterBarrier,
     }
 
-    /// Adds a domain alias.
+    /// Looks in the DNS for the proof of a claim, and returns the domain. Its `proof` has the result. A proof
+    /// replaces a provisional name, but does not change the state.
+    CheckDomainProof(domain: String) {
+        route: POST "/domains/{domain}/proof/check",
+        query: none,
+        request: none,
+        response: 200 json(DomainDetails),
+        subject: Domain,
+        who: Administrator,
+        token: Area(Domains),
+        open_to: [BillingToken, SignInLink],
+        recent_sign_in: Never,
+        audit: Directory,
+        duration: Long,
+        served: AfterBarrier,
+    }
+
+    /// Adds a domain alias. Its name must be proven first.
     AddDomainAlias(
         domain: String,
         /// The name of the domain alias.
         alias: String,
     ) {
         route: PUT "/domains/{domain}/aliases/{alias}",
-        query: none,
+        query: ProofQuery,
         request: none,
         response: 200 json(DomainDetails),
         subject: Domain,

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
-use estafette_directory::{Account, Change, DomainState, HostedDomain};
+use estafette_directory::{Account, Change, DomainState, HostedDomain, Origin};
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -28,8 +28,9 @@ async fn rename(
     let domain = hosted.id;
     let name = domains::domain_name(&input.name)?;
     // The directory lets no token rename a domain that is not live, whatever the name.
-    if hosted.state == DomainState::Live {
-        domains::claims::check_further_name(&api, caller, &hosted, &name).await?;
+    let is_token = matches!(caller.origin, Origin::Token(_) | Origin::DomainToken(_));
+    if hosted.state == DomainState::Live || !is_token {
+        domains::claims::check_further_name(&api, caller, &hosted, &name, input.waive_proof).await?;
     }
     api.peers.change(caller.actor, caller.origin, Change::RenameDomain { domain, name }).await?;
     domains::details(&api.directory(), domain).map(Json)
