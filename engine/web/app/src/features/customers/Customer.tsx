@@ -1,5 +1,5 @@
 import { api, call, useGet } from '@/api';
-import { path, sells, useAccess, useNavigate, useParams } from '@/app';
+import { administersCustomer, path, sells, useAccess, useNavigate, useParams } from '@/app';
 import { CreateDomain } from '@/features/domains/CreateDomain';
 import { CustomerLimits } from '@/features/domains/CustomerLimits';
 import { CountMeter, SizeMeter } from '@/features/domains/shared';
@@ -18,9 +18,9 @@ export default function CustomerScreen() {
   // A dialog keeps the customer as it was when the dialog opened.
   const [editing, setEditing] = useState<Customer>();
   const [adding, setAdding] = useState<Customer>();
-  const actions = query.data && sells(access) && (
+  const actions = query.data && administersCustomer(access, { customer: name }) && (
     <>
-      <Button onPress={() => setEditing(query.data)}>{t('edit')}</Button>
+      {sells(access) && <Button onPress={() => setEditing(query.data)}>{t('edit')}</Button>}
       <Button variant="primary" icon={Plus} onPress={() => setAdding(query.data)}>
         {t('domains-create')}
       </Button>

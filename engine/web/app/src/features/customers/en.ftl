@@ -54,7 +54,7 @@ resellers-storage_bytes = Storage
 resellers-unlimited = No limit
 resellers-no-limit = { $label }: no limit
 resellers-counting = Each customer counts with all that its plan and its extras allow, even if it uses less.
-resellers-any-domain = Accept domains whose MX records do not name this server
+resellers-any-domain = Accept domains without a proof of ownership
 resellers-any-domain-help = Otherwise such a domain stays in preparation, and cannot send. A live domain gets the mail that any customer sends to it.
 resellers-own = Your allowance
 resellers-no-plans = Your provider has not given you a plan to assign yet.
@@ -86,4 +86,4 @@ error-allowance-needs-limit =
        *[storage] storage
     }, so the plans of its customers must too.
 error-foreign-name = The name { $name } is not available. Ask your provider.
-error-mx-elsewhere = The MX records of { $name } do not name this server. Change them, or ask your provider.
+error-mx-elsewhere = The DNS does not prove the ownership of { $name }. It needs the TXT record { $record } with the value { $value }.

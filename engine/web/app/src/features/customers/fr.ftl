@@ -54,7 +54,7 @@ resellers-storage_bytes = Stockage
 resellers-unlimited = Sans limite
 resellers-no-limit = { $label } : sans limite
 resellers-counting = Chaque client compte pour tout ce que son offre et ses suppléments permettent, même s’il en utilise moins.
-resellers-any-domain = Accepter les domaines dont les enregistrements MX ne désignent pas ce serveur
+resellers-any-domain = Accepter les domaines sans preuve de propriété
 resellers-any-domain-help = Sinon, un tel domaine reste en préparation et ne peut rien envoyer. Un domaine en service reçoit le courrier que tout client lui envoie.
 resellers-own = Votre dotation
 resellers-no-plans = Votre hébergeur ne vous a pas encore donné d’offre à attribuer.
@@ -86,4 +86,4 @@ error-allowance-needs-limit =
        *[storage] le stockage
     } : les offres de ses clients doivent en faire autant.
 error-foreign-name = Le nom { $name } n’est pas disponible. Adressez-vous à votre hébergeur.
-error-mx-elsewhere = Les enregistrements MX de { $name } ne désignent pas ce serveur. Modifiez-les ou adressez-vous à votre hébergeur.
+error-mx-elsewhere = Le DNS ne prouve pas la propriété de { $name }. Il faut l’enregistrement TXT { $record } avec la valeur { $value }.

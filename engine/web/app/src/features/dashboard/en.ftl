@@ -119,6 +119,11 @@ health-domain-created-failed = Create the first domain to receive mail.
 health-host-names = The server’s own names are in the DNS.
 health-host-names-step = Publish the server’s names in the DNS
 health-host-names-failed = The address or the reverse DNS of a name of the server is missing or wrong. The operator publishes these records.
+health-domains-moved = No live domain has moved to another server.
+health-domains-moved-failed = { $count ->
+    [one] The MX records of { $names } have named another server for days, but your customers’ mail to it is still delivered here.
+   *[other] The MX records of { $count } live domains have named other servers for days, but your customers’ mail to them is still delivered here: { $names }
+}
 health-domains-dns = All domains have their DNS records.
 health-domains-dns-step = Publish the DNS records of the domains
 health-domains-dns-failed = { $count ->

@@ -118,6 +118,11 @@ health-domain-created-failed = Créez le premier domaine pour recevoir du courri
 health-host-names = Les noms du serveur figurent dans le DNS.
 health-host-names-step = Publier les noms du serveur dans le DNS
 health-host-names-failed = L’adresse ou le DNS inverse d’un nom du serveur est absent ou incorrect. C’est l’opérateur qui publie ces enregistrements.
+health-domains-moved = Aucun domaine en service n’est parti vers un autre serveur.
+health-domains-moved-failed = { $count ->
+    [one] Les enregistrements MX de { $names } désignent un autre serveur depuis des jours, mais le courrier que vos clients lui envoient est encore distribué ici.
+   *[other] Les enregistrements MX de { $count } domaines en service désignent d’autres serveurs depuis des jours, mais le courrier que vos clients leur envoient est encore distribué ici : { $names }
+}
 health-domains-dns = Tous les domaines ont leurs enregistrements DNS.
 health-domains-dns-step = Publier les enregistrements DNS des domaines
 health-domains-dns-failed = { $count ->

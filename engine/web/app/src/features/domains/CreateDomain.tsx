@@ -1,5 +1,5 @@
-import { api, call, type Schemas } from '@/api';
-import { path } from '@/app';
+import { api, ApiError, call, type Schemas } from '@/api';
+import { path, useAccess } from '@/app';
 import {
   onboardingBody,
   OnboardingFields,
@@ -9,6 +9,8 @@ import {
 import { useLanguage, useT } from '@/i18n';
 import {
   Button,
+  Checkbox,
+  confirm,
   Copyable,
   Details,
   Dialog,
@@ -23,6 +25,7 @@ import {
 } from '@/ui';
 import { useState } from 'react';
 import { LanguageField } from './LanguageField';
+import { ProofRecords } from './Proof';
 import { usePlanOptions } from './shared';
 
 /** Adds a domain to `customer`, or else to a new customer. */
@@ -35,7 +38,8 @@ export function CreateDomain({
 }) {
   const needsAdministrator = !customer?.administrator;
   const [t, pageLanguage] = [useT(), useLanguage()];
-  const plans = usePlanOptions();
+  const { operator } = useAccess();
+  const plans = usePlanOptions(!customer);
   const [created, setCreated] = useState<Schemas['CreatedDomain']>();
   const form = useForm({
     initial: {
@@ -43,6 +47,7 @@ export function CreateDomain({
       plan: plans[0]?.value ?? '',
       prefix: '',
       state: 'live' as Schemas['DomainState'],
+      waive_proof: false,
       local: 'admin',
       real_name: '',
       ...onboardingInitial,
@@ -50,6 +55,7 @@ export function CreateDomain({
     },
     fields: {
       'name-taken': 'name',
+      'name-claimed': 'name',
       'invalid-domain': 'name',
       'foreign-name': 'name',
       'allowance-exceeded': 'plan',
@@ -58,7 +64,7 @@ export function CreateDomain({
       'invalid-prefix': 'prefix',
       'plan-limit': customer ? 'name' : 'plan',
     },
-    submit: (values) => {
+    submit: async (values) => {
       const { password, onboarding } = onboardingBody({ ...values, language: '' });
       const new_administrator = {
         local: values.local.trim(),
@@ -70,17 +76,27 @@ export function CreateDomain({
         plan: customer ? undefined : values.plan,
         customer: customer?.name,
         state: values.state,
+        waive_proof: values.waive_proof,
         prefix: values.prefix.trim() || null,
         language: values.language || null,
         ...(needsAdministrator ? { new_administrator, onboarding } : {}),
       };
-      return call(api.POST('/domains', { body }));
+      try {
+        return await call(api.POST('/domains', { body }));
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.code !== 'name-claimed') throw error;
+        const title = t('domains-contest-title', { name: body.name });
+        const question = { title, body: t('domains-contest-help'), action: t('domains-contest') };
+        if (!(await confirm(question))) throw error;
+        return call(api.POST('/domains', { body: { ...body, contest: true } }));
+      }
     },
     onDone: setCreated,
   });
   if (created) {
     const domain = created.domain.name;
     const isLive = created.domain.state === 'live';
+    const isClaim = !created.domain.proof.method;
     return (
       <Dialog title={t('domains-created', { domain })} onClose={onClose}>
         <Stack>
@@ -96,12 +112,28 @@ export function CreateDomain({
             password={created.administrator.password}
             result={created.onboarding}
           />
-          <p>{t(isLive ? 'domains-created-next' : 'domains-state-preparing-help')}</p>
+          {isClaim ? (
+            <>
+              <p>{t('domains-proof-help')}</p>
+              <ProofRecords domain={created.domain} />
+            </>
+          ) : (
+            <p>{t(isLive ? 'domains-created-next' : 'domains-state-preparing-help')}</p>
+          )}
           <Row justify="end">
             <Button onPress={onClose}>{t('close')}</Button>
-            <Button variant="primary" to={path`/domains/${domain}/${isLive ? 'dns' : 'migration'}`}>
-              {t(isLive ? 'domains-show-dns' : 'migration-title')}
-            </Button>
+            {isClaim ? (
+              <Button variant="primary" to={path`/domains/${domain}`}>
+                {t('domains-overview')}
+              </Button>
+            ) : (
+              <Button
+                variant="primary"
+                to={path`/domains/${domain}/${isLive ? 'dns' : 'migration'}`}
+              >
+                {t(isLive ? 'domains-show-dns' : 'migration-title')}
+              </Button>
+            )}
           </Row>
         </Stack>
       </Dialog>
@@ -127,6 +159,15 @@ export function CreateDomain({
             { value: 'preparing', label: t('domains-state-elsewhere') },
           ]}
         />
+        {operator ? (
+          <Checkbox
+            {...form.field('waive_proof')}
+            label={t('domains-proof-waive')}
+            help={t('domains-proof-waive-choice')}
+          />
+        ) : (
+          <p className="muted">{t('domains-proof-first')}</p>
+        )}
         {!customer && (
           <Select
             {...form.field('plan')}

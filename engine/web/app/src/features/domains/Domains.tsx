@@ -1,5 +1,5 @@
-import { api, ApiError, call, type Schemas } from '@/api';
-import { administers, path, sells, useAccess, useNavigate } from '@/app';
+import { api, ApiError, call, useGet, type Schemas } from '@/api';
+import { administers, path, sells, soleCustomer, useAccess, useNavigate } from '@/app';
 import { useFormat, useT } from '@/i18n';
 import { Badge, Button, DataTable, Empty, Link, Page, type Column } from '@/ui';
 import { Globe, Plus } from 'lucide-react';
@@ -77,8 +77,10 @@ export default function Domains() {
     },
     undo: (row: Domain) => changeDomain(row.name, { suspended: row.suspended }),
   });
+  const own = soleCustomer(access);
+  const actions = create || (own && <AddOwnDomain name={own} />);
   return (
-    <Page title={t('domains-title')} help={t('domains-help')} actions={create}>
+    <Page title={t('domains-title')} help={t('domains-help')} actions={actions}>
       <DataTable
         id="domains"
         label={t('domains-title')}
@@ -119,6 +121,22 @@ export default function Domains() {
   );
 }
 
+/** Lets the administrator of a customer add a further domain. */
+function AddOwnDomain({ name }: { name: string }) {
+  const t = useT();
+  const customer = useGet('/customers/{customer}', { params: { path: { customer: name } } }).data;
+  const [adding, setAdding] = useState(false);
+  if (!customer) return null;
+  return (
+    <>
+      <Button variant="primary" icon={Plus} onPress={() => setAdding(true)}>
+        {t('domains-create')}
+      </Button>
+      {adding && <CreateDomain customer={customer} onClose={() => setAdding(false)} />}
+    </>
+  );
+}
+
 /** The short form of each finding. The other findings concern the DNS. */
 const BADGES: Record<string, string | undefined> = {
   'domain-storage': 'domains-warn-storage',
@@ -133,6 +151,7 @@ function State({ domain }: { domain: Domain }) {
   const found = checks.filter(({ status }) => status === 'failed');
   const badges = [
     domain.suspended && t('domains-suspended'),
+    !domain.proof.method && t('domains-proof-by-none'),
     domain.state !== 'live' && t(`domains-state-${domain.state}`),
     ...new Set(found.map(({ code, count }) => t(BADGES[code] ?? 'domains-warn-dns', { count }))),
   ].filter((text) => typeof text === 'string');

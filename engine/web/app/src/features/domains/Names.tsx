@@ -4,7 +4,7 @@ import { useT } from '@/i18n';
 import { Card, Form, Link, Loaded, Muted, Stack, Table, TextField, confirm, useForm } from '@/ui';
 import { toast } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
-import { deleteDomain } from './actions';
+import { deleteDomain, withWaiver } from './actions';
 import { DeletedDomains } from './deletedLists';
 
 export function DomainAliases({ domain }: { domain: Schemas['Domain'] }) {
@@ -13,7 +13,11 @@ export function DomainAliases({ domain }: { domain: Schemas['Domain'] }) {
   const form = useForm({
     initial: { name: '' },
     fields: { 'name-taken': 'name', 'invalid-domain': 'name', 'alias-loop': 'name' },
-    submit: ({ name }) => call(api.PUT('/domains/{domain}/aliases/{alias}', at(name.trim()))),
+    submit: ({ name }) =>
+      withWaiver(operator, (waive_proof) => {
+        const params = { ...at(name.trim()).params, query: { waive_proof } };
+        return call(api.PUT('/domains/{domain}/aliases/{alias}', { params }));
+      }),
     success: t('saved'),
     reset: true,
   });

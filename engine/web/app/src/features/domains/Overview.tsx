@@ -13,6 +13,7 @@ import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Details, Grid, Link, Loaded, Muted, Page, Stack } from '@/ui';
 import { AtSign, Users } from 'lucide-react';
 import { AccountAddress } from './AccountAddress';
+import { ProofCard } from './Proof';
 import { CountMeter, inDomain, SizeMeter, useDomainDetails, useWarnings } from './shared';
 
 export default function Overview() {
@@ -45,7 +46,8 @@ export default function Overview() {
                   t('domains-suspended-with', { name: data.domain.suspended_with })}
               </Alert>
             )}
-            {data.domain.state !== 'live' && (
+            <ProofCard domain={data.domain} />
+            {data.domain.state !== 'live' && data.domain.proof.method && (
               <Alert title={t(`domains-state-${data.domain.state}`)}>
                 {t(`domains-state-${data.domain.state}-help`)}{' '}
                 {administers(access, { domain }) && (
@@ -129,6 +131,7 @@ function Facts({ domain }: { domain: Schemas['Domain'] }) {
               customer
             ),
           ],
+          [t('domains-proof'), t(`domains-proof-by-${domain.proof.method ?? 'none'}`)],
           [t('domains-prefix'), domain.prefix],
           [t('domains-default-quota'), f.size(domain.default_quota_bytes)],
           [t('domains-administrator'), address(domain.administrator)],

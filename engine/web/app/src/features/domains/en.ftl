@@ -145,3 +145,4 @@ plan-error-needed =
        *[other] { $needed }
     }
 error-address-pattern = An address is not a pattern: “{ $name }” would match only itself. Use subaddresses such as shop+anything@, or the catch-all.
+domains-proof-by-none = Not proven

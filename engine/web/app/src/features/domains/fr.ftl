@@ -139,3 +139,4 @@ plan-error-needed =
        *[other] { $needed }
     }
 error-address-pattern = Une adresse n’est pas un motif : « { $name } » ne correspondrait qu’à elle-même. Utilisez des sous-adresses comme boutique+mot@, ou l’adresse attrape-tout.
+domains-proof-by-none = Non prouvé

@@ -110,3 +110,28 @@ plans-rate = { $kind ->
     [hour] per hour
    *[day] per day
 }
+domains-proof = Proof of ownership
+domains-proof-by-txt = TXT record
+domains-proof-by-mx = MX record
+domains-proof-by-parent = Parent domain
+domains-proof-by-operator = Waived by an operator
+domains-proof-by-reseller = Waived for the reseller
+domains-proof-by-earlier = In service before proofs were recorded
+domains-proof-title = Prove that { $name } is yours
+domains-proof-help = Until it is proven, the domain receives and sends no mail. Publish this TXT record in its DNS zone; the server looks for it regularly. The proof does not change where the domain’s mail goes.
+domains-proof-first = The domain receives and sends mail only once a DNS record proves that it is yours.
+domains-proof-record = Name of the TXT record
+domains-proof-value = Value
+domains-proof-provisional = Another customer has entered { $claimed } too. This domain has a provisional name until its record is found.
+domains-proof-check = Check now
+domains-proof-missing = The record was not found. A change in the DNS can take some time.
+domains-proof-done = { $name } is no longer only a claim.
+domains-proof-waive = Waive the proof
+domains-proof-waive-help = Do this only if you know that { $name } belongs to this customer. It can then send in that name, and get what other customers send to it.
+domains-proof-waive-choice = You vouch that the name belongs to this customer. Otherwise the domain receives and sends no mail until a DNS record proves that.
+domains-proof-withdraw = Withdraw the claim
+domains-contest-title = Another customer claims { $name }
+domains-contest-help = That claim is not proven. The name goes to the customer who proves it first; the other domain has a provisional name, and keeps its accounts.
+domains-contest = Claim it too
+error-name-claimed = Another customer claims { $name }, but has not proven it.
+error-unproven-name = { $name } is not proven yet. Its overview shows the record to publish.

@@ -110,3 +110,28 @@ plans-rate = { $kind ->
     [hour] par heure
    *[day] par jour
 }
+domains-proof = Preuve de propriété
+domains-proof-by-txt = Enregistrement TXT
+domains-proof-by-mx = Enregistrement MX
+domains-proof-by-parent = Domaine parent
+domains-proof-by-operator = Dispense d’un opérateur
+domains-proof-by-reseller = Dispense du revendeur
+domains-proof-by-earlier = En service avant l’enregistrement des preuves
+domains-proof-title = Prouvez que { $name } vous appartient
+domains-proof-help = Sans preuve, le domaine ne reçoit et n’envoie aucun courrier. Publiez cet enregistrement TXT dans sa zone DNS ; le serveur le recherche régulièrement. La preuve ne change pas la destination du courrier du domaine.
+domains-proof-first = Le domaine ne reçoit et n’envoie du courrier qu’une fois qu’un enregistrement DNS prouve qu’il vous appartient.
+domains-proof-record = Nom de l’enregistrement TXT
+domains-proof-value = Valeur
+domains-proof-provisional = Un autre client a également saisi { $claimed }. Ce domaine porte un nom provisoire jusqu’à ce que son enregistrement soit trouvé.
+domains-proof-check = Vérifier maintenant
+domains-proof-missing = L’enregistrement est introuvable. Une modification du DNS peut prendre du temps.
+domains-proof-done = { $name } n’est plus une simple revendication.
+domains-proof-waive = Dispenser de la preuve
+domains-proof-waive-help = Ne le faites que si vous savez que { $name } appartient à ce client. Il pourra envoyer en ce nom et recevoir ce que les autres clients y envoient.
+domains-proof-waive-choice = Vous garantissez que le nom appartient à ce client. Sinon, le domaine ne reçoit et n’envoie aucun courrier avant qu’un enregistrement DNS le prouve.
+domains-proof-withdraw = Retirer la revendication
+domains-contest-title = Un autre client revendique { $name }
+domains-contest-help = Cette revendication n’est pas prouvée. Le nom revient au premier client qui le prouve ; l’autre domaine porte un nom provisoire et garde ses comptes.
+domains-contest = Le revendiquer aussi
+error-name-claimed = Un autre client revendique { $name }, mais ne l’a pas prouvé.
+error-unproven-name = { $name } n’est pas encore prouvé. Sa vue d’ensemble indique l’enregistrement à publier.

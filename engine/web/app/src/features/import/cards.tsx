@@ -2,6 +2,7 @@
 
 import { api, call, ensureRecentSignIn, urlOf } from '@/api';
 import { path, useAccess, useAccount, useNavigate } from '@/app';
+import { withWaiver } from '@/features/domains/actions';
 import { useT } from '@/i18n';
 import { Button, Card, Form, Row, TextField, useForm } from '@/ui';
 import { Download } from 'lucide-react';
@@ -41,8 +42,11 @@ export function RenameCard({ domain }: { domain: string }) {
   const form = useForm({
     initial: { name: '' },
     reset: true,
-    submit: (body) =>
-      call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body })),
+    submit: ({ name }) =>
+      withWaiver(operator, (waive_proof) => {
+        const body = { name, waive_proof };
+        return call(api.POST('/domains/{domain}/rename', { params: { path: { domain } }, body }));
+      }),
     success: t('domain-renamed'),
     onDone: (details) => navigate(path`/domains/${details.domain.name}`),
   });

@@ -1,6 +1,7 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { path, useAccess, useDomain } from '@/app';
-import { inDomain } from '@/features/domains/shared';
+import { changeDomain, withWaiver } from '@/features/domains/actions';
+import { inDomain, useDomainDetails } from '@/features/domains/shared';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, Details, Grid, Loaded, Muted, Page, Row, Stack } from '@/ui';
 import { Import } from 'lucide-react';
@@ -8,6 +9,8 @@ import { Moves } from './Moves';
 import { OldServer } from './OldServer';
 import { PHASES, REFRESH, type PartProps } from './shared';
 
+/** The proofs after which a customer may end the preparation itself. */
+const PROOFS_BY_DNS = ['txt', 'mx', 'parent'];
 /** The most accounts that a confirmation names. */
 const NAMED_MAX = 10;
 
@@ -42,6 +45,9 @@ export default function Migration() {
 function State({ status, mayChange }: PartProps) {
   const [t, f, { operator, role }] = [useT(), useFormat(), useAccess()];
   const { state, counts, finishing, uncollected } = status;
+  const proof = useDomainDetails(status.domain).data?.domain.proof;
+  const isClaim = proof !== undefined && !proof.method;
+  const mayGoLive = role === 'reseller' || PROOFS_BY_DNS.includes(proof?.method ?? '');
   return (
     <Card title={t(`domains-state-${state}`)} description={t(`domains-state-${state}-help`)}>
       {state !== 'live' && (
@@ -52,18 +58,20 @@ function State({ status, mayChange }: PartProps) {
           )}
         />
       )}
-      {state === 'preparing' && role === 'reseller' && <Alert>{t('migration-needs-mx')}</Alert>}
+      {isClaim && <Alert>{t('migration-needs-proof')}</Alert>}
       {finishing && <Alert>{t('migration-finishing')}</Alert>}
       {uncollected > 0 && (
         <Alert tone="warning">{t('migration-uncollected', { count: uncollected })}</Alert>
       )}
       {operator ||
-      (mayChange && (state === 'migrating' || (state === 'preparing' && role === 'reseller'))) ? (
+      (mayChange && (state === 'migrating' || (state === 'preparing' && mayGoLive))) ? (
         <Transitions status={status} />
       ) : (
-        <Muted>
-          {t(state === 'migrating' ? 'migration-by-operator' : 'migration-operator-begins')}
-        </Muted>
+        !isClaim && (
+          <Muted>
+            {t(state === 'migrating' ? 'migration-by-operator' : 'migration-operator-begins')}
+          </Muted>
+        )
       )}
     </Card>
   );
@@ -74,7 +82,7 @@ function Transitions({ status }: Pick<PartProps, 'status'>) {
   const { domain, state, counts, server, finishing, uncollected } = status;
   const isComplete = PHASES.every((phase) => phase === 'moved' || counts[phase] === 0);
   const set = (state: Schemas['DomainState'], force = false) =>
-    call(api.PATCH('/domains/{domain}', { ...inDomain(domain), body: { state, force } }));
+    withWaiver(operator, (waive_proof) => changeDomain(domain, { state, force, waive_proof }));
   const ask = (action: string, body: string, danger = false) =>
     confirm({ title: t(action), action: t(action), body, danger });
   const begin = async () =>
