@@ -121,9 +121,12 @@ def test_an_ordered_name_takes_and_sends_no_mail_until_it_is_proven(server, bill
     zones.add(f"big.test. 1 MX 20 {HOST}.\n")
     assert billing.do("PATCH", "/domains/big.test", {"state": "live"})["domain"]["state"] == "live"
     assert reply_to_sender() == 250
-    # An operator in person needs no proof.
+    # Only an operator in person can waive the proof, and must say so.
+    waived = {"state": "live", "waive_proof": True}
+    assert billing.refusal("PATCH", "/domains/bigger.test", waived) == (403, "not-allowed")
     operator = Browser(server).sign_in({"username": "chief", "password": NEW_PASSWORD})
-    assert operator.do("PATCH", "/domains/bigger.test", {"state": "live"})["domain"]["state"] == "live"
+    assert operator.refusal("PATCH", "/domains/bigger.test", {"state": "live"}) == (409, "mx-elsewhere")
+    assert operator.do("PATCH", "/domains/bigger.test", waived)["domain"]["state"] == "live"
 
 
 def test_an_ordered_name_ends_no_grant_of_another_customer(server, billing, tenant):
@@ -157,7 +160,8 @@ def test_no_token_enters_a_reserved_or_foreign_name(server, billing, tenant):
     token.do("POST", "/domains/buyer.test/rename", {"name": "buyer.test"})
     administrator = Browser(server).sign_in(buyer["administrator"])
     subdomain = {"name": "hosted.buyer.test", "subdomain_of": "buyer.test"}
-    assert administrator.refusal("POST", "/domains", subdomain) == (409, "mx-elsewhere")
+    assert administrator.do("POST", "/domains", subdomain)["domain"]["state"] == "preparing"
+    assert administrator.refusal("PATCH", "/domains/hosted.buyer.test", {"state": "live"}) == (409, "mx-elsewhere")
 
     # The provider's own domain does not open the server's host name.
     console(server, "POST", "/domains", {"name": "provider.test", "plan": "large"})

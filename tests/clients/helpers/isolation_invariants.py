@@ -4,7 +4,7 @@ import time
 from collections import Counter
 
 import mail
-from isolation_model import CUSTOMERS, DOMAINS, LIVE, RESOLD, Account
+from isolation_model import CUSTOMERS, DOMAINS, LIVE, REMOTE, RESOLD, Account
 from isolation_site import RESELLER, SUPPORT
 
 DELIVERY = "mail reaches exactly the intended accounts"
@@ -140,4 +140,15 @@ def check_issued(model, dice, site):
             expect(site.admits(issued), REVOCATION, f"the {issued.kind} of {issued.holder.address} is refused")
 
 
-INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders, check_issued]
+def check_claims(model, dice, site):
+    """A claimant neither gets mail from outside for the name nor sends in it. `check_mail` covers other mail."""
+    address = f"postmaster@{REMOTE}"
+    expect(site.recipient_codes([address])[address] == 550, SEPARATION, f"{address} accepts mail")
+    for customer in model.claimants[:1]:
+        administrator = model.administrators[customer]
+        if administrator in model.active():
+            expect(not site.allowed_senders(administrator, [address]), SEPARATION, f"{customer} may send as {address}")
+
+
+INVARIANTS = [check_postmaster, check_mail, check_visibility, check_provider_roles, check_grants, check_senders, check_issued,
+              check_claims]

@@ -15,6 +15,8 @@ DOMAINS = {"alder.test": "alder.test", "aspen.test": "alder.test",
 CUSTOMERS = sorted(set(DOMAINS.values()))
 # The customer that belongs to a reseller.
 RESOLD = "birch.test"
+# The domain of all remote addresses. The customers claim it, but never prove it, so that changes no route.
+REMOTE = "elsewhere.test"
 ACCEPTED, DEFERRED, REFUSED = "accepted", "deferred", "refused"
 PREPARING, MIGRATING, LIVE = "preparing", "migrating", "live"
 # Precedes an address in the place of a copy that an old server gets.
@@ -125,6 +127,8 @@ class Model:
     def __init__(self):
         self.recipients, self.administrators, self.suspended, self.serial = [], {}, set(), 0
         self.states = dict.fromkeys(DOMAINS, LIVE)
+        # The customers that claim `REMOTE`. Only the first of them has that name.
+        self.claimants = []
         # The addresses that accounts have given up.
         self.former_addresses = []
         # The one account whose deletion can be undone, and the aliases that went with it.

@@ -20,6 +20,7 @@ from isolation_model import (
     MIGRATING,
     PREPARING,
     REFUSED,
+    REMOTE,
     SHARED,
     Account,
     Alias,
@@ -76,7 +77,7 @@ def free_address(model, dice, domains=DOMAINS):
 
 
 def remote_address(model):
-    return f"{model.unique('far')}@elsewhere.test"
+    return f"{model.unique('far')}@{REMOTE}"
 
 
 def replace_list(model, dice, holder, kind, counts):
@@ -401,6 +402,20 @@ def change_state(model, dice, site, domain, state):
     site.operate("PATCH", f"/domains/{domain}", {"state": state, "force": True})
 
 
+def claim(model, dice, site, customer):
+    """A customer claims the domain of the remote addresses, and tries to catch all of its mail."""
+    require(customer not in model.claimants and customer not in model.suspended)
+    is_first = not model.claimants
+    model.claimants.append(customer)
+    yield f"let {customer} claim {REMOTE}"
+    administrator, body = model.administrators[customer], {"name": REMOTE, "customer": customer}
+    if not is_first:
+        expect(site.refusal(administrator, "POST", "/domains", body) == "name-claimed", SEPARATION, "a claim was replaced")
+    made = site.request(administrator, "POST", "/domains", body | {"contest": not is_first})["domain"]
+    expect((made["name"] == REMOTE) == is_first and made["state"] == PREPARING, SEPARATION, f"the claim is {made}")
+    site.request(administrator, "PUT", f"/domains/{made['name']}/catch-all", {"to": administrator.address})
+
+
 def mark(model, dice, site):
     accounts = [one for one in model.existing(Account) if model.state(one.address) == MIGRATING]
     account = pick(dice, accounts, lambda one: one.lists or one.grants)
@@ -511,6 +526,9 @@ class Run:
             self.site.create_customers(self.model)
             for domain in [*DOMAINS, *CUSTOMERS]:
                 self.apply(create, domains=[domain])
+            # The claims take no dice, and the remote addresses of all later steps lie in them.
+            for customer in CUSTOMERS if self.seed % 2 else reversed(CUSTOMERS):
+                self.apply(claim, customer=customer)
             for _ in range(rounds):
                 for function in self.dice.sample(OPERATIONS, len(OPERATIONS)):
                     self.step(function)

@@ -287,6 +287,7 @@ TABLE = [
     (f"DELETE {D}/dkim/keys/{{=none}}", "administrator"),
     (f"GET {D}/dns", "administrator"),
     (f"POST {D}/dns/check", "administrator"),
+    (f"POST {D}/proof/check", "administrator"),
     (f"GET {D}/filter", "filter"),
     (f"PATCH {D}/filter", "filter", {}),
     (f"GET {D}/quarantine", "quarantine"),

@@ -1,15 +1,27 @@
 import { api, ApiError, call, useGet, type Schemas } from '@/api';
 import { administers, path, sells, soleCustomer, useAccess, useNavigate } from '@/app';
-import { useFormat, useT } from '@/i18n';
+import { loadAllMessages, useFormat, useT } from '@/i18n';
 import { Badge, Button, DataTable, Empty, Link, Page, type Column } from '@/ui';
 import { Globe, Plus } from 'lucide-react';
-import { useState } from 'react';
+import { lazy, Suspense, useState, type ComponentProps } from 'react';
 import { changeDomain, deleteDomain, suspendDomain } from './actions';
-import { CreateDomain } from './CreateDomain';
 import { CountMeter, SizeMeter, usePlanOptions, useWarnings } from './shared';
 import './domains.css';
 
 type Domain = Schemas['DomainOverview'];
+
+const CreationDialog = lazy(async () => {
+  const [loaded] = await Promise.all([import('./CreateDomain'), loadAllMessages()]);
+  return { default: loaded.CreateDomain };
+});
+
+function CreateDomain(props: ComponentProps<typeof CreationDialog>) {
+  return (
+    <Suspense>
+      <CreationDialog {...props} />
+    </Suspense>
+  );
+}
 
 export default function Domains() {
   const [t, f, access, navigate] = [useT(), useFormat(), useAccess(), useNavigate()];

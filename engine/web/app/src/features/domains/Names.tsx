@@ -4,8 +4,9 @@ import { useT } from '@/i18n';
 import { Card, Form, Link, Loaded, Muted, Stack, Table, TextField, confirm, useForm } from '@/ui';
 import { toast } from '@/ui';
 import { useQuery } from '@tanstack/react-query';
-import { deleteDomain, withWaiver } from './actions';
+import { deleteDomain } from './actions';
 import { DeletedDomains } from './deletedLists';
+import { withWaiver } from './waiver';
 
 export function DomainAliases({ domain }: { domain: Schemas['Domain'] }) {
   const [t, { operator }] = [useT(), useAccess()];

@@ -2,7 +2,7 @@
 
 import { api, call, ensureRecentSignIn, urlOf } from '@/api';
 import { path, useAccess, useAccount, useNavigate } from '@/app';
-import { withWaiver } from '@/features/domains/actions';
+import { withWaiver } from '@/features/domains/waiver';
 import { useT } from '@/i18n';
 import { Button, Card, Form, Row, TextField, useForm } from '@/ui';
 import { Download } from 'lucide-react';

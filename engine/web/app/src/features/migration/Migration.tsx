@@ -1,7 +1,8 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { path, useAccess, useDomain } from '@/app';
-import { changeDomain, withWaiver } from '@/features/domains/actions';
+import { changeDomain } from '@/features/domains/actions';
 import { inDomain, useDomainDetails } from '@/features/domains/shared';
+import { withWaiver } from '@/features/domains/waiver';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, confirm, Details, Grid, Loaded, Muted, Page, Row, Stack } from '@/ui';
 import { Import } from 'lucide-react';
