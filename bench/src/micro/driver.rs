@@ -50,6 +50,7 @@ impl<M: SessionMachine> Driver<M> {
                     Action::Request(ask) => {
                         self.machine.responded(NOW, (self.answer)(ask), &mut self.actions)
                     }
+                    Action::Yield | Action::Compute => self.machine.resumed(NOW, &mut self.actions),
                     Action::StartTls | Action::Arm(_) | Action::Close => {}
                 }
             }

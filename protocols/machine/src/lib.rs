@@ -10,7 +10,10 @@
 //! - A session has at most one [`Action::Request`] pending. Meanwhile only `responded`,
 //!   `timed_out`, `closed` and `shutdown` are called.
 //! - Nothing is read from the peer while a request is pending. An engine that spools a message in
-//!   parts ([`SpoolHandle`]) thereby applies backpressure to the sender.
+//!   parts ([`SpoolHandle`]) thereby applies backpressure to the sender. The exception is a session
+//!   that [can be probed](SessionMachine::can_probe), which may get that call and `probe` too.
+//! - After [`Action::Yield`] or [`Action::Compute`], the next step is `resumed` or `revoked`. Leftover
+//!   input is offered again after `resumed`.
 //! - `received` is not called while the unsent output exceeds a limit. `drained` is called when all
 //!   output is sent and no request is pending, so that a session can stream a long response.
 //!   Leftover input is offered again after a `drained` that produced actions.
@@ -20,6 +23,10 @@
 //! - The actions of a step are performed in order.
 //! - Bytes left in `input` are offered again together with later bytes. The driver buffers up to
 //!   [`SessionMachine::input_limit`] bytes, and calls `overflowed` beyond that.
+//!
+//! A session guarantees that each step is short, whatever its client has sent or stored, because
+//! other sessions wait for it. It divides longer work with [`Action::Yield`], and asks for a worker
+//! with [`Action::Compute`] where one part is long by itself.
 //!
 //! ```
 //! use estafette_machine::{Action, SessionMachine, Now};
@@ -71,6 +78,11 @@ pub enum Action<Request> {
     /// Set the session's only timer, replacing the previous setting. `timed_out` is called on
     /// expiry.
     Arm(Duration),
+    /// Let other sessions run, and then call `resumed`. This is the last action of its step.
+    Yield,
+    /// Like [`Action::Yield`], but `resumed` may take long, so it is called on a worker's thread. If
+    /// the session ends meanwhile, the connection is closed without a further call.
+    Compute,
     /// Flush the output and close the connection. This is the last action of a session.
     Close,
 }
@@ -102,6 +114,17 @@ pub trait SessionMachine {
     fn received(&mut self, now: Now, input: &mut BytesMut, out: &mut Actions<Self::Request>);
     /// Delivers the response to the pending request.
     fn responded(&mut self, now: Now, response: Self::Response, out: &mut Actions<Self::Request>);
+    /// Continues after [`Action::Yield`] or [`Action::Compute`].
+    fn resumed(&mut self, _now: Now, _out: &mut Actions<Self::Request>) {}
+    /// Whether the running command may be abandoned, and [`SessionMachine::probe`] has output now.
+    fn can_probe(&self) -> bool {
+        false
+    }
+    /// Returns output without a meaning. A client that has closed its connection looks like one that
+    /// has only finished sending, until something is sent to it.
+    fn probe(&mut self) -> Vec<Bytes> {
+        Vec::new()
+    }
     /// Delivers a response after which the connection is proxied to another server. The session emits
     /// its remaining output, makes no request, and returns the input that it has consumed but not
     /// executed.

@@ -4,7 +4,11 @@
 //! colon is a field with a name and no value, so concatenating all fields reproduces the block.
 
 use bytes::{Bytes, BytesMut};
+use std::collections::HashSet;
 use std::ops::Range;
+
+/// Up to this many names, comparing a field with each of them is faster than a set.
+const COMPARED_NAMES_MAX: usize = 32;
 
 /// A header field. Its ranges are byte offsets from the start of the block.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,8 +131,13 @@ pub enum Select {
 pub fn select_fields<N: AsRef<[u8]>>(block: &[u8], names: &[N], select: Select) -> Bytes {
     let mut out = BytesMut::new();
     let mut end = 0;
+    let set: Option<HashSet<Vec<u8>>> = (names.len() > COMPARED_NAMES_MAX)
+        .then(|| names.iter().map(|name| name.as_ref().to_ascii_lowercase()).collect());
     for field in fields(block) {
-        let named = names.iter().any(|name| field.name().eq_ignore_ascii_case(name.as_ref()));
+        let named = match &set {
+            Some(set) => set.contains(&field.name().to_ascii_lowercase()),
+            None => names.iter().any(|name| field.name().eq_ignore_ascii_case(name.as_ref())),
+        };
         if named == (select == Select::Named) {
             out.extend_from_slice(field.raw());
         }

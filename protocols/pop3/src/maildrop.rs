@@ -37,6 +37,8 @@ pub(crate) struct Maildrop {
     marked: u32,
     /// Bytes of the messages that are not marked.
     octets: u64,
+    /// Bytes of all messages.
+    all_octets: u64,
     /// The messages that RETR has sent completely, and that are yet to be marked as seen.
     pub(crate) retrieved: UidSet,
 }
@@ -57,6 +59,7 @@ impl Maildrop {
             marks: Vec::new(),
             marked: 0,
             octets,
+            all_octets: octets,
             retrieved: UidSet::new(),
         })
     }
@@ -94,6 +97,19 @@ impl Maildrop {
         }
     }
 
+    /// The lowest number from `number` on whose message is not marked. It may exceed the last one.
+    pub(crate) fn skip_marked(&self, number: u32) -> u32 {
+        let mut index = number.saturating_sub(1);
+        while let Some(word) = self.marks.get(index as usize / 64) {
+            let marked = (word >> (index % 64)).trailing_ones();
+            if marked == 0 {
+                break;
+            }
+            index = index.saturating_add(marked);
+        }
+        index.saturating_add(1)
+    }
+
     /// Marks a message as deleted.
     pub(crate) fn mark(&mut self, number: u32) -> Result<(), NoMessage> {
         let message = self.message(number)?;
@@ -113,15 +129,18 @@ impl Maildrop {
         self.retrieved = UidSet::new();
         self.marks = Vec::new();
         self.marked = 0;
-        self.octets = self.sizes.iter().map(|size| u64::from(*size)).sum();
+        self.octets = self.all_octets;
     }
 
     /// The UIDs of the marked messages.
     pub(crate) fn marked_uids(&self) -> UidSet {
         let mut found = UidSet::new();
-        for (uid, index) in self.uids.iter().zip(0usize..) {
-            if self.marks.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1) {
-                found.insert(uid);
+        for (mut word, first) in self.marks.iter().copied().zip((1_u32..).step_by(64)) {
+            while word != 0 {
+                if let Some(uid) = self.uids.uid_at(first.saturating_add(word.trailing_zeros())) {
+                    found.insert(uid);
+                }
+                word &= word - 1;
             }
         }
         found

@@ -163,22 +163,26 @@ impl UidSet {
         }
     }
 
-    /// Returns the UIDs in both sets. Linear in the number of runs.
+    /// Returns the UIDs in both sets. The time follows the smaller set and the result, so a few UIDs
+    /// are found quickly among many runs.
     pub fn intersection(&self, other: &UidSet) -> UidSet {
+        if self.runs.len() > other.runs.len() {
+            return other.intersection(self);
+        }
         let mut set = UidSet::new();
-        let mut left = self.runs().peekable();
-        let mut right = other.runs().peekable();
-        while let (Some(&l), Some(&r)) = (left.peek(), right.peek()) {
-            let first = l.0.max(r.0);
-            let last = l.1.min(r.1);
-            if first <= last {
-                set.append(first, last);
-            }
-            if l.1 < r.1 {
-                left.next()
+        let mut rest = other.runs.as_slice();
+        for run in &self.runs {
+            let is_before = |other: &Run| other.last < run.first;
+            // Sets of similar size advance in single steps, which need no search.
+            let passed = if rest.get(1).is_some_and(is_before) {
+                rest.partition_point(is_before)
             } else {
-                right.next()
+                usize::from(rest.first().is_some_and(is_before))
             };
+            rest = rest.get(passed..).unwrap_or_default();
+            for other in rest.iter().take_while(|other| other.first <= run.last) {
+                set.append(run.first.max(other.first), run.last.min(other.last));
+            }
         }
         set
     }

@@ -47,6 +47,8 @@ pub struct Driver<M: SessionMachine, E> {
     asked: Option<M::Request>,
     /// The session has not yet been told that its output was drained.
     sent: bool,
+    /// The session waits for `resumed`.
+    has_yielded: bool,
     handshake: bool,
     clock: Duration,
 }
@@ -61,6 +63,7 @@ impl<M: SessionMachine, E: Backend<M>> Driver<M, E> {
             input: BytesMut::new(),
             asked: None,
             sent: false,
+            has_yielded: false,
             handshake: false,
             clock: Duration::from_secs(1000),
         };
@@ -80,6 +83,7 @@ impl<M: SessionMachine, E: Backend<M>> Driver<M, E> {
         let any = !out.is_empty();
         for action in out {
             assert!(!self.closed, "an action after the close");
+            assert!(!self.has_yielded, "an action after a yield");
             match action {
                 Action::Send(bytes) => {
                     assert!(!bytes.is_empty(), "nothing was sent");
@@ -93,6 +97,7 @@ impl<M: SessionMachine, E: Backend<M>> Driver<M, E> {
                 }
                 Action::Request(ask) => assert!(self.asked.replace(ask).is_none(), "two questions"),
                 Action::Arm(_) => {}
+                Action::Yield | Action::Compute => self.has_yielded = true,
                 Action::Close => self.closed = true,
             }
         }
@@ -110,7 +115,10 @@ impl<M: SessionMachine, E: Backend<M>> Driver<M, E> {
     fn settle(&mut self, latency: &mut Latency) {
         let mut fresh = true;
         while !self.closed && !self.handshake {
-            if self.asked.is_some() {
+            if std::mem::take(&mut self.has_yielded) {
+                self.step(|machine, now, _, out| machine.resumed(now, out));
+                fresh = true;
+            } else if self.asked.is_some() {
                 if let Latency::Late(rng) = latency
                     && !rng.one_in(3)
                 {

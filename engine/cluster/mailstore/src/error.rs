@@ -67,6 +67,12 @@ pub enum Error {
     /// The operating system's random number generator failed.
     #[error("the operating system's random number generator failed")]
     Random,
+    /// Other work holds the memory that the command needs.
+    #[error(transparent)]
+    Busy(estafette_node::admission::Busy),
+    /// A read has stopped because nobody waits for its result any more.
+    #[error("the client has gone")]
+    Abandoned,
     /// A bug: a response does not fit its command, or a worker thread panicked.
     #[error("internal error: unexpected response")]
     Unexpected,
@@ -96,6 +102,7 @@ impl Error {
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
             Error::AwaitingData(_) | Error::NotCleared | Error::FetchFailed | Error::Random => false,
             Error::Cold(_) | Error::FormatNotActive(_) => false,
+            Error::Busy(_) | Error::Abandoned => false,
         }
     }
 

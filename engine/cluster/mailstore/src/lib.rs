@@ -32,6 +32,7 @@ mod blob_fetch;
 mod brevity;
 mod clearance;
 mod cold;
+mod commands;
 mod declared_metrics;
 mod erasure;
 mod error;

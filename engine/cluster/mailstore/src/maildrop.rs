@@ -16,6 +16,8 @@ use std::time::{Duration, Instant};
 
 /// The number of message rows to read ahead for a sequential client.
 const AHEAD_MAX: usize = 16;
+/// The most message rows that are read on the calling thread.
+const INLINE_ROWS_MAX: usize = 128;
 /// How long read-ahead results are trusted. It is well below the garbage collection grace period.
 const AHEAD_VALID: Duration = Duration::from_secs(1);
 const _: () = assert!(AHEAD_VALID.as_secs() < GC_GRACE_MIN.get().as_secs());
@@ -70,11 +72,11 @@ impl MaildropSession {
     pub async fn open(&mut self, account: AccountId) -> Result<Option<(UidValidity, Arc<Maildrop>)>, Error> {
         let Some(at) = self.mail.account_ref(account) else { return Ok(None) };
         let at = self.mail.session_barrier(at).await?;
-        let found = match self.snapshot(at)? {
+        let found = match self.snapshot(at).await? {
             Some(found) => Some(found),
             None => {
                 let (at, _) = self.mail.execute(at, Action::Ensure, Vec::new()).await?;
-                self.snapshot(at)?
+                self.snapshot(at).await?
             }
         };
         Ok(found.map(|(inbox, uid_validity, maildrop)| {
@@ -84,13 +86,18 @@ impl MaildropSession {
         }))
     }
 
-    fn snapshot(&self, at: AccountRef) -> Result<Option<(MailboxRef, UidValidity, Arc<Maildrop>)>, Error> {
+    async fn snapshot(
+        &self,
+        at: AccountRef,
+    ) -> Result<Option<(MailboxRef, UidValidity, Arc<Maildrop>)>, Error> {
         let view = self.mail.store.view();
         let Some((inbox, row)) = read::mailbox_by_name(&view, at, &MailboxName::inbox())? else {
             return Ok(None);
         };
-        let maildrop = self.mail.maildrops.read(&view, inbox, &row)?;
-        Ok(Some((inbox, row.uid_validity, maildrop)))
+        let is_slow = self.mail.maildrops.is_slow(inbox, &row);
+        let mail = Arc::clone(&self.mail);
+        let read = move || Ok(Some((inbox, row.uid_validity, mail.maildrops.read(&view, inbox, &row)?)));
+        if is_slow { self.mail.compute(Some(at.account), read).await } else { read() }
     }
 
     /// Reads a byte range of a message; `None` if the message is gone.
@@ -175,7 +182,11 @@ impl MaildropSession {
         let inbox = self.inbox.ok_or(Error::Unexpected)?;
         while !uids.is_empty() {
             let batch = uids.split_off_first(BATCH_MESSAGES);
-            let rows = read::messages_of(&self.mail.store, inbox, &batch.iter().collect::<Vec<_>>())?;
+            let wanted: Vec<Uid> = batch.iter().collect();
+            let is_slow = wanted.len() > INLINE_ROWS_MAX;
+            let mail = Arc::clone(&self.mail);
+            let read = move || Ok(read::messages_of(&mail.store, inbox, &wanted)?);
+            let rows = if is_slow { self.mail.compute(Some(inbox.account), read).await? } else { read()? };
             let seen = rows.iter().filter(|message| message.row.flags.has(SystemFlags::SEEN));
             let uids = batch.difference(&seen.map(|message| message.uid).collect());
             if !uids.is_empty() {

@@ -13,7 +13,7 @@ use estafette_directory::{
     Touched,
 };
 use estafette_directory::{PermissionScope, PermissionsChange};
-use estafette_reactor::{Peer, Revocation, RevocationSignal, SessionId};
+use estafette_reactor::{Party, Peer, Revocation, RevocationSignal, SessionId};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
@@ -245,13 +245,15 @@ pub struct SessionLogin {
     purpose: Purpose,
     /// Present while the session is registered.
     key: Option<Key>,
+    /// Present after the login, also if another node has checked it.
+    party: Option<Party>,
     /// The login that a SCRAM client has proved, until the client accepts the server's signature.
     pub(crate) proved: Option<(Arc<Account>, Proof)>,
 }
 
 impl SessionLogin {
     pub(crate) fn new(registry: Arc<SessionRegistry>, purpose: Purpose) -> SessionLogin {
-        SessionLogin { registry, signal: Arc::default(), purpose, key: None, proved: None }
+        SessionLogin { registry, signal: Arc::default(), purpose, key: None, party: None, proved: None }
     }
 
     /// Returns the signal that is raised when the login is revoked.
@@ -262,6 +264,18 @@ impl SessionLogin {
     /// Returns the account as which the session has logged in.
     pub fn account_id(&self) -> Option<AccountId> {
         self.key.map(|key| key.0)
+    }
+
+    /// Returns the party in whose share of its thread the session of `peer` runs.
+    pub fn party(&self, peer: &Peer) -> Party {
+        self.party.unwrap_or_else(|| Party::client(peer.remote.ip()))
+    }
+
+    /// Makes the session run in the share of an account's customer. A login does this by itself, so
+    /// only a session that another node has authenticated needs the call.
+    pub fn run_for(&mut self, directory: &Directory, account: AccountId) {
+        let customer = directory.customer_of_account(account).filter(|_| !directory.has_one_customer());
+        self.party = Some(customer.map_or(Party::Account(account), Party::Customer));
     }
 
     /// Whether the session has logged in with a password that JMAP accepts too.
@@ -280,6 +294,7 @@ impl SessionLogin {
     /// Removes the session from the registry, for a login that fails after its password check or
     /// that the client ends without closing its connection.
     pub fn log_out(&mut self) {
+        self.party = None;
         if let Some(key) = self.key.take() {
             self.registry.entries.lock().remove(&key);
         }
@@ -309,6 +324,7 @@ impl SessionLogin {
         self.log_out();
         self.admit(directory, account, (proof, check))?;
         feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
+        self.run_for(directory, account.id);
         let key = (account.id, peer.session.0);
         let account = Arc::clone(account);
         let info = SessionInfo {

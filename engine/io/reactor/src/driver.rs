@@ -2,15 +2,18 @@
 //!
 //! The driver implements the contract in the documentation of `estafette_machine`. It buffers
 //! output until the session has to wait, so that the responses to pipelined commands are sent
-//! together.
+//! together. It yields between steps once its time slice is used up, and lends the state machine to a
+//! worker for a long step.
 
 use crate::Error;
+use crate::lendable::Lendable;
 use crate::listener_metrics::ListenerMetrics;
+use crate::probe::{PROBE_INTERVAL, probe_if_doubtful};
 use crate::protocol::{Limits, Protocol, ProxyTarget, Service};
 use crate::relay::Relay;
 use crate::revocation::{REQUEST_GRACE, RevocationSignal, SESSION_GRACE, unless_revoked};
 use crate::stream::Stream;
-use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within, yield_now};
+use crate::thread::{BULK_BYTES, Core, Timer, poll_once, within};
 use crate::xclient::Xclient;
 use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Now, SessionMachine};
@@ -20,7 +23,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio_rustls::TlsAcceptor;
 
 /// The size of a socket read while the session expects commands.
@@ -29,9 +32,6 @@ pub(crate) const READ_COMMAND_BYTES: usize = 4 * 1024;
 const BULK_FROM_BYTES: usize = 256 * 1024;
 /// Buffered output above this size is sent even if the session could continue.
 const OUTPUT_HIGH_BYTES: usize = 64 * 1024;
-/// A session that has worked for this long lets the others of its thread run. A little compressed
-/// input can hold seconds of work whose output never fills the socket.
-const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// The bytes that a connection has transferred, for metrics.
 #[derive(Default)]
@@ -41,15 +41,15 @@ pub(crate) struct Traffic {
 }
 
 pub(crate) struct Driver<P: Protocol> {
-    machine: P::SessionMachine,
+    machine: Lendable<P::SessionMachine>,
     service: P::Service,
     stream: Option<Stream>,
     acceptor: Option<TlsAcceptor>,
     limits: Limits,
     metrics: Arc<ListenerMetrics>,
     began: Instant,
-    /// When the session last resumed after a wait.
-    resumed: Instant,
+    /// When the session last had an event, sent something, or looked for its client.
+    silent_since: Instant,
     input: BytesMut,
     /// An event has occurred since the state machine last examined its input.
     input_pending: bool,
@@ -71,6 +71,13 @@ pub(crate) struct Driver<P: Protocol> {
     pub(crate) traffic: Traffic,
 }
 
+/// What a step of the state machine has left to do.
+enum Sequel<Request> {
+    Request(Request),
+    Yield,
+    Compute,
+}
+
 enum Event {
     Read(usize),
     TimedOut,
@@ -89,14 +96,14 @@ impl<P: Protocol> Driver<P> {
     ) -> Driver<P> {
         Driver {
             revocation: service.revocation_signal(),
-            machine,
+            machine: Lendable::new(machine),
             service,
             stream: Some(stream),
             acceptor,
             limits,
             metrics,
             began: Instant::now(),
-            resumed: Instant::now(),
+            silent_since: Instant::now(),
             input: BytesMut::new(),
             input_pending: false,
             output: VecDeque::new(),
@@ -137,6 +144,7 @@ impl<P: Protocol> Driver<P> {
 
     /// Runs the session to its end.
     pub(crate) async fn run(&mut self, implicit_tls: bool) -> Result<(), Error> {
+        self.core.set_party(self.service.party());
         let signal = self.revocation.clone();
         let ended = unless_revoked(signal.as_deref(), SESSION_GRACE, pin!(self.serve(implicit_tls))).await;
         if let Some(why) = signal.and_then(|signal| signal.reason()) {
@@ -202,12 +210,9 @@ impl<P: Protocol> Driver<P> {
 
     /// Performs actions and feeds input until all output is sent and the session needs a new event.
     async fn settle(&mut self) -> Result<(), Error> {
-        self.resumed = Instant::now();
+        self.silent_since = Instant::now();
         loop {
-            if self.resumed.elapsed() >= TIME_SLICE {
-                yield_now().await;
-                self.resumed = Instant::now();
-            }
+            self.core.yield_if_due().await;
             self.perform_actions().await?;
             if self.closing || self.proxy_target.is_some() || self.close_if_revoked() {
                 return Ok(());
@@ -260,7 +265,7 @@ impl<P: Protocol> Driver<P> {
     async fn perform_actions(&mut self) -> Result<(), Error> {
         while !self.actions.is_empty() {
             self.adopt_client();
-            let mut pending = None;
+            let mut sequel = None;
             for action in std::mem::take(&mut self.actions) {
                 match action {
                     Action::Send(bytes) => {
@@ -268,7 +273,9 @@ impl<P: Protocol> Driver<P> {
                         self.output.push_back(bytes);
                     }
                     Action::Arm(after) => self.timer.set(Some(after)),
-                    Action::Request(ask) => pending = Some(ask),
+                    Action::Request(ask) => sequel = Some(Sequel::Request(ask)),
+                    Action::Yield => sequel = Some(Sequel::Yield),
+                    Action::Compute => sequel = Some(Sequel::Compute),
                     Action::StartTls => {
                         self.flush().await?;
                         self.input.clear();
@@ -280,13 +287,68 @@ impl<P: Protocol> Driver<P> {
                     }
                 }
             }
-            if let Some(ask) = pending {
-                let kind = P::Service::request_kind(&ask);
-                let started = Instant::now();
-                let Some(answer) = self.ask(ask).await? else { return Ok(()) };
-                self.metrics.record_request(kind, started.elapsed());
-                self.answered(answer);
+            let Some(sequel) = sequel else { continue };
+            self.core.yield_if_due().await;
+            if self.revocation.as_ref().is_some_and(|signal| signal.reason().is_some()) {
+                return Ok(());
             }
+            if self.machine.can_probe() && self.silent_since.elapsed() >= PROBE_INTERVAL {
+                Box::pin(self.probe()).await?;
+            }
+            match sequel {
+                Sequel::Request(ask) => {
+                    let kind = P::Service::request_kind(&ask);
+                    let started = Instant::now();
+                    let Some(answer) = self.ask(ask).await? else { return Ok(()) };
+                    self.metrics.record_request(kind, started.elapsed());
+                    self.answered(answer);
+                }
+                Sequel::Yield => {
+                    let now = self.now();
+                    self.input_pending = true;
+                    self.machine.resumed(now, &mut self.actions);
+                }
+                Sequel::Compute => Box::pin(self.compute()).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends the buffered output in the middle of a command. The state machine is notified later.
+    async fn flush_early(&mut self) -> Result<(), Error> {
+        self.drained |= !self.output.is_empty();
+        self.flush().await
+    }
+
+    /// Looks for the client between two steps of a silent command.
+    async fn probe(&mut self) -> Result<(), Error> {
+        let Some(stream) = self.stream.as_mut() else { return Ok(()) };
+        let probe = probe_if_doubtful(&mut *self.machine, stream, &mut self.input, &mut self.traffic).await;
+        self.output_bytes += probe.iter().map(Bytes::len).sum::<usize>();
+        self.output.extend(probe);
+        self.silent_since = Instant::now();
+        self.flush_early().await
+    }
+
+    /// Has a worker perform the next step. If the login is revoked and the step does not end in time,
+    /// the session closes without a last response.
+    async fn compute(&mut self) -> Result<(), Error> {
+        self.flush_early().await?;
+        let now = self.now();
+        let mut machine = self.machine.lend();
+        let step = self.service.compute(move || {
+            let mut actions = Vec::new();
+            machine.resumed(now, &mut actions);
+            (machine, actions)
+        });
+        let returned = unless_revoked(self.revocation.as_deref(), REQUEST_GRACE, pin!(step)).await;
+        match returned.flatten() {
+            Some((machine, actions)) => {
+                self.machine = machine;
+                self.actions = actions;
+                self.input_pending = true;
+            }
+            None => self.closing = true,
         }
         Ok(())
     }
@@ -294,6 +356,7 @@ impl<P: Protocol> Driver<P> {
     fn answered(&mut self, answer: <P::SessionMachine as SessionMachine>::Response) {
         let now = self.now();
         self.input_pending = true;
+        self.core.set_party(self.service.party());
         self.proxy_target = self.service.take_proxy_target();
         if self.proxy_target.is_none() {
             return self.machine.responded(now, answer, &mut self.actions);
@@ -325,30 +388,39 @@ impl<P: Protocol> Driver<P> {
     }
 
     /// Performs a backend request. Unless it completes at once, buffered output is sent meanwhile.
-    /// Returns `None` if the request was skipped or abandoned because the login was revoked.
+    /// Returns `None` if the request was abandoned because the login was revoked.
     async fn ask(
         &mut self,
         ask: <P::SessionMachine as SessionMachine>::Request,
     ) -> Result<Option<<P::SessionMachine as SessionMachine>::Response>, Error> {
         let signal = self.revocation.as_deref();
-        if signal.is_some_and(|signal| signal.reason().is_some()) {
-            return Ok(None);
-        }
         let mut answer = pin!(self.service.handle(ask));
         if let Some(answer) = poll_once(answer.as_mut()).await {
             return Ok(Some(answer));
         }
-        if let (false, Some(stream)) = (self.output.is_empty(), self.stream.as_mut()) {
-            let sent = std::mem::take(&mut self.output_bytes);
-            within(self.limits.write_timeout, stream.send(&mut self.output))
-                .await
-                .ok_or(Error::Timeout("sending"))??;
-            self.traffic.sent_bytes += sent as u64;
-            self.drained = true;
+        let mut answer = pin!(unless_revoked(signal, REQUEST_GRACE, answer));
+        let Some(stream) = self.stream.as_mut() else { return Ok(answer.await) };
+        loop {
+            if !self.output.is_empty() {
+                let sent = std::mem::take(&mut self.output_bytes);
+                within(self.limits.write_timeout, stream.send(&mut self.output))
+                    .await
+                    .ok_or(Error::Timeout("sending"))??;
+                self.traffic.sent_bytes += sent as u64;
+                self.silent_since = Instant::now();
+                self.drained = true;
+            }
+            if !self.machine.can_probe() {
+                return Ok(answer.await);
+            }
+            if let Some(answer) = within(PROBE_INTERVAL, answer.as_mut()).await {
+                return Ok(answer);
+            }
+            let probe =
+                probe_if_doubtful(&mut *self.machine, stream, &mut self.input, &mut self.traffic).await;
+            self.output_bytes += probe.iter().map(Bytes::len).sum::<usize>();
+            self.output.extend(probe);
         }
-        let answer = unless_revoked(signal, REQUEST_GRACE, answer).await;
-        self.resumed = Instant::now();
-        Ok(answer)
     }
 
     async fn flush(&mut self) -> Result<(), Error> {
@@ -361,6 +433,7 @@ impl<P: Protocol> Driver<P> {
             .await
             .ok_or(Error::Timeout("sending"))??;
         self.traffic.sent_bytes += sent as u64;
+        self.silent_since = Instant::now();
         Ok(())
     }
 

@@ -14,9 +14,11 @@ mod driver;
 mod error;
 mod injector;
 mod io;
+mod lendable;
 mod limiter;
 mod listener;
 mod listener_metrics;
+mod probe;
 mod protocol;
 mod proxy_header;
 mod relay;
@@ -42,4 +44,4 @@ pub use protocol::{
 pub use reload::{Current, Reloading};
 pub use revocation::RevocationSignal;
 pub use sessions::Sessions;
-pub use thread::Threads;
+pub use thread::{Party, Threads};

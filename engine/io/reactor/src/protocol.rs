@@ -1,6 +1,6 @@
 //! The interface between the driver and a protocol: sessions, backend requests and timeouts.
 
-use crate::RevocationSignal;
+use crate::{Party, RevocationSignal};
 use bytes::Bytes;
 use estafette_machine::{Revocation, SessionMachine};
 use estafette_types::AccountId;
@@ -67,6 +67,19 @@ pub trait Service<M: SessionMachine>: Send + 'static {
     }
     /// Performs a request and returns its response.
     fn handle(&mut self, ask: M::Request) -> impl Future<Output = M::Response> + Send;
+    /// Returns the party in whose share of its thread the session runs. It is asked at the start and
+    /// after each request. A session without a party has a share of its own.
+    fn party(&self) -> Option<Party> {
+        None
+    }
+    /// Runs a long step of the state machine on a worker, and returns `None` if it has panicked. A
+    /// service must implement this if its state machine uses `Action::Compute`.
+    fn compute<T: Send + 'static>(
+        &mut self,
+        step: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = Option<T>> + Send {
+        std::future::ready(Some(step()))
+    }
     /// Returns the backend to which the session is proxied from now on, if the last request chose
     /// one.
     fn take_proxy_target(&mut self) -> Option<Box<ProxyTarget>> {

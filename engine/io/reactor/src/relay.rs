@@ -156,6 +156,15 @@ impl<'a> Relay<'a> {
         !self.stopping && matches!(self.upstream, Upstream::Open | Upstream::Lost)
     }
 
+    /// Returns whether the time slice is used up. The task is then polled again in the next round.
+    fn must_yield(&self, context: &Context<'_>) -> bool {
+        let is_due = self.core.is_slice_used();
+        if is_due {
+            context.waker().wake_by_ref();
+        }
+        is_due
+    }
+
     fn end_upstream(&mut self) {
         if self.upstream == Upstream::Open {
             self.upstream = Upstream::Ending;
@@ -197,6 +206,9 @@ impl<'a> Relay<'a> {
                         Poll::Ready(Ok(count)) => {
                             self.traffic.received_bytes += count as u64;
                             self.up_bulk = count >= READ_COMMAND_BYTES;
+                            if self.must_yield(context) {
+                                return Ok(());
+                            }
                         }
                         // The backend still executes the client's commands. The next send to the
                         // client reports the error.
@@ -246,6 +258,9 @@ impl<'a> Relay<'a> {
                     self.traffic.sent_bytes += count as u64;
                     self.down.push_back(chunk.freeze());
                     self.down_unflushed = true;
+                    if self.must_yield(context) {
+                        return Ok(Poll::Pending);
+                    }
                 }
                 Poll::Ready(Err(_)) => self.ended = Some(Ended::Lost),
                 // A backend that accepts no input and has no output counts as lost.

@@ -1,6 +1,6 @@
 //! A plaintext or TLS connection that holds no buffer of its own while it is idle.
 
-use crate::thread::Socket;
+use crate::thread::{Core, Socket};
 use bytes::{Buf, Bytes, BytesMut};
 use estafette_machine::Tls;
 use std::collections::VecDeque;
@@ -68,7 +68,9 @@ impl Stream {
             Stream::Tls(tls) => tls.get_mut().0,
         };
         // Each read has its own buffer, so no memory is held during the wait.
-        while socket.recv(&mut BytesMut::new(), DISCARD_BYTES).await? > 0 {}
+        while socket.recv(&mut BytesMut::new(), DISCARD_BYTES).await? > 0 {
+            Core::current().yield_if_due().await;
+        }
         Ok(())
     }
 
@@ -102,6 +104,10 @@ async fn send_all<W: AsyncWrite + Unpin>(writer: &mut W, output: &mut VecDeque<B
         front.advance(sent);
         if front.is_empty() {
             output.pop_front();
+        }
+        // A client that reads fast enough never makes the encryption wait.
+        if !output.is_empty() {
+            Core::current().yield_if_due().await;
         }
     }
     Ok(())

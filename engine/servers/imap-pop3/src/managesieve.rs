@@ -12,7 +12,7 @@ use estafette_directory::{
 };
 use estafette_managesieve::{Code, Config, Request, Response, Session};
 use estafette_node::{Error, Peers};
-use estafette_reactor::{Peer, Protocol, Refusal as Full, RevocationSignal, Service};
+use estafette_reactor::{Party, Peer, Protocol, Refusal as Full, RevocationSignal, Service};
 use estafette_sieve::{EXTENSIONS, REDIRECTS_MAX, SCRIPT_MAX_BYTES, Script};
 use estafette_types::AccountId;
 use std::sync::Arc;
@@ -119,6 +119,10 @@ impl Service<Session> for ManageSieveService {
         }
     }
 
+    fn party(&self) -> Option<Party> {
+        Some(self.login.party(&self.peer))
+    }
+
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {
         Some(self.login.signal())
     }
@@ -195,9 +199,10 @@ impl ManageSieveService {
         Ok(response)
     }
 
-    /// Compiles a script off the session's thread, and returns the response to CHECKSCRIPT.
+    /// Compiles a script on a worker, and returns the response to CHECKSCRIPT.
     async fn check(&self, account: AccountId, source: String) -> Result<Response, Error> {
-        let script = match tokio::task::spawn_blocking(move || source.parse::<Script>()).await {
+        let compile = move || Ok(source.parse::<Script>());
+        let script = match self.imap_pop3.mail.compute(Some(account), compile).await {
             Ok(Ok(script)) => script,
             // Clients find the place of an error by its prefix `line N:`.
             Ok(Err(error)) => return Ok(Response::Refused(None, error.to_string())),

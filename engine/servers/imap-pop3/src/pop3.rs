@@ -7,7 +7,7 @@ use estafette_auth::{Credentials, Outcome as Login, Purpose, SaslOutcome, Sessio
 use estafette_mailbox::Maildrop;
 use estafette_mailstore::{Error, MaildropSession};
 use estafette_pop3::{Config, Failure, Refusal, Request, Response, Session, Snapshot};
-use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal as Full, RevocationSignal, Service};
+use estafette_reactor::{Party, Peer, Protocol, ProxyTarget, Refusal as Full, RevocationSignal, Service};
 use estafette_types::AccountId;
 use std::sync::Arc;
 
@@ -42,7 +42,9 @@ impl Pop3Protocol {
     /// Creates a proxied session, which was authenticated by another node and still owes the login
     /// reply.
     pub(crate) fn proxied(&self, peer: Peer, account: AccountId) -> (Session, Pop3Service) {
-        (Session::proxied(Arc::clone(&self.config), account), self.service(peer))
+        let mut service = self.service(peer);
+        service.login.run_for(&self.imap_pop3.mail.directory().read(), account);
+        (Session::proxied(Arc::clone(&self.config), account), service)
     }
 
     fn service(&self, peer: Peer) -> Pop3Service {
@@ -132,6 +134,10 @@ impl Service<Session> for Pop3Service {
 
     fn set_client(&mut self, client: std::net::SocketAddr) {
         self.peer.remote = client;
+    }
+
+    fn party(&self) -> Option<Party> {
+        Some(self.login.party(&self.peer))
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

@@ -13,7 +13,7 @@ use estafette_directory::{Poster, Targets};
 use estafette_machine::SpoolHandle;
 use estafette_message_log::QueueId;
 use estafette_node::admission::{Claimant, metered};
-use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
+use estafette_reactor::{Party, Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
@@ -107,6 +107,10 @@ impl Service<Session> for SmtpService {
     fn set_server_name(&self, session: &mut Session, name: Option<&str>) {
         session.hide_scram(self.kind == Kind::Submission && self.inbound.auth.hides_scram(name));
         session.offer_bearer(self.kind == Kind::Submission && self.inbound.auth.offers_bearer(name));
+    }
+
+    fn party(&self) -> Option<Party> {
+        Some(self.login.party(&self.peer))
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

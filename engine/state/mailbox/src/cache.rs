@@ -21,6 +21,12 @@ const USUAL_BYTES: u64 = ENTRY_BYTES + 12;
 /// The capacity of one separately locked partition in bytes. Larger entries are not cached.
 const PART_BYTES: u64 = 8 << 20;
 const PARTS_MAX: usize = 64;
+/// A read is slow if it loads more messages than this.
+const QUICK_MESSAGES_MAX: u32 = 2048;
+/// A read is slow if it applies the expunges of more mod-sequences than this.
+const QUICK_MODSEQS_MAX: u64 = 256;
+/// A larger value is slow to update, and to work with.
+const QUICK_BYTES_MAX: u64 = 512 << 10;
 
 /// Data that is derived from a mailbox and can be updated incrementally.
 pub trait Derived: Sized {
@@ -119,6 +125,20 @@ impl<T: Derived> MailboxCache<T> {
     /// The approximate memory use in bytes.
     pub fn bytes(&self) -> u64 {
         self.cache.weight()
+    }
+
+    /// Whether [`MailboxCache::read`], or a pass over its result, takes too long for a shared thread.
+    pub fn is_slow(&self, at: MailboxRef, row: &MailboxRow) -> bool {
+        if row.exists <= QUICK_MESSAGES_MAX {
+            return false;
+        }
+        self.cache.get(&at).filter(|known| known.uid_validity == row.uid_validity).is_none_or(|known| {
+            let arrived = row.uid_next.value().checked_sub(known.uid_next.value());
+            let modseqs = row.expunged_modseq.0.checked_sub(known.expunged_modseq.0);
+            arrived.is_none_or(|count| count > QUICK_MESSAGES_MAX)
+                || modseqs.is_none_or(|count| count > QUICK_MODSEQS_MAX)
+                || known.value.bytes() > QUICK_BYTES_MAX
+        })
     }
 
     /// Returns the value for a mailbox. `row` must have been read from the snapshot `rows`.

@@ -15,6 +15,12 @@ pub struct FetchWriter<'a> {
     empty: bool,
 }
 
+/// A line whose further items are printed later.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Suspended {
+    empty: bool,
+}
+
 impl<'a> FetchWriter<'a> {
     #[inline]
     pub(super) fn new(encoder: &'a mut Encoder, number: u32, name: &str) -> FetchWriter<'a> {
@@ -24,6 +30,21 @@ impl<'a> FetchWriter<'a> {
         encoder.raw(name);
         encoder.raw(" (");
         FetchWriter { encoder, empty: true }
+    }
+
+    /// Leaves the line unfinished, for [`FetchWriter::resume`].
+    pub(crate) fn suspend(self) -> Suspended {
+        Suspended { empty: self.empty }
+    }
+
+    /// Continues a line. Nothing else may have been sent in between.
+    pub(crate) fn resume(encoder: &'a mut Encoder, line: Suspended) -> FetchWriter<'a> {
+        FetchWriter { encoder, empty: line.empty }
+    }
+
+    /// The number of bytes in the encoder's buffer.
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        self.encoder.len()
     }
 
     /// Ends the line.

@@ -34,6 +34,8 @@ pub struct Framer {
     scanned: usize,
     /// Whether the start of the current line was discarded.
     shortened: bool,
+    /// See [`Framer::command_bytes`].
+    command_bytes: u64,
 }
 
 #[derive(Debug)]
@@ -94,7 +96,19 @@ enum Scan {
 impl Framer {
     /// Creates a framer for the start of a stream.
     pub fn new(limits: Limits) -> Framer {
-        Framer { limits, state: State::Line, draft: Draft::default(), scanned: 0, shortened: false }
+        Framer {
+            limits,
+            state: State::Line,
+            draft: Draft::default(),
+            scanned: 0,
+            shortened: false,
+            command_bytes: 0,
+        }
+    }
+
+    /// The size of the last complete command in bytes, without the messages of APPEND.
+    pub fn command_bytes(&self) -> u64 {
+        self.command_bytes
     }
 
     /// Changes the limits, between two commands (after the login).
@@ -242,6 +256,7 @@ impl Framer {
             Some(announcement) => self.announced(line, announcement),
             None if self.draft.refusal.is_some() => Some(self.refused()),
             None => {
+                self.command_bytes = self.draft.bytes;
                 let mut pieces = std::mem::take(&mut self.draft).pieces;
                 pieces.push(Piece::Line(line));
                 Some(Framed::Frame(Frame { pieces }))

@@ -1,92 +1,98 @@
 //! Patterns of LIST and LSUB (RFC 9051 §6.3.9): `*` stands for any text, `%` for any text without the
 //! delimiter.
 //!
-//! Time is bounded by the length of the pattern times that of the name, whatever the pattern.
+//! A pattern is an automaton in which state `n` means that `n` of its literal bytes have been matched.
+//! A wildcard is a loop on a state. The states are the bits of a few words, so the time is the length
+//! of the name times [`Pattern::words`], whatever the pattern.
+
+const WORD_BITS: usize = u64::BITS as usize;
+const BYTE_VALUES: usize = 256;
+const INBOX: &[u8] = b"INBOX";
 
 /// A pattern, reference included.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pattern {
-    tokens: Vec<Token>,
+    /// The number of literal bytes, which is also the accepting state.
+    literals: usize,
+    /// For each byte value, the states that it leads to from their predecessors.
+    advancing: Vec<u64>,
+    /// The states with `*`, which stay active at the delimiter.
+    kept_at_delimiter: Vec<u64>,
+    /// The states with any wildcard, which stay active at other bytes.
+    kept: Vec<u64>,
     delimiter: char,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Token {
-    Char(char),
-    /// `%`
-    Level,
-    /// `*`
-    Any,
+fn is_wildcard(byte: u8) -> bool {
+    matches!(byte, b'*' | b'%')
+}
+
+fn set_bit(words: &mut [u64], bit: usize) {
+    if let Some(word) = words.get_mut(bit / WORD_BITS) {
+        *word |= 1 << (bit % WORD_BITS);
+    }
 }
 
 impl Pattern {
     /// Joins the reference and the pattern. A start of the pattern that is `INBOX` in any case, as a
-    /// whole level, stands for `INBOX`.
+    /// whole level, stands for `INBOX`. The delimiter must be an ASCII character.
     pub fn new(reference: &str, pattern: &str, delimiter: char) -> Pattern {
-        let mut tokens: Vec<Token> = Vec::with_capacity(reference.len() + pattern.len());
-        for c in reference.chars().chain(pattern.chars()) {
-            match (c, tokens.last()) {
-                // Wildcards side by side are one; `*` is the stronger.
-                ('*', Some(Token::Any | Token::Level)) => _ = tokens.pop(),
-                ('%', Some(Token::Any | Token::Level)) => continue,
-                _ => {}
-            }
-            tokens.push(match c {
-                '*' => Token::Any,
-                '%' => Token::Level,
-                c => Token::Char(c),
-            });
+        let mut text = [reference.as_bytes(), pattern.as_bytes()].concat();
+        let ends =
+            text.get(INBOX.len()).is_none_or(|next| is_wildcard(*next) || char::from(*next) == delimiter);
+        if let Some(head) =
+            text.get_mut(..INBOX.len()).filter(|head| ends && head.eq_ignore_ascii_case(INBOX))
+        {
+            head.make_ascii_uppercase();
         }
-        let mut pattern = Pattern { tokens, delimiter };
-        pattern.fold_inbox();
-        pattern
+        let literals = text.iter().filter(|byte| !is_wildcard(**byte)).count();
+        let words = literals / WORD_BITS + 1;
+        let mut advancing = vec![0; BYTE_VALUES * words];
+        let mut kept_at_delimiter = vec![0; words];
+        let mut kept = vec![0; words];
+        let mut state = 0;
+        for byte in text {
+            if byte == b'*' {
+                set_bit(&mut kept_at_delimiter, state);
+            }
+            if is_wildcard(byte) {
+                set_bit(&mut kept, state);
+            } else {
+                state += 1;
+                set_bit(&mut advancing, usize::from(byte) * words * WORD_BITS + state);
+            }
+        }
+        Pattern { literals, advancing, kept_at_delimiter, kept, delimiter }
     }
 
-    fn fold_inbox(&mut self) {
-        let ends = matches!(self.tokens.get(5), None | Some(Token::Any | Token::Level))
-            || self.tokens.get(5) == Some(&Token::Char(self.delimiter));
-        let Some(head) = self.tokens.get_mut(..5).filter(|_| ends) else { return };
-        let same = |(token, c): (&Token, char)| matches!(token, Token::Char(t) if t.eq_ignore_ascii_case(&c));
-        if head.iter().zip("INBOX".chars()).all(same) {
-            head.iter_mut().zip("INBOX".chars()).for_each(|(token, c)| *token = Token::Char(c));
-        }
+    /// The number of machine words that [`Pattern::matches`] updates for each byte of a name.
+    pub fn words(&self) -> usize {
+        self.kept.len()
     }
 
     /// Whether the pattern matches `name`.
     pub fn matches(&self, name: &str) -> bool {
-        // `states[i]` is true if the first i tokens match the input so far. A wildcard may match
-        // the empty string, so it inherits the state of its predecessor.
-        let mut states = vec![false; self.tokens.len() + 1];
-        if let Some(first) = states.first_mut() {
-            *first = true;
+        if name.len() < self.literals {
+            return false;
         }
-        self.pass_wildcards(&mut states);
-        for c in name.chars() {
-            let mut before = false;
-            for (i, state) in states.iter_mut().enumerate() {
-                let token = i.checked_sub(1).and_then(|i| self.tokens.get(i));
-                let now = match token {
-                    None => false,
-                    Some(Token::Char(t)) => before && *t == c,
-                    Some(Token::Any) => *state,
-                    Some(Token::Level) => *state && c != self.delimiter,
-                };
-                before = std::mem::replace(state, now);
+        let mut states = vec![0; self.words()];
+        set_bit(&mut states, 0);
+        for byte in name.bytes() {
+            let advancing = self.advancing.get(usize::from(byte) * self.words()..).unwrap_or_default();
+            let kept = if char::from(byte) == self.delimiter { &self.kept_at_delimiter } else { &self.kept };
+            let mut carry = 0;
+            let mut active = 0;
+            for ((word, advancing), kept) in states.iter_mut().zip(advancing).zip(kept) {
+                let shifted = (*word << 1) | carry;
+                carry = *word >> (WORD_BITS - 1);
+                *word = (shifted & advancing) | (*word & kept);
+                active |= *word;
             }
-            self.pass_wildcards(&mut states);
-            if !states.contains(&true) {
+            if active == 0 {
                 return false;
             }
         }
-        states.last().copied().unwrap_or(false)
-    }
-
-    fn pass_wildcards(&self, states: &mut [bool]) {
-        let mut before = states.first().copied().unwrap_or(false);
-        for (token, state) in self.tokens.iter().zip(states.iter_mut().skip(1)) {
-            *state |= before && !matches!(token, Token::Char(_));
-            before = *state;
-        }
+        states.last().is_some_and(|word| (word >> (self.literals % WORD_BITS)) & 1 == 1)
     }
 }
 
@@ -150,6 +156,12 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn states_cross_the_words(length in 55_usize..135, pattern in "[ab/%*]{0,12}", name in "[ab/]{0,12}") {
+            let prefix = "c".repeat(length);
+            prop_assert_eq!(matches(&format!("{prefix}{pattern}"), &format!("{prefix}{name}")), matches(&pattern, &name));
+        }
+
         #[test]
         fn agrees_with_the_definition(pattern in "[ab/%*]{0,8}", name in "[ab/]{0,8}") {
             let p: Vec<char> = pattern.chars().collect();

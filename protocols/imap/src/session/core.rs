@@ -102,7 +102,7 @@ pub(crate) enum Next {
     Challenge(Tag, Exchange),
     /// Wait for changes and for DONE.
     Idle(Tag),
-    /// Continue when the output has drained.
+    /// Continue in a new piece of work, once the client has read enough of the output.
     Drain(Pending),
     /// Start the TLS handshake.
     StartTls,
@@ -288,6 +288,11 @@ impl Core {
         self.pieces.push(bytes);
     }
 
+    /// The size of the output that [`Core::take_output`] would take, before compression.
+    pub(crate) fn buffered_bytes(&self) -> usize {
+        self.encoder.len() + self.pieces.iter().map(Bytes::len).sum::<usize>()
+    }
+
     /// Takes the output of this step, and switches the encoder to the current dialect.
     pub(crate) fn take_output(&mut self) -> Vec<Bytes> {
         let mut fresh = Encoder::new(self.dialect());
@@ -378,11 +383,7 @@ impl Core {
     pub(crate) fn learn_keywords(&mut self, keywords: &[Keyword]) {
         let Some(view) = &mut self.view else { return };
         let known = view.keywords.len();
-        for keyword in keywords {
-            if !view.keywords.contains(keyword) {
-                view.keywords.push(keyword.clone());
-            }
-        }
+        keywords.iter().for_each(|keyword| view.learn(keyword));
         if view.keywords.len() > known {
             self.send_flags();
         }

@@ -9,11 +9,13 @@
 //! - No output is inserted into a partly sent response.
 //! - Sequence numbers change only when the client is informed.
 //! - Unsent output is bounded by [`Config::unsent_bytes_max`] plus one batch.
+//! - A step on the session's thread is short, whatever the command and the mailbox (`work`).
 
 mod commands;
 mod compression;
 mod config;
 mod core;
+mod cost;
 pub mod criteria;
 mod excerpt;
 mod flags;
@@ -27,6 +29,7 @@ mod share;
 mod sync;
 mod view;
 pub mod wire;
+mod work;
 
 #[cfg(test)]
 mod testing;
@@ -45,12 +48,12 @@ use self::compression::{Compression, Corrupt};
 use self::core::{Account, Core, Finished, Next, SyncMode};
 use self::request::Failure;
 use self::sync::Then;
+use self::work::Work;
 use crate::codec::command::Tag;
 use crate::codec::fault::{CommandError, Fault};
 use crate::codec::framer::{Framed, Framer, Limits, Line};
-use crate::codec::parse;
 use crate::codec::response::{Code, Condition};
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Now, Revocation, SessionMachine, Tls};
 use estafette_sasl::Exchange;
 use estafette_types::FolderNaming;
@@ -72,6 +75,10 @@ pub struct Session {
     stopping: bool,
     /// Whether the client has closed its sending side.
     half_closed: bool,
+    /// The cost that the current step can still take. After a yield, that of the next one.
+    work_left: usize,
+    /// The cost of the text of the running command.
+    command_cost: usize,
 }
 
 /// What the session waits for.
@@ -87,6 +94,8 @@ enum Wait {
     Engine(Pending),
     /// The client, to read the pending output.
     Drain(Pending),
+    /// The driver, to begin the step in which this work is done.
+    Turn(Box<Work>),
     /// The TLS handshake.
     Handshake,
     /// Nothing: the session is closed.
@@ -104,6 +113,8 @@ impl Session {
             active_at: Duration::ZERO,
             stopping: false,
             half_closed: false,
+            work_left: 0,
+            command_cost: 0,
         }
     }
 
@@ -195,13 +206,21 @@ impl Session {
             let next = self.read(&mut plain, out);
             let compression = self.core.compression.as_mut()?;
             compression.plain = plain;
-            if next.is_some() {
+            if next.is_some() || matches!(self.wait, Wait::Turn(_)) {
                 return next;
             }
+            let before = compression.plain.len();
             match compression.inflate(input) {
                 Ok(true) => {}
                 Ok(false) => return None,
                 Err(Corrupt) => return Some(Next::Bye("Invalid compressed data")),
+            }
+            let inflated = compression.plain.len().saturating_sub(before);
+            self.work_left = self.work_left.saturating_sub(inflated * cost::INFLATED_BYTE);
+            if self.work_left == 0 {
+                self.work_left = cost::STEP;
+                out.push(Action::Yield);
+                return None;
             }
         }
         None
@@ -259,14 +278,8 @@ impl Session {
                     ));
                 }
                 Framed::Frame(frame) => {
-                    return Some(match parse::command_in(&frame, self.core.dialect(), self.core.naming()) {
-                        Ok(command) => {
-                            let next = commands::start(&mut self.core, command);
-                            self.core.spool_handles.clear();
-                            next
-                        }
-                        Err(error) => self.refused(&error),
-                    });
+                    self.command_cost = cost::of_command(self.framer.command_bytes());
+                    return self.attempt(Work::Command(frame), out);
                 }
                 Framed::Refused(error) => return Some(self.refused(&error)),
                 Framed::Fatal(error) => return Some(self.fatal(&error)),
@@ -298,7 +311,8 @@ impl Session {
     /// Advances the current command until it must wait.
     fn advance(&mut self, mut next: Next, out: &mut Actions<Request>) {
         loop {
-            next = match next {
+            let Some(current) = self.compress_before(next, out) else { return };
+            next = match current {
                 Next::Finish(finished) => self.finish(finished),
                 Next::Done(finished) => self.send_tagged(finished),
                 Next::Completed(condition) => match self.between_commands(condition, out) {
@@ -324,7 +338,8 @@ impl Session {
                         self.wait = Wait::Drain(open);
                         return;
                     }
-                    open.drained(&mut self.core)
+                    let Some(next) = self.attempt(Work::Resume(open), out) else { return };
+                    next
                 }
                 Next::Request(request, open) => {
                     self.flush(out);
@@ -363,6 +378,7 @@ impl Session {
 
     /// Waits for the next command, or ends the session after too many errors or at shutdown.
     fn between_commands(&mut self, condition: Condition, out: &mut Actions<Request>) -> Option<Next> {
+        self.command_cost = 0;
         let core = &mut self.core;
         core.bad_commands = match condition {
             Condition::Bad => core.bad_commands.saturating_add(1),
@@ -454,6 +470,7 @@ impl Session {
     fn step(&mut self, now: Now) {
         self.core.now = now;
         self.active_at = now.monotonic;
+        self.work_left = cost::STEP;
     }
 
     /// The time until the session times out. Before login, activity does not extend it.
@@ -496,20 +513,40 @@ impl SessionMachine for Session {
                 self.disconnect_remote(&open, out)
             }
             Wait::Engine(open) => {
-                let before = self.logged_in();
-                let next = progress::on_response(&mut self.core, open, response);
-                if let Some(fault) = self.core.spool_failure.take() {
-                    self.framer.refuse(fault);
+                if let Some(next) = self.attempt(Work::Response(open, response), out) {
+                    self.advance(next, out);
                 }
-                if !before && self.logged_in() {
-                    self.framer.set_limits(self.limits_after_login());
-                    out.push(Action::Arm(self.core.config.idle_timeout));
-                }
-                self.advance(next, out);
                 self.process_inflated(out);
             }
             other => self.wait = other,
         }
+    }
+
+    fn resumed(&mut self, now: Now, out: &mut Actions<Request>) {
+        self.core.now = now;
+        self.active_at = now.monotonic;
+        match self.take_wait() {
+            Wait::Turn(work) => {
+                let next = self.perform(*work, out);
+                self.advance(next, out);
+            }
+            other => self.wait = other,
+        }
+        self.process_inflated(out);
+    }
+
+    fn can_probe(&self) -> bool {
+        let command = match &self.wait {
+            Wait::Engine(open) => Some(open),
+            Wait::Turn(work) => work.command(),
+            _ => None,
+        };
+        command.is_some_and(|open| open.may_be_abandoned() && !open.mid_response())
+    }
+
+    fn probe(&mut self) -> Vec<Bytes> {
+        self.core.encoder.untagged(Condition::Ok, None, "Still working");
+        self.core.take_output()
     }
 
     fn handed_over(&mut self, now: Now, response: Response, out: &mut Actions<Request>) -> BytesMut {
@@ -584,6 +621,9 @@ impl SessionMachine for Session {
         match self.take_wait() {
             Wait::Closed => {}
             Wait::Engine(open) | Wait::Drain(open) if open.mid_response() => self.close(out),
+            // The buffered output is dropped, because compressing it would take long.
+            Wait::Turn(work) if matches!(*work, Work::Compress(_)) => out.push(Action::Close),
+            Wait::Turn(work) if work.command().is_some_and(Pending::mid_response) => self.close(out),
             Wait::Handshake => self.close(out),
             _ => self.bye(None, &why.to_string(), out),
         }
@@ -592,23 +632,26 @@ impl SessionMachine for Session {
     fn drained(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
         self.core.unsent = 0;
-        match self.take_wait() {
-            Wait::Drain(open) => {
-                self.active_at = now.monotonic;
-                let next = open.drained(&mut self.core);
-                self.advance(next, out);
-            }
-            other => self.wait = other,
-        }
+        self.work_left = cost::STEP;
         if self.core.compression.as_mut().is_some_and(|compression| std::mem::take(&mut compression.paused)) {
             // Only an action makes the driver offer its input again.
             out.push(Action::Arm(self.time_left(now).min(self.core.config.idle_keepalive)));
+        }
+        match self.take_wait() {
+            Wait::Drain(open) => {
+                self.active_at = now.monotonic;
+                if let Some(next) = self.attempt(Work::Resume(open), out) {
+                    self.advance(next, out);
+                }
+            }
+            other => self.wait = other,
         }
         self.process_inflated(out);
     }
 
     fn notified(&mut self, now: Now, out: &mut Actions<Request>) {
         self.core.now = now;
+        self.work_left = cost::STEP;
         if let Some(notify) = &mut self.core.notify {
             notify.wake();
         }

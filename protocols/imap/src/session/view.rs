@@ -10,6 +10,7 @@ use crate::codec::command::Mailbox;
 use crate::codec::flag::Keyword;
 use crate::codec::sequence::SequenceSet;
 use estafette_types::{MailboxId, ModSeq, Rights, Uid, UidSet, UidValidity};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most own changes that are remembered. Further ones are reported to the client again.
@@ -31,6 +32,8 @@ pub(crate) struct View {
     /// The result of SEARCH RETURN (SAVE): `$` (RFC 5182).
     pub(crate) saved: UidSet,
     pub(crate) keywords: Vec<Keyword>,
+    /// The spellings that [`View::learn`] has seen, which spare it a search of `keywords`.
+    learned: BTreeSet<Box<str>>,
     pub(crate) allows_new_keywords: bool,
     /// The messages that have sequence numbers.
     uids: Arc<UidSet>,
@@ -65,6 +68,7 @@ impl View {
             share: selected.share,
             saved: UidSet::new(),
             keywords: selected.keywords.clone(),
+            learned: BTreeSet::new(),
             allows_new_keywords: selected.allows_new_keywords,
             exists: selected.uids.len(),
             uids: selected.uids.clone(),
@@ -96,6 +100,22 @@ impl View {
         &self.uids
     }
 
+    /// The number of runs in its sets, which the time of most operations on them follows.
+    pub(crate) fn runs(&self) -> usize {
+        [&*self.uids, &self.saved, &self.gone, &self.recent].iter().map(|set| set.runs().len()).sum()
+    }
+
+    /// Adds a keyword to `keywords`, unless it is there.
+    pub(crate) fn learn(&mut self, keyword: &Keyword) {
+        if self.learned.contains(keyword.as_str()) {
+            return;
+        }
+        self.learned.insert(keyword.as_str().into());
+        if !self.keywords.contains(keyword) {
+            self.keywords.push(keyword.clone());
+        }
+    }
+
     /// The mod-sequence up to which the client knows all changes except deferred expunges.
     pub(crate) fn synced_modseq(&self) -> ModSeq {
         self.synced_modseq
@@ -111,22 +131,19 @@ impl View {
         if !by_uid && set.exceeds(self.uids.len()) {
             return Err(NoSuchMessage);
         }
-        Ok(self.resolve_existing(set, by_uid))
+        Ok(self.span(set, by_uid).intersection(&self.uids))
     }
 
-    /// Resolves a set to UIDs, and ignores numbers that no message has.
-    pub(crate) fn resolve_existing(&self, set: &SequenceSet, by_uid: bool) -> UidSet {
+    /// The UIDs that a set covers, including some that no message has. Except for `$`, the result has
+    /// no more runs than the set has ranges.
+    pub(crate) fn span(&self, set: &SequenceSet, by_uid: bool) -> UidSet {
         let uids = &*self.uids;
         let last = if by_uid { uids.last().map_or(0, Uid::value) } else { uids.len() };
-        let Some(numbers) = set.resolve(last) else { return self.saved() };
+        let Some(numbers) = set.resolve(last) else { return self.saved.clone() };
         let uid = |number| if by_uid { Uid::new(number) } else { uids.uid_at(number) };
         let ranges = numbers.ranges().iter().filter(|(from, _)| *from <= last);
         let runs = ranges.filter_map(|(from, to)| Some((uid(*from)?, uid(last.min(*to))?)));
-        UidSet::from_runs(runs).intersection(uids)
-    }
-
-    fn saved(&self) -> UidSet {
-        self.saved.intersection(&self.uids)
+        UidSet::from_runs(runs)
     }
 
     /// Records a mod-sequence that the backend reported.

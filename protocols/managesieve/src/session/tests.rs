@@ -54,6 +54,7 @@ impl Client {
                     Action::StartTls => text.push_str("[TLS]"),
                     Action::Close => text.push_str("[close]"),
                     Action::Arm(after) => self.timer = after,
+                    Action::Yield | Action::Compute => panic!("no step is divided"),
                     Action::Request(request) => {
                         let response = self.respond(request);
                         self.session.responded(self.now, response, &mut out);

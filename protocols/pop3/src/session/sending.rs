@@ -9,6 +9,9 @@ use crate::surrogate::Head;
 use crate::{Request, Response};
 use bytes::Bytes;
 
+/// A listing that has skipped more messages than this is the last command of its step.
+const SKIPPED_MAX: u32 = 4096;
+
 /// The type of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -80,7 +83,11 @@ impl Session {
                 text.push_str(&listing.kind.line(&message, maildrop));
                 text.push_str("\r\n");
             }
-            listing.next = listing.next.saturating_add(1);
+            listing.next = maildrop.skip_marked(listing.next.saturating_add(1));
+        }
+        // Skipped messages take time but give no output, which would otherwise end the step.
+        if maildrop.marked() > SKIPPED_MAX {
+            self.busy = Busy::Draining;
         }
         text.push_str(".\r\n");
         self.send(text, out);

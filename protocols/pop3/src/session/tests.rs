@@ -139,6 +139,7 @@ impl Client {
                     }
                     Action::Arm(after) => self.timer = Some(after),
                     Action::Close => self.closed = true,
+                    Action::Yield | Action::Compute => panic!("no step is divided"),
                 }
             }
             if !out.is_empty() {

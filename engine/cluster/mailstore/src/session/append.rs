@@ -131,7 +131,7 @@ impl AccountSession {
             Some(mut spool) => {
                 blocking(move || describe(spool.push(&pieces).and_then(|()| spool.finish())?)).await?
             }
-            None if is_large => blocking(move || describe(NewBlob::of(pieces))).await?,
+            None if is_large => self.compute(true, move || describe(NewBlob::of(pieces))).await?,
             None => describe(NewBlob::of(line_endings.apply(pieces)))?,
         };
         self.add_staged(batch, message, blob)

@@ -1,6 +1,9 @@
 //! A message as a search sees it: its row, and its content, which is read when a query needs it.
+//!
+//! A query may read the content thousands of times, so each read can end a search that was abandoned.
 
 use crate::Error;
+use crate::commands::checkpoint;
 use estafette_mailbox::KeywordTable;
 use estafette_mailbox::read::Message;
 use estafette_mime::Structure;
@@ -42,6 +45,7 @@ impl<'a> Candidate<'a> {
     /// # Errors
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn header(&mut self, name: &str, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        checkpoint()?;
         Ok(self.content.header(name, found)?)
     }
 
@@ -50,6 +54,7 @@ impl<'a> Candidate<'a> {
     /// # Errors
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn headers(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        checkpoint()?;
         Ok(self.content.headers(found)?)
     }
 
@@ -58,6 +63,7 @@ impl<'a> Candidate<'a> {
     /// # Errors
     /// [`Error::Storage`] if the blob is missing or damaged.
     pub fn body(&mut self, found: &mut dyn FnMut(&str) -> bool) -> Result<bool, Error> {
+        checkpoint()?;
         Ok(self.content.body(found)?)
     }
 }

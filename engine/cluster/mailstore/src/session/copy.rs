@@ -8,6 +8,7 @@ use super::{AccountSession, BATCH_MESSAGES, Snapshot};
 use crate::Error;
 use estafette_mailbox::{Action, MailboxName, MailboxRef, Refusal, Response, SpecialUse, read};
 use estafette_types::{MailboxId, ModSeq, UidSet, UidValidity};
+use std::sync::Arc;
 
 /// A copy to Trash may raise the usage to this multiple of the quota. Clients without MOVE delete by
 /// copying to Trash, so for a moment every deleted message counts twice. Copies share their blobs and
@@ -67,7 +68,7 @@ impl AccountSession {
         self.target(name).await?;
         let source = self.mailbox(mailbox);
         let Plan { to: target, uids: mut rest, quota, mut copied } =
-            self.plan_copy(source, uids, name, options)?;
+            self.plan_copy_anywhere(source, uids, name, options).await?;
         while !rest.is_empty() {
             super::progress::report(rest.len());
             let from = mailbox;
@@ -102,6 +103,24 @@ impl AccountSession {
             observer.moved(source, target, &copied.target);
         }
         Ok(copied)
+    }
+
+    /// Like [`AccountSession::plan_copy`], on a worker if many rows must be read.
+    async fn plan_copy_anywhere(
+        &self,
+        from: MailboxRef,
+        wanted: &UidSet,
+        name: &MailboxName,
+        options: CopyOptions,
+    ) -> Result<Plan, Error> {
+        let row = Snapshot::now(&self.mail).mailbox(from)?;
+        if wanted.len() <= BATCH_MESSAGES && !self.mail.uid_maps.is_slow(from, &row) {
+            return self.plan_copy(from, wanted, name, options);
+        }
+        let session = AccountSession::new(Arc::clone(&self.mail), self.at);
+        let wanted = wanted.clone();
+        let name = name.clone();
+        self.compute(true, move || session.plan_copy(from, &wanted, &name, options)).await
     }
 
     /// Makes the checks of the state machine in advance, so that a copy of several commands seldom has

@@ -5,6 +5,7 @@
 
 use super::snapshot::{keywords_after, missing_blob, require_present};
 use super::{AccountSession, INLINE_BYTES_MAX, blocking};
+use crate::commands::checkpoint;
 use crate::{Error, MailStore};
 use bytes::Bytes;
 use estafette_mailbox::read::{self, Message};
@@ -20,6 +21,8 @@ use std::sync::Arc;
 const MESSAGES_MAX: u32 = 2048;
 /// The most messages that are read on the calling thread.
 const INLINE_MESSAGES_MAX: u32 = 128;
+/// The most ranges that are read on the calling thread. However short, each reads a stored chunk.
+const INLINE_RANGES_MAX: usize = 16;
 /// A larger batch is part of a pass over a mailbox, whose outlines would only displace others from memory.
 const CACHED_OUTLINES_MAX: u32 = 256;
 /// The estimated size of one part in a structure, without its header.
@@ -109,7 +112,7 @@ impl AccountSession {
             }
         }
         let mail = Arc::clone(&self.mail);
-        blocking(move || {
+        self.compute(true, move || {
             let rows = request.rows(&mail)?;
             request.load(&mail, rows, keywords_after(&mail.store, at)?)
         })
@@ -137,10 +140,11 @@ impl AccountSession {
 
     async fn read_present(&self, ranges: Vec<(BlobHash, Range<u64>)>) -> Result<Vec<Vec<Bytes>>, Error> {
         let bytes: u64 = ranges.iter().map(|(_, range)| range.end.saturating_sub(range.start)).sum();
-        self.read(bytes > INLINE_BYTES_MAX, move |snapshot| {
+        self.read(bytes > INLINE_BYTES_MAX || ranges.len() > INLINE_RANGES_MAX, move |snapshot| {
             let mut parts = Vec::with_capacity(ranges.len());
             let mut open: Option<(BlobHash, Blob)> = None;
             for (hash, range) in ranges {
+                checkpoint()?;
                 let blob = match open.take() {
                     Some((of, blob)) if of == hash => blob,
                     _ => snapshot.blob(&hash)?,
@@ -188,6 +192,7 @@ impl Request {
         let mut left = self.options.budget_bytes;
         let mut outlines = Outlines::new(&mail.store, self.at.owner());
         for (message, cached) in rows.messages.into_iter().zip(rows.structures) {
+            checkpoint()?;
             if self.options.changed_since.is_some_and(|since| message.row.modseq <= since) {
                 continue;
             }

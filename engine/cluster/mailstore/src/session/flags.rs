@@ -1,7 +1,7 @@
 //! Reads the flags of messages in the selected mailbox, without any other data of their emails.
 
+use super::AccountSession;
 use super::snapshot::require_present;
-use super::{AccountSession, blocking};
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, MessageFlags};
 use estafette_mailbox::{KeywordTable, MailboxRef};
@@ -35,7 +35,7 @@ impl AccountSession {
             read_flags(&self.mail, at, &uids)?
         } else {
             let mail = Arc::clone(&self.mail);
-            blocking(move || read_flags(&mail, at, &uids)).await?
+            self.compute(true, move || read_flags(&mail, at, &uids)).await?
         };
         let keywords = self.keywords_for(at, messages.iter().map(|message| message.keywords))?;
         Ok(FlagList { messages, keywords, modseq })

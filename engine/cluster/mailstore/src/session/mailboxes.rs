@@ -3,11 +3,15 @@
 use super::snapshot::require_present;
 use super::{AccountSession, BATCH_MESSAGES, Snapshot};
 use crate::Error;
+use crate::commands::checkpoint;
 use estafette_mailbox::{
     AccountRef, Action, MailboxName, MailboxRef, MailboxRow, NameRow, Refusal, Response, SpecialUse, read,
 };
-use estafette_types::MailboxId;
+use estafette_types::{MailboxId, Uid};
 use std::collections::BTreeSet;
+
+/// The most recent messages that are counted on the calling thread.
+const INLINE_RECENT_MAX: u32 = 4096;
 
 /// How much to read about each mailbox. Each level includes the one before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +69,8 @@ impl AccountSession {
     #[crate::boxed]
     pub async fn list(&mut self, detail: Detail) -> Result<Vec<Folder>, Error> {
         let at = self.read_barrier().await?;
-        self.read(detail >= Detail::Counts, move |snapshot| snapshot.folders(at, detail)).await
+        // Only the read itself tells how many names and subscriptions there are.
+        self.read(true, move |snapshot| snapshot.folders(at, detail)).await
     }
 
     /// The id and counters of one mailbox.
@@ -75,7 +80,15 @@ impl AccountSession {
     #[crate::boxed]
     pub async fn status(&mut self, name: MailboxName, detail: Detail) -> Result<(MailboxId, Counts), Error> {
         let account = self.read_barrier().await?;
-        self.read(detail == Detail::DeletedBytes, move |snapshot| {
+        if detail < Detail::DeletedBytes {
+            let snapshot = Snapshot::now(&self.mail);
+            let (at, row) = snapshot.named(account, &name)?;
+            let unclaimed = row.uid_next.value().saturating_sub(row.first_recent.value());
+            if row.first_recent == Uid::MIN || unclaimed.min(row.exists) <= INLINE_RECENT_MAX {
+                return Ok((at.mailbox, snapshot.counts(at, row, detail)?));
+            }
+        }
+        self.read(true, move |snapshot| {
             let (at, row) = snapshot.named(account, &name)?;
             Ok((at.mailbox, snapshot.counts(at, row, detail)?))
         })
@@ -200,6 +213,7 @@ impl Snapshot<'_> {
         }
         let mut folders = Vec::with_capacity(names.len());
         for (name, row) in names.into_iter().filter(|(name, _)| !name.is_hidden()) {
+            checkpoint()?;
             let counts = match row.mailbox.filter(|_| detail >= Detail::Counts).map(|id| at.mailbox(id)) {
                 Some(mailbox) => Some(self.counts(mailbox, self.mailbox(mailbox)?, detail)?),
                 None => None,

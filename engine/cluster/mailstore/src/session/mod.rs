@@ -43,7 +43,9 @@ pub(crate) use sort::{LISTINGS_BYTES, Listings};
 pub use write::{Expunged, Stored};
 
 use crate::{AccountWatch, Error, FeedbackObserver, MailStore};
-use estafette_mailbox::{AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, Response, read};
+use estafette_mailbox::{
+    AccountRef, Action, COMMAND_MESSAGES_MAX, MailboxName, MailboxRef, MailboxRow, Response, read,
+};
 use estafette_raft::NewBlob;
 use estafette_types::MailboxId;
 use selected::{Position, Selected};
@@ -182,7 +184,36 @@ impl AccountSession {
         self.at.mailbox(mailbox)
     }
 
-    /// Reads from one snapshot; on a blocking thread if the read is `heavy`.
+    /// Runs `work` on a worker if it is `heavy`, and otherwise on the calling thread.
+    ///
+    /// # Errors
+    /// As [`MailStore::compute`].
+    pub async fn compute<T: Send + 'static>(
+        &self,
+        heavy: bool,
+        work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        if heavy { self.mail.compute(Some(self.at.account), work).await } else { work() }
+    }
+
+    /// Reads a mailbox from one snapshot; on a worker if its counters say that the read `is_heavy`.
+    async fn read_mailbox<T: Send + 'static>(
+        &self,
+        at: MailboxRef,
+        is_heavy: impl FnOnce(&MailboxRow) -> bool + Send,
+        read: impl FnOnce(&Snapshot<'_>, MailboxRow) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        {
+            let snapshot = Snapshot::now(&self.mail);
+            let row = snapshot.mailbox(at)?;
+            if !is_heavy(&row) {
+                return read(&snapshot, row);
+            }
+        }
+        self.read(true, move |snapshot| read(snapshot, snapshot.mailbox(at)?)).await
+    }
+
+    /// Reads from one snapshot; on a worker if the read is `heavy`.
     async fn read<T, F>(&self, heavy: bool, read: F) -> Result<T, Error>
     where
         T: Send + 'static,
@@ -192,7 +223,7 @@ impl AccountSession {
             return read(&Snapshot::now(&self.mail));
         }
         let mail = Arc::clone(&self.mail);
-        blocking(move || read(&Snapshot::now(&mail))).await
+        self.compute(true, move || read(&Snapshot::now(&mail))).await
     }
 }
 

@@ -6,10 +6,11 @@
 //! few rows or cached headers runs on the calling thread, without the index.
 
 use super::{AccountSession, Candidate, Snapshot};
+use crate::commands::checkpoint;
 use crate::{Error, MailStore};
 use estafette_mailbox::read::{self, Message, MessageFlags};
 use estafette_mailbox::{AccountView, KeywordTable, MailboxRef, cold};
-use estafette_node::admission::{Shares, Workers, yield_turn};
+use estafette_node::admission::{Shares, Workers};
 use estafette_search_index::{Filter, Verdict};
 use estafette_storage::View;
 use estafette_types::{MailboxId, ModSeq, Uid, UidSet};
@@ -30,6 +31,10 @@ const _: () = assert!(INLINE_MESSAGES_MAX <= SLICE_MESSAGES);
 const INLINE_BYTES_MAX: u64 = 512 << 10;
 /// The most header lookups per message on the calling thread.
 const INLINE_LOOKUPS_MAX: usize = 4;
+/// The largest [`Query::size`] on the calling thread.
+const INLINE_QUERY_MAX: usize = 64;
+/// Converting a keyword of a message counts like reading this many bytes.
+const KEYWORD_BYTES: u64 = 256;
 /// Rows are scanned, not fetched one by one, if that skips at most this many others for each.
 const SCAN_WASTE: u32 = 4;
 /// The index is used unless the account has no cold mail, and more than this many messages for each one
@@ -59,6 +64,9 @@ pub enum Depth {
 pub trait Query: Clone + Send + 'static {
     /// How much of each message [`Query::matches`] reads.
     fn depth(&self) -> Depth;
+
+    /// The work for one message, in simple conditions. A long text or a large set counts as several.
+    fn size(&self) -> usize;
 
     /// Removes the candidates that UID sets and flags rule out, and returns the others with the rest
     /// of the query.
@@ -116,7 +124,9 @@ impl AccountSession {
         let mail = Arc::clone(&self.mail);
         let at = self.mailbox(mailbox);
         let is_light = among.len() <= INLINE_MESSAGES_MAX
-            && matches!(query.depth(), Depth::Nothing | Depth::Row | Depth::Header(..=INLINE_LOOKUPS_MAX));
+            && matches!(query.depth(), Depth::Nothing | Depth::Row | Depth::Header(..=INLINE_LOOKUPS_MAX))
+            && query.size() <= INLINE_QUERY_MAX
+            && !mail.uid_maps.is_slow(at, &Snapshot::now(&mail).mailbox(at)?);
         let begin = move || Search::begin(mail, at, &among, query);
         if is_light {
             let search = begin.clone()()?.slice(Thread::Calling)?;
@@ -236,7 +246,7 @@ impl<Q: Query> Search<Q> {
         let mut read = 0;
         for message in rows(&snapshot, self.at, &slice)? {
             let message = message?;
-            yield_turn();
+            checkpoint()?;
             let mut candidate = Candidate::new(mail.source(self.at.owner()), &self.keywords, message);
             if needs_cache && !candidate.content.is_header_cached() {
                 // The caller starts again on a blocking thread.
@@ -264,7 +274,8 @@ impl<Q: Query> Search<Q> {
                 }
                 Err(error) => return Err(error),
             }
-            bytes += candidate.content.bytes_read();
+            bytes +=
+                candidate.content.bytes_read() + message.row.keywords.ids().count() as u64 * KEYWORD_BYTES;
             read += u64::from(candidate.content.bytes_read() > 0);
             if bytes > bytes_max || must_fetch {
                 self.rest = slice.after(message.uid).union(&self.rest);

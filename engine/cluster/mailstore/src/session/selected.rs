@@ -18,6 +18,8 @@ use tokio::sync::Notify;
 
 /// The most mod-sequences whose changes are read on the calling thread.
 const INLINE_MODSEQS_MAX: u64 = 4;
+/// The most runs of known UIDs that are compared on the calling thread.
+const INLINE_RUNS_MAX: usize = 32_768;
 
 /// A mailbox at the moment of its selection.
 #[derive(Clone, Debug)]
@@ -136,12 +138,12 @@ impl AccountSession {
     pub async fn select(&mut self, name: &MailboxName) -> Result<Selection, Error> {
         self.unselect();
         let account = self.read_barrier().await?;
-        let (at, _) = Snapshot::now(&self.mail).named(account, name)?;
+        let (at, row) = Snapshot::now(&self.mail).named(account, name)?;
         let position = Mutex::new(Position { modseq: ModSeq(0), shard: at.shard });
         let notifier = Arc::new(Notifier { wake: Notify::new(), position, left: AtomicBool::new(false) });
         let topic = Topic::Mailbox(at.account, at.mailbox);
         let watch = self.mail.watchers.watch(topic, Arc::clone(&notifier) as _, 0);
-        let selection = Snapshot::now(&self.mail).selection(at, name)?;
+        let selection = self.read_selection(at, &row, name.clone()).await?;
         let acknowledged = selection.row.highest_modseq;
         notifier.advance(acknowledged, at.shard);
         let mailbox = at.mailbox;
@@ -157,8 +159,17 @@ impl AccountSession {
     /// [`Refusal::NoMailbox`], [`Error::Relocated`].
     #[crate::boxed]
     pub async fn peek(&self, name: MailboxName) -> Result<Selection, Error> {
-        let account = self.at;
-        self.read(false, move |snapshot| snapshot.selection(snapshot.named(account, &name)?.0, &name)).await
+        let (at, row) = Snapshot::now(&self.mail).named(self.at, &name)?;
+        self.read_selection(at, &row, name).await
+    }
+
+    async fn read_selection(
+        &self,
+        at: MailboxRef,
+        row: &MailboxRow,
+        name: MailboxName,
+    ) -> Result<Selection, Error> {
+        self.read(self.mail.uid_maps.is_slow(at, row), move |snapshot| snapshot.selection(at, &name)).await
     }
 
     /// Stops watching the selected mailbox.
@@ -237,8 +248,12 @@ impl AccountSession {
         match self.latest_modseq(at)?.0.saturating_sub(since.0) {
             0 => Ok(Changes::none(since)),
             behind => {
-                let heavy = behind > INLINE_MODSEQS_MAX;
-                self.read(heavy, move |snapshot| snapshot.changes(at, since, &known, limit)).await
+                let is_far = behind > INLINE_MODSEQS_MAX || known.runs().len() > INLINE_RUNS_MAX;
+                let is_heavy = |row: &MailboxRow| is_far || self.mail.uid_maps.is_slow(at, row);
+                self.read_mailbox(at, is_heavy, move |snapshot, row| {
+                    snapshot.changes(at, &row, since, &known, limit)
+                })
+                .await
             }
         }
     }
@@ -311,12 +326,18 @@ impl Snapshot<'_> {
 
     /// New and expunged messages are the difference to `known`, so it does not matter how long expunges
     /// are recorded.
-    fn changes(&self, at: MailboxRef, since: ModSeq, known: &UidSet, limit: u32) -> Result<Changes, Error> {
-        let row = self.mailbox(at)?;
+    fn changes(
+        &self,
+        at: MailboxRef,
+        row: &MailboxRow,
+        since: ModSeq,
+        known: &UidSet,
+        limit: u32,
+    ) -> Result<Changes, Error> {
         if row.highest_modseq <= since {
             return Ok(Changes::none(since));
         }
-        let uids = self.uids(at, &row)?;
+        let uids = self.uids(at, row)?;
         let mut found =
             read::changes_after(&self.view, at, since, usize::try_from(limit).unwrap_or(usize::MAX))?;
         let more = found.through.is_some();

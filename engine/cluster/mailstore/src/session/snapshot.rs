@@ -3,6 +3,7 @@
 //! A snapshot lives for one request, because it keeps RocksDB from dropping old versions of rows.
 
 use super::BATCH_MESSAGES;
+use crate::commands::checkpoint;
 use crate::{Error, MailStore};
 use estafette_mailbox::{
     AccountRef, Email, KeywordTable, MailboxName, MailboxRef, MailboxRow, Refusal, read,
@@ -81,6 +82,7 @@ impl<'a> Snapshot<'a> {
         let mut rest = uids.clone();
         let mut sum = 0_u64;
         while !rest.is_empty() && sum <= enough {
+            checkpoint()?;
             let batch: Vec<Uid> = rest.split_off_first(BATCH_MESSAGES).iter().collect();
             let messages = read::messages_of(&self.view, at, &batch)?;
             sum = messages.iter().fold(sum, |sum, message| sum.saturating_add(message.row.size));

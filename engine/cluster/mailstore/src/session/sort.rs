@@ -6,13 +6,14 @@
 use super::search::{SEARCHES, rows};
 use super::{AccountSession, Snapshot};
 use crate::Error;
+use crate::commands::checkpoint;
 use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef};
-use estafette_node::admission::yield_turn;
+use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef, Refusal};
+use estafette_node::admission::{Permit, Pool, Shares};
 use estafette_search_index::{SortFields, SortKeys};
 use estafette_storage::{BlobHash, Read};
 use estafette_types::{EmailId, MailboxId, Uid, UidSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// The default size of the cache of listings in bytes.
 pub(crate) const LISTINGS_BYTES: u64 = 32 << 20;
@@ -22,6 +23,36 @@ const LISTING_MESSAGES_MAX: u32 = 100_000;
 const LISTING_WASTE: u32 = 4;
 /// The number of messages whose keys are read at once.
 const SLICE_MESSAGES: u32 = 32_768;
+/// The most memory of one SORT or THREAD in bytes, which is also the share of a customer.
+const SORT_BYTES_MAX: usize = 768 << 20;
+/// The memory of all of them in bytes.
+const SORT_MEMORY: Shares = Shares::new(2 << 30, SORT_BYTES_MAX);
+/// The memory in bytes that is claimed for each message at the start. Few messages need more.
+const USUAL_MESSAGE_BYTES: usize = 256;
+
+static SORTS: LazyLock<Pool> = LazyLock::new(|| Pool::new("sort-memory", SORT_MEMORY));
+
+/// The memory of one SORT or THREAD.
+struct Memory {
+    permit: Permit,
+    claimed_bytes: usize,
+    used_bytes: usize,
+}
+
+impl Memory {
+    /// Accounts for further bytes. It cannot wait for them, because it holds some already.
+    fn charge(&mut self, bytes: usize) -> Result<(), Error> {
+        self.used_bytes = self.used_bytes.saturating_add(bytes);
+        if self.used_bytes > SORT_BYTES_MAX {
+            return Err(Refusal::TooMuch.into());
+        }
+        if self.used_bytes > self.claimed_bytes {
+            self.permit.try_grow(self.used_bytes - self.claimed_bytes).map_err(Error::Busy)?;
+            self.claimed_bytes = self.used_bytes;
+        }
+        Ok(())
+    }
+}
 
 /// The fields of a message row that SORT and THREAD need. They never change.
 #[derive(Clone, Copy, Debug)]
@@ -94,20 +125,27 @@ impl Derived for Listing {
 
 impl AccountSession {
     /// Maps each message and its sort keys, on a blocking thread. `arrange` gets the results there, in
-    /// UID order and without expunged messages, but `map` is called in no particular order.
+    /// UID order and without expunged messages, but `map` is called in no particular order. `bytes`
+    /// gives the memory of a result, which is claimed from a pool.
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if a message cannot be read.
-    pub async fn sort_keys<T, R: Send + 'static>(
+    /// [`Refusal::TooMuch`] if the results take too much memory, and [`Error::Busy`] if other sorts have it.
+    pub async fn sort_keys<T: 'static, R: Send + 'static>(
         &self,
         mailbox: MailboxId,
         mut uids: UidSet,
         wanted: SortFields,
         mut map: impl FnMut(&Listed, &SortKeys<'_>) -> T + Send + 'static,
+        bytes: fn(&T) -> usize,
         arrange: impl FnOnce(Vec<T>) -> R + Send + 'static,
     ) -> Result<R, Error> {
         let mail = Arc::clone(&self.mail);
         let at = self.mailbox(mailbox);
+        let claimant = self.mail.peers().claimant(at.account);
+        let claimed_bytes = (uids.len() as usize).saturating_mul(USUAL_MESSAGE_BYTES).min(SORT_BYTES_MAX);
+        let permit = SORTS.acquire_many(claimant, claimed_bytes).await;
+        let mut memory = Memory { permit, claimed_bytes, used_bytes: 0 };
         let read = move || {
             let snapshot = &Snapshot::now(&mail);
             let row = snapshot.mailbox(at)?;
@@ -118,7 +156,7 @@ impl AccountSession {
             mail.read_index(&account, |index| {
                 let mut results = Vec::new();
                 while !uids.is_empty() {
-                    yield_turn();
+                    checkpoint()?;
                     let slice = uids.split_off_first(SLICE_MESSAGES);
                     let messages: Vec<Listed> = match &listing {
                         Some(all) => all.0.iter().filter(|one| slice.contains(one.uid)).copied().collect(),
@@ -132,11 +170,13 @@ impl AccountSession {
                     let fetch = |blobs: Vec<BlobHash>| fetched = mail.prefetch_headers(at.owner(), blobs);
                     let keys =
                         index.sort_keys(mail.source(at.owner()), &messages, email, wanted, fetch, &mut map);
-                    results.extend(fetched.and(keys.map_err(Error::from))?);
+                    let keys = fetched.and(keys.map_err(Error::from))?;
+                    memory.charge(keys.iter().map(bytes).sum())?;
+                    results.extend(keys);
                 }
                 Ok(arrange(results))
             })
         };
-        SEARCHES.run(self.mail.peers().claimant(at.account), read).await.map_err(|_| Error::Unexpected)?
+        SEARCHES.run(claimant, read).await.map_err(|_| Error::Unexpected)?
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{AccountSession, BATCH_MESSAGES, Snapshot};
 use crate::Error;
-use estafette_mailbox::{Action, FlagChange, Flags, Refusal, Response, SystemFlags};
+use estafette_mailbox::{Action, FlagChange, Flags, MailboxRow, Refusal, Response, SystemFlags};
 use estafette_types::{MailboxId, ModSeq, UidSet};
 use std::sync::Arc;
 
@@ -73,13 +73,13 @@ impl AccountSession {
     /// [`Error::MailboxGone`], [`Error::Relocated`].
     #[crate::boxed]
     pub async fn expunge(&mut self, mailbox: MailboxId, uids: &UidSet) -> Result<Expunged, Error> {
-        let (deleted, before) = {
-            let snapshot = Snapshot::now(&self.mail);
-            let at = self.mailbox(mailbox);
-            let row = snapshot.mailbox(at)?;
+        let at = self.mailbox(mailbox);
+        let find = move |snapshot: &Snapshot<'_>, row: MailboxRow| {
             let deleted = if row.deleted > 0 { snapshot.deleted(at)? } else { UidSet::new() };
-            (deleted.intersection(uids), row.highest_modseq)
+            Ok((deleted, row.highest_modseq))
         };
+        let (deleted, before) = self.read_mailbox(at, |row| row.deleted > BATCH_MESSAGES, find).await?;
+        let deleted = deleted.intersection(uids);
         let removed = self.remove(mailbox, deleted, true).await.map_err(selected_is_gone)?;
         Ok(Expunged { modseq: removed.modseq.max(before), ..removed })
     }

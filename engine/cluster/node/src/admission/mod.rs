@@ -7,7 +7,8 @@
 //!
 //! Invariants:
 //! - A [`Permit`] returns to its pool only when its holders have dropped it and all work that was
-//!   started with it has ended. A blocking thread goes on when its client has disconnected.
+//!   started with it has ended. A blocking thread goes on when its client has disconnected, until
+//!   it tests [`is_abandoned`].
 //! - A caller that is dropped while it waits starts no work and keeps no units.
 //! - A customer never holds more than its share, even of an idle pool, because running work cannot
 //!   be taken back. Only the sole customer of a server may fill a pool.
@@ -30,7 +31,7 @@ pub use claimant::Claimant;
 pub use executor::{Executor, Interrupted};
 pub use metered::{metered, offload, offload_for, pace};
 pub use rate::RateLimit;
-pub use workers::{Worker, Workers, processor_share, while_idle, yield_turn};
+pub use workers::{Worker, Workers, is_abandoned, processor_share, while_idle, yield_turn};
 
 use ledger::Ledger;
 use metrics::{Counter, Gauge};

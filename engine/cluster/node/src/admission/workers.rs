@@ -2,12 +2,12 @@
 //!
 //! Work holds a place from its start to its end, but a turn only while it computes. It gives the turn
 //! up with [`while_idle`] and [`yield_turn`], which do nothing on other threads. Neither should be
-//! called under a lock.
+//! called under a lock. Long work that changes nothing ends early if it [`is_abandoned`].
 
 use super::{Busy, Claimant, Permit, Pool, Shares};
 use std::cell::RefCell;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
@@ -24,6 +24,8 @@ const RESUME_TIMEOUT: Duration = Duration::from_secs(5);
 
 thread_local! {
     static TURN: RefCell<Option<Turn>> = const { RefCell::new(None) };
+    /// Refers to a value in the future that waits for this thread's work.
+    static CALLER: RefCell<Option<Weak<()>>> = const { RefCell::new(None) };
 }
 
 struct Turn {
@@ -55,6 +57,7 @@ struct EndOfTurn;
 impl Drop for EndOfTurn {
     fn drop(&mut self) {
         TURN.set(None);
+        CALLER.set(None);
     }
 }
 
@@ -120,8 +123,11 @@ impl Worker {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {
         let permit = self.turns.acquire(self.place.0.claimant).await;
+        let waiting = Arc::new(());
+        let caller = Arc::downgrade(&waiting);
         let running = self.place.run(move || {
             let _end = EndOfTurn;
+            CALLER.set(Some(caller));
             Turn::begin(permit);
             work()
         });
@@ -171,11 +177,30 @@ pub fn yield_turn() {
     }
 }
 
+/// Whether this is a worker's thread whose caller has dropped its future, so that nobody will see the
+/// result. Long work tests this beside [`yield_turn`].
+pub fn is_abandoned() -> bool {
+    CALLER.with_borrow(|caller| caller.as_ref().is_some_and(|caller| caller.strong_count() == 0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use futures_util::FutureExt;
     use std::sync::mpsc;
+
+    #[tokio::test]
+    async fn work_learns_that_its_caller_has_gone() {
+        let workers = Workers::new("test", Shares::new(4, 4));
+        assert!(!workers.run(Claimant::SERVER, is_abandoned).await.unwrap());
+        let (proceed, may_proceed) = mpsc::channel::<()>();
+        let (report, reported) = mpsc::channel();
+        let work = move || may_proceed.recv().map(|()| report.send(is_abandoned()));
+        assert!(workers.run(Claimant::SERVER, work).now_or_never().is_none());
+        proceed.send(()).unwrap();
+        assert_eq!(reported.recv(), Ok(true));
+        assert!(!is_abandoned());
+    }
 
     #[tokio::test]
     async fn waiting_yielding_and_panicking_free_the_only_turn() {

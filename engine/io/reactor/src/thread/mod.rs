@@ -15,12 +15,14 @@ mod socket;
 mod sockets;
 mod tasks;
 mod timers;
+mod turns;
 #[allow(unsafe_code)]
 mod uring;
 
 pub(crate) use socket::{Listening, Socket};
 pub(crate) use sockets::BULK_BYTES;
-pub(crate) use tasks::{poll_once, yield_now};
+pub(crate) use tasks::poll_once;
+pub use turns::Party;
 
 use crate::Error;
 use crate::io::{Io, explain};
@@ -213,6 +215,24 @@ impl Core {
     /// Adds a task to this thread. The watchdog logs it as `name`.
     pub(crate) fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + 'static) {
         self.tasks.spawn(Box::pin(estafette_watchdog::watch(name, work)));
+    }
+
+    /// Names the party in whose share the running task works from now on.
+    pub(crate) fn set_party(&self, party: Option<Party>) {
+        self.tasks.set_party(party);
+    }
+
+    /// Whether the running task has worked for so long that it must yield.
+    pub(crate) fn is_slice_used(&self) -> bool {
+        self.tasks.is_slice_used()
+    }
+
+    /// Lets the other tasks and the I/O of the thread run, if the running task has used up its time
+    /// slice. Every loop that a client can keep from waiting calls this.
+    pub(crate) async fn yield_if_due(&self) {
+        if self.is_slice_used() {
+            tasks::yield_now().await;
+        }
     }
 
     /// Whether the server is shutting down.

@@ -2,11 +2,13 @@
 //!
 //! Wakers may be used from any thread, but a future never leaves its own. Several wake-ups of a
 //! task cause one poll. The waker of a finished task at most causes a spurious poll of the task
-//! that reuses its slot. A panic ends only the task in which it occurs.
+//! that reuses its slot. A panic ends only the task in which it occurs. Tasks that have named their
+//! [`Party`] take turns with those of other parties.
 
 use super::remote::Remote;
+use super::turns::{Party, TIME_SLICE, Turns};
 use slab::Slab;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::Future;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,6 +16,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
+use std::time::Instant;
 
 pub(super) type Work = Pin<Box<dyn Future<Output = ()>>>;
 
@@ -21,6 +24,9 @@ pub(super) struct Tasks {
     slots: RefCell<Slab<Slot>>,
     /// The run queue, which only this thread fills.
     ready: RefCell<VecDeque<usize>>,
+    turns: RefCell<Turns>,
+    /// The task that is being polled, and the start of that poll.
+    running: Cell<Option<(usize, Instant)>>,
     remote: Arc<Remote>,
 }
 
@@ -29,6 +35,7 @@ struct Slot {
     work: Option<Work>,
     waker: Waker,
     state: Arc<TaskWaker>,
+    party: Option<Party>,
 }
 
 /// The state behind a task's waker.
@@ -53,7 +60,13 @@ impl Wake for TaskWaker {
 
 impl Tasks {
     pub(super) fn new(remote: Arc<Remote>) -> Tasks {
-        Tasks { slots: RefCell::default(), ready: RefCell::default(), remote }
+        Tasks {
+            slots: RefCell::default(),
+            ready: RefCell::default(),
+            turns: RefCell::default(),
+            running: Cell::new(None),
+            remote,
+        }
     }
 
     /// Adds a task; it is polled in the next round.
@@ -63,12 +76,25 @@ impl Tasks {
         let key = place.key();
         let state =
             Arc::new(TaskWaker { key, scheduled: AtomicBool::new(true), remote: Arc::clone(&self.remote) });
-        place.insert(Slot { work: Some(work), waker: Waker::from(Arc::clone(&state)), state });
+        place.insert(Slot { work: Some(work), waker: Waker::from(Arc::clone(&state)), state, party: None });
         self.ready.borrow_mut().push_back(key);
     }
 
     pub(super) fn is_ready(&self) -> bool {
-        !self.ready.borrow().is_empty()
+        !self.ready.borrow().is_empty() || self.turns.borrow().has_waiting()
+    }
+
+    /// Names the party of the running task.
+    pub(super) fn set_party(&self, party: Option<Party>) {
+        let mut slots = self.slots.borrow_mut();
+        if let Some(slot) = self.running.get().and_then(|(key, _)| slots.get_mut(key)) {
+            slot.party = party;
+        }
+    }
+
+    /// Whether the running task has used up its time slice.
+    pub(super) fn is_slice_used(&self) -> bool {
+        self.running.get().is_some_and(|(_, began)| began.elapsed() >= TIME_SLICE)
     }
 
     pub(super) fn push(&self, key: usize) {
@@ -80,13 +106,35 @@ impl Tasks {
         wakers.iter().for_each(Waker::wake_by_ref);
     }
 
-    /// Polls the tasks that are ready now. Tasks that become ready meanwhile wait for the next
-    /// round, so that I/O is not starved.
+    /// Polls the tasks that are ready now, as far as their parties have time. Tasks that become ready
+    /// meanwhile wait for the next round, so that I/O is not starved.
     pub(super) fn run(&self) {
         let count = self.ready.borrow().len();
         for _ in 0..count {
-            let Some(key) = self.ready.borrow_mut().pop_front() else { return };
-            self.poll(key);
+            let Some(key) = self.ready.borrow_mut().pop_front() else { break };
+            let party = self.slots.borrow().get(key).and_then(|slot| slot.party);
+            if party.is_none_or(|party| self.turns.borrow_mut().admit(party, key)) {
+                self.poll_for(party, key);
+            }
+        }
+        let parties = self.turns.borrow().waiting_parties();
+        for party in parties {
+            loop {
+                let Some(key) = self.turns.borrow_mut().take_next(party) else { break };
+                self.poll_for(Some(party), key);
+            }
+        }
+        self.turns.borrow_mut().end_round();
+    }
+
+    /// Polls a task, and charges the time to its party.
+    fn poll_for(&self, party: Option<Party>, key: usize) {
+        let began = Instant::now();
+        self.running.set(Some((key, began)));
+        self.poll(key);
+        self.running.set(None);
+        if let Some(party) = party {
+            self.turns.borrow_mut().charge(party, began.elapsed());
         }
     }
 
@@ -121,7 +169,7 @@ impl Tasks {
 }
 
 /// Lets the thread run its other tasks and its I/O for one round.
-pub(crate) async fn yield_now() {
+pub(super) async fn yield_now() {
     let mut has_yielded = false;
     std::future::poll_fn(|context| {
         if std::mem::replace(&mut has_yielded, true) {

@@ -6,7 +6,7 @@ use super::{append, notify, order, preview};
 use estafette_imap::codec::command::StoreAction;
 use estafette_imap::session::request::{Changed, Changes, FetchItems, ModSeqScope, Quota};
 use estafette_imap::session::{Criterion, Request, Response};
-use estafette_mailbox::Refusal;
+use estafette_mailbox::{KeywordSet, Refusal};
 use estafette_mailstore::{
     AccountSession, Copied, CopyOptions, Detail, Error, FetchOptions, Fetched, FlagList, Matches, Stored,
 };
@@ -14,15 +14,24 @@ use estafette_storage::BlobHash;
 use estafette_types::{MailboxId, ModSeq, UidSet};
 use std::sync::Arc;
 
+/// The most mailbox names that are converted and sorted on the session's thread.
+pub(super) const INLINE_NAMES_MAX: usize = 256;
+/// The most keywords of messages that are converted there.
+const INLINE_KEYWORDS_MAX: usize = 4096;
+
 /// Executes a request about mailboxes (RFC 9051 §6.3), or passes it on as one about messages.
 pub(super) async fn execute(session: &mut AccountSession, request: Request) -> Result<Response, Error> {
     session.follow().await?;
     Ok(match request {
         Request::Mailboxes { counts, deleted_bytes } => {
             let folders = session.list(if counts { detail(deleted_bytes) } else { Detail::Names }).await?;
-            let mut list: Vec<_> = folders.into_iter().filter_map(convert::folder).collect();
-            list.sort_by(|one, other| one.name.cmp(&other.name));
-            Response::Mailboxes(list)
+            let heavy = folders.len() > INLINE_NAMES_MAX;
+            let convert = move || {
+                let mut list: Vec<_> = folders.into_iter().filter_map(convert::folder).collect();
+                list.sort_by(|one, other| one.name.cmp(&other.name));
+                Ok(Response::Mailboxes(list))
+            };
+            session.compute(heavy, convert).await?
         }
         Request::Create { name, special_use } => {
             let special_use = convert::requested_use(&special_use)?;
@@ -163,7 +172,8 @@ async fn execute_selected(session: &mut AccountSession, request: Request) -> Res
             }
             let estafette_mailstore::Changes { changed, keywords, vanished, arrived, through, more } =
                 session.changes(mailbox, since, known, limit).await?;
-            let changed = convert::changed(&keywords, &changed);
+            let heavy = has_many_keywords(changed.iter().map(|message| message.keywords));
+            let changed = session.compute(heavy, move || Ok(convert::changed(&keywords, &changed))).await?;
             Response::Changed(Changes { changed, vanished, arrived, through, more })
         }
         _ => return Err(Error::Unexpected),
@@ -176,7 +186,13 @@ async fn read_flags(
     uids: UidSet,
 ) -> Result<(Vec<Changed>, ModSeq), Error> {
     let FlagList { messages, keywords, modseq } = session.flags(mailbox, uids).await?;
-    Ok((convert::changed(&keywords, &messages), modseq))
+    let heavy = has_many_keywords(messages.iter().map(|message| message.keywords));
+    session.compute(heavy, move || Ok((convert::changed(&keywords, &messages), modseq))).await
+}
+
+/// Whether converting the keywords of some messages takes too long for the session's thread.
+fn has_many_keywords(sets: impl Iterator<Item = KeywordSet>) -> bool {
+    sets.filter(|set| !set.is_empty()).flat_map(KeywordSet::ids).nth(INLINE_KEYWORDS_MAX).is_some()
 }
 
 async fn fetch(
@@ -196,7 +212,9 @@ async fn fetch(
         budget_bytes,
     };
     let Fetched { messages, keywords, through, modseq } = session.fetch(mailbox, uids, options).await?;
-    let mut messages: Vec<_> = messages.into_iter().map(|one| convert::message(&keywords, one)).collect();
+    let heavy = has_many_keywords(messages.iter().map(|one| one.message.row.keywords));
+    let convert = move || Ok(messages.into_iter().map(|one| convert::message(&keywords, one)).collect());
+    let mut messages: Vec<_> = session.compute(heavy, convert).await?;
     if preview {
         Box::pin(preview::fill(session, &mut messages)).await?;
     }

@@ -64,6 +64,7 @@ impl ImapService {
         };
         Ok(match location {
             Location::Local(at) => {
+                self.account = Some(at.account);
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
                 Response::LoggedIn {
                     append_limit: self.imap_pop3.imap.max_append_size.bytes(),

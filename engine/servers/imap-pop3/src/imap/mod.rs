@@ -27,8 +27,8 @@ use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::{AccountSession, Error, MailStore};
-use estafette_reactor::{Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service};
-use estafette_types::ModSeq;
+use estafette_reactor::{Party, Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service};
+use estafette_types::{AccountId, ModSeq};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -71,7 +71,9 @@ impl ImapProtocol {
         let append_limit = self.imap_pop3.imap.max_append_size.bytes();
         let naming = self.imap_pop3.mail.peers().directory().read().folder_naming(at.account).clone();
         let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access, naming);
-        (session, self.service(peer, Some(AccountSession::new(Arc::clone(&self.imap_pop3.mail), at))))
+        let mut service = self.service(peer, Some(AccountSession::new(Arc::clone(&self.imap_pop3.mail), at)));
+        service.login.run_for(&self.imap_pop3.mail.directory().read(), at.account);
+        (session, service)
     }
 
     fn service(&self, peer: Peer, session: Option<AccountSession>) -> ImapService {
@@ -82,6 +84,7 @@ impl ImapProtocol {
             imap_pop3,
             peer,
             login,
+            account: session.as_ref().map(|session| session.account().account),
             session,
             shared: None,
             running: None,
@@ -96,6 +99,8 @@ pub(crate) struct ImapService {
     imap_pop3: Arc<ImapPop3>,
     peer: Peer,
     login: SessionLogin,
+    /// Present after the login, also while a long request has `session`.
+    account: Option<AccountId>,
     /// Present after the login.
     session: Option<AccountSession>,
     /// The link to the owner's account, if the mailbox that was selected last is another user's.
@@ -191,6 +196,7 @@ impl Service<Session> for ImapService {
             }
             (Request::Unauthenticate, session) => {
                 *session = None;
+                self.account = None;
                 self.shared = None;
                 self.login.log_out();
                 Ok(Response::Done)
@@ -215,8 +221,17 @@ impl Service<Session> for ImapService {
         response
     }
 
+    async fn compute<T: Send + 'static>(&mut self, step: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        let account = self.account;
+        self.imap_pop3.mail.compute(account, move || Ok(step())).await.ok()
+    }
+
     fn set_client(&mut self, client: std::net::SocketAddr) {
         self.peer.remote = client;
+    }
+
+    fn party(&self) -> Option<Party> {
+        Some(self.login.party(&self.peer))
     }
 
     fn revocation_signal(&self) -> Option<Arc<RevocationSignal>> {

@@ -1,5 +1,6 @@
 //! NOTIFY (RFC 5465): reads the account's changes in the types of the IMAP session.
 
+use super::commands::INLINE_NAMES_MAX;
 use super::convert;
 use estafette_imap::session::Response;
 use estafette_imap::session::request::{AccountChanges, NameChange};
@@ -16,8 +17,13 @@ pub(super) async fn events(
     if linearizable {
         session.read_barrier().await?;
     }
-    let LogSummary { through, folders, same_messages, names, annotations } =
-        session.summarize_log(since, also, budget_bytes).await?;
+    let summary = session.summarize_log(since, also, budget_bytes).await?;
+    let heavy = summary.folders.len() + summary.names.len() > INLINE_NAMES_MAX;
+    session.compute(heavy, move || Ok(response(summary))).await
+}
+
+fn response(summary: LogSummary) -> Response {
+    let LogSummary { through, folders, same_messages, names, annotations } = summary;
     let names = names.into_iter().filter_map(|(name, history)| {
         Some(NameChange {
             name: convert::name(&name)?,
@@ -26,11 +32,11 @@ pub(super) async fn events(
             subscription_changed: history.subscription_changed,
         })
     });
-    Ok(Response::Events(Box::new(AccountChanges {
+    Response::Events(Box::new(AccountChanges {
         through,
         mailboxes: folders.into_iter().filter_map(convert::folder).collect(),
         same_messages,
         names: names.collect(),
         metadata: annotations,
-    })))
+    }))
 }

@@ -2,7 +2,7 @@
 
 use super::search::ImapQuery;
 use estafette_imap::codec::order::{Order, SortKey};
-use estafette_imap::session::order::{FirstAddress, OrderKeys};
+use estafette_imap::session::order::{FirstAddress, OrderKeys, Summary};
 use estafette_imap::session::{Criterion, Response};
 use estafette_mailstore::{AccountSession, Error, Listed, SortAddress, SortFields, SortKeys};
 use estafette_types::{MailboxId, UidSet};
@@ -31,7 +31,8 @@ pub(super) async fn arrange(
     let summarize =
         move |message: &Listed, keys: &SortKeys<'_>| summarizer.summarize(&order_keys(message, keys));
     let arrange = move |summaries| order.arrange(summaries);
-    let messages = session.sort_keys(mailbox, matches.uids, wanted, summarize, arrange).await?;
+    let messages =
+        session.sort_keys(mailbox, matches.uids, wanted, summarize, Summary::bytes, arrange).await?;
     let found_modseq = matches.highest_modseq.filter(|_| with_modseq);
     Ok(Response::Arranged { messages, found_modseq, modseq: matches.mailbox_modseq })
 }

@@ -50,9 +50,9 @@ pub(super) async fn fill(session: &AccountSession, messages: &mut [Message]) -> 
                         None => *preview = Preview::of_wrapped(&body.concat(), &structure),
                     }
                 }
-                previews
+                Ok(previews)
             };
-            previews = tokio::task::spawn_blocking(decode).await.map_err(|_| Error::Unexpected)?;
+            previews = session.compute(true, decode).await?;
         }
         for (message, preview) in group.iter_mut().zip(previews) {
             message.preview.get_or_insert(preview.text);

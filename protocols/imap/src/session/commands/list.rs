@@ -2,7 +2,8 @@
 //! SPECIAL-USE (RFC 6154) and LIST-MYRIGHTS (RFC 8440).
 
 use super::super::core::{Core, Next, Outcome, refused};
-use super::super::names::{Named, Names, with_client_names};
+use super::super::cost;
+use super::super::names::{Match, Named, Walk, with_client_names};
 use super::super::request::{Request, Response};
 use super::super::share::{Share, id_suffix};
 use super::{Pending, status};
@@ -17,6 +18,8 @@ use estafette_types::{MailboxId, Rights};
 pub(crate) struct Listing {
     tag: Tag,
     what: List,
+    /// Empty until the backend has responded.
+    pub(super) walk: Walk,
 }
 
 /// Formats a MAILBOXID (RFC 8474 §4).
@@ -57,33 +60,48 @@ pub(super) fn start(core: &mut Core, tag: Tag, what: List) -> Next {
     let deleted_bytes = what.returns.status.iter().flatten().any(|item| *item == StatusItem::DeletedStorage);
     Next::Request(
         Request::Mailboxes { counts, deleted_bytes },
-        Pending::List(Box::new(Listing { tag, what })),
+        Pending::List(Box::new(Listing { tag, what, walk: Walk::default() })),
     )
 }
 
 impl Listing {
-    pub(super) fn on_response(self, core: &mut Core, response: Response) -> Next {
+    /// The cost of compiling the patterns, each of which repeats the reference.
+    pub(super) fn cost_of_patterns(&self) -> usize {
+        self.what.patterns.len() * (cost::NAME + self.what.reference.len() * cost::TEXT_BYTE)
+    }
+
+    pub(super) fn on_response(mut self: Box<Self>, core: &mut Core, response: Response) -> Next {
         let mailboxes = match response {
             Response::Mailboxes(mailboxes) => with_client_names(mailboxes, core.naming()),
             other => return refused(self.tag, &other),
         };
         let selection = self.what.selection;
-        let names = Names::new(&mailboxes, core.naming().separator(), |info| {
+        let delimiter = core.naming().separator();
+        let pattern = |pattern: &String| Pattern::new(&self.what.reference, pattern, delimiter);
+        let patterns = self.what.patterns.iter().map(pattern).collect();
+        self.walk = Walk::new(mailboxes, patterns, delimiter, selection.recursive_match, |info| {
             (!selection.subscribed || info.subscribed)
                 && (!selection.special_use || !info.special_use.is_empty())
                 && (info.id.is_some() || selection.subscribed)
         });
-        let pattern =
-            |pattern: &String| Pattern::new(&self.what.reference, pattern, core.naming().separator());
-        let patterns: Vec<Pattern> = self.what.patterns.iter().map(pattern).collect();
-        // RECURSIVEMATCH adds a parent only for a descendant that is not listed (RFC 5258 §3.5).
-        let parents = selection.recursive_match.then(|| names.above_unmatched(&patterns));
-        for (name, node) in names.matching(&patterns) {
-            if selected(selection, node) || parents.as_ref().is_some_and(|parents| parents.contains(name)) {
-                self.send(core, name, node, selection.recursive_match && node.chosen_below);
+        Next::Drain(Pending::List(self))
+    }
+
+    /// Sends the next names, or completes.
+    pub(super) fn resume(mut self: Box<Self>, core: &mut Core) -> Next {
+        let selection = self.what.selection;
+        let mut walk = std::mem::take(&mut self.walk);
+        let is_finished = walk.step(|Match { name, node, above_unmatched }| {
+            // RECURSIVEMATCH adds a parent only for a descendant that is not listed (RFC 5258 §3.5).
+            if selected(selection, &node) || above_unmatched {
+                self.send(core, name, &node, selection.recursive_match && node.chosen_below);
             }
+        });
+        if is_finished {
+            return Outcome::ok("LIST completed").of(self.tag);
         }
-        Outcome::ok("LIST completed").of(self.tag)
+        self.walk = walk;
+        Next::Drain(Pending::List(self))
     }
 
     fn send(&self, core: &mut Core, name: &str, node: &Named<'_>, child_info: bool) {

@@ -42,9 +42,9 @@ mod uid_only;
 mod unauthenticate;
 
 use super::core::{Core, Finished, Next, Outcome, refused};
-use super::progress;
 use super::request::Response;
 use super::sync::Sync;
+use super::{cost, progress};
 use crate::codec::command::{Command, CommandBody, Tag};
 use crate::codec::response::Progress;
 use estafette_sasl::Exchange;
@@ -172,7 +172,7 @@ pub(crate) enum Pending {
     Fetch(Box<fetch::Fetching>),
     List(Box<list::Listing>),
     Login(login::LoggingIn),
-    Lsub(lsub::Listing),
+    Lsub(Box<lsub::Listing>),
     Metadata(Box<metadata::Reading>),
     MultiSearch(Box<multisearch::Searching>),
     Notify(notify::Setting),
@@ -235,12 +235,40 @@ impl Pending {
     pub(crate) fn drained(self, core: &mut Core) -> Next {
         match self {
             Pending::Fetch(open) => open.resume(core),
+            Pending::List(open) => open.resume(core),
+            Pending::Lsub(open) => open.resume(core),
             Pending::MultiSearch(open) => open.resume(core),
             Pending::Store(open) => open.resume(core),
             Pending::Sync(open, _) => open.drained(core),
             // The others never wait for the peer.
             _ => Next::Abort,
         }
+    }
+
+    /// The estimated cost of [`Pending::on_response`].
+    pub(crate) fn cost_of_response(&self, response: &Response) -> usize {
+        let own = match self {
+            Pending::Fetch(open) => open.cost_of_response(response),
+            Pending::List(open) => open.cost_of_patterns(),
+            _ => 0,
+        };
+        own + cost::of_response(response)
+    }
+
+    /// The estimated cost of [`Pending::drained`].
+    pub(crate) fn cost_of_resuming(&self) -> usize {
+        match self {
+            Pending::Fetch(open) => open.cost_of_resuming(),
+            Pending::List(open) => open.walk.cost(),
+            Pending::Lsub(open) => open.walk.cost(),
+            _ => 0,
+        }
+    }
+
+    /// Whether the command can take long, and leaves nothing half done if it is dropped.
+    pub(crate) fn may_be_abandoned(&self) -> bool {
+        let is_search = matches!(self, Pending::Search(_) | Pending::MultiSearch(_) | Pending::Order(_));
+        is_search || matches!(self, Pending::Fetch(_) | Pending::List(_) | Pending::Lsub(_))
     }
 
     /// The progress of a command that counts its own steps.

@@ -117,10 +117,13 @@ impl Searching {
         if let Some(target) = self.rest.front_mut() {
             target.uid_validity = Some(view.uid_validity);
         }
+        let Some(criterion) = search::criterion(view, self.now, self.key.clone()) else {
+            return refused(self.tag, &Response::Failed(Failure::Limit));
+        };
         let request = Request::Search {
             mailbox: view.id,
             among: view.uids().clone(),
-            criterion: Box::new(search::criterion(view, self.now, self.key.clone())),
+            criterion,
             modseq_scope: search::modseq_scope(Some(self.returns), self.key.uses_mod_seq()),
         };
         Next::Request(request, Pending::MultiSearch(self))

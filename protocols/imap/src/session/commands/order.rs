@@ -3,7 +3,7 @@
 
 use super::super::core::{Core, Next, Outcome, refused};
 use super::super::order::Arranged;
-use super::super::request::{Request, Response};
+use super::super::request::{Failure, Request, Response};
 use super::{Pending, search};
 use crate::codec::command::Tag;
 use crate::codec::order::{Order, ThreadItem};
@@ -23,7 +23,9 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, order: Order, key: 
         core.enable_condstore();
     }
     let Some(view) = &core.view else { return Outcome::bad("No mailbox selected").of(tag) };
-    let criterion = Box::new(search::criterion(view, core.unix_seconds(), key));
+    let Some(criterion) = search::criterion(view, core.unix_seconds(), key) else {
+        return refused(tag, &Response::Failed(Failure::Limit));
+    };
     let request =
         Request::Arrange { mailbox: view.id, among: view.uids().clone(), criterion, order, with_modseq };
     Next::Request(request, Pending::Order(Arranging { tag, by_uid }))

@@ -5,14 +5,19 @@
 use super::super::core::{Core, Next, Outcome, refused, sequence_numbers, uid_numbers};
 use super::super::criteria::{AddressField, Criterion, Folded};
 use super::super::flags::SystemFlags;
-use super::super::request::{ModSeqScope, Request, Response};
+use super::super::request::{Failure, ModSeqScope, Request, Response};
 use super::super::view::View;
 use super::{Pending, fetch};
 use crate::codec::command::Tag;
 use crate::codec::response::{Code, ESearch};
 use crate::codec::search::{EnvelopeField, Search, SearchFlag, SearchKey, SearchReturn};
-use crate::codec::sequence::NumberSet;
+use crate::codec::sequence::{NumberSet, SequenceSet};
 use estafette_types::{ModSeq, UidSet};
+
+/// This many keys may copy a set of the session, however large that is.
+const COPIES_ALWAYS_ALLOWED: usize = 8;
+/// The most runs that a greater number of such keys may copy together.
+const COPIED_RUNS_MAX: usize = 256 * 1024;
 
 /// A pending SEARCH.
 #[derive(Debug)]
@@ -39,11 +44,11 @@ pub(super) fn start(core: &mut Core, tag: Tag, by_uid: bool, search: Search) -> 
         // Should the search fail, nothing is saved (RFC 5182 §2.1).
         view.saved = UidSet::new();
     }
+    let searching = Searching { tag, by_uid, returns: search.returns, modseq };
+    let Some(criterion) = criterion else { return searching.failed(&Response::Failed(Failure::Limit)) };
     let modseq_scope = modseq_scope(search.returns, modseq);
     let mailbox = view.id;
     let among = view.uids().clone();
-    let criterion = Box::new(criterion);
-    let searching = Searching { tag, by_uid, returns: search.returns, modseq };
     Next::Request(Request::Search { mailbox, among, criterion, modseq_scope }, Pending::Search(searching))
 }
 
@@ -130,16 +135,35 @@ pub(super) fn summary(returns: SearchReturn, numbers: NumberSet, mod_seq: Option
     }
 }
 
-/// The key with its sets resolved. Recursion is as deep as the parser lets keys nest.
-pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
-    let each =
-        |keys: Vec<SearchKey>| keys.into_iter().map(|key| criterion(view, now, key)).collect::<Vec<_>>();
+/// The key with its sets resolved, for a search among the messages of `view`. Returns `None` if it
+/// repeats large sets so often that their copies would take too much memory.
+pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Option<Box<Criterion>> {
+    let copies = set_copies(&key);
+    let runs = view.saved.runs().len().max(view.recent().runs().len());
+    let fits = copies <= COPIES_ALWAYS_ALLOWED || copies.saturating_mul(runs) <= COPIED_RUNS_MAX;
+    fits.then(|| Box::new(resolve(view, now, key)))
+}
+
+/// The number of keys that stand for `$` or for the recent messages.
+fn set_copies(key: &SearchKey) -> usize {
+    match key {
+        SearchKey::And(keys) | SearchKey::Or(keys) => keys.iter().map(set_copies).sum(),
+        SearchKey::Not(key) => set_copies(key),
+        SearchKey::Recent | SearchKey::Old | SearchKey::New => 1,
+        SearchKey::Sequence(set) | SearchKey::Uid(set) => usize::from(*set == SequenceSet::Saved),
+        _ => 0,
+    }
+}
+
+/// Recursion is as deep as the parser lets keys nest.
+fn resolve(view: &View, now: i64, key: SearchKey) -> Criterion {
+    let each = |keys: Vec<SearchKey>| keys.into_iter().map(|key| resolve(view, now, key)).collect::<Vec<_>>();
     let header =
         |name: &str, text: &str| Criterion::Header { name: name.to_owned(), text: Folded::new(text) };
     match key {
         SearchKey::All | SearchKey::SaveDateSupported => Criterion::Anything,
         SearchKey::Recent => Criterion::Uids(view.recent().clone()),
-        SearchKey::Old => Criterion::Uids(view.uids().difference(view.recent())),
+        SearchKey::Old => Criterion::Uids(view.recent().clone()).negated(),
         SearchKey::New => Criterion::all_of(vec![
             Criterion::Uids(view.recent().clone()),
             Criterion::Flags(SystemFlags::SEEN).negated(),
@@ -149,9 +173,9 @@ pub(super) fn criterion(view: &View, now: i64, key: SearchKey) -> Criterion {
         }
         SearchKey::And(keys) => Criterion::all_of(each(keys)),
         SearchKey::Or(keys) => Criterion::any_of(each(keys)),
-        SearchKey::Not(key) => criterion(view, now, *key).negated(),
-        SearchKey::Sequence(set) => Criterion::Uids(view.resolve_existing(&set, false)),
-        SearchKey::Uid(set) => Criterion::Uids(view.resolve_existing(&set, true)),
+        SearchKey::Not(key) => resolve(view, now, *key).negated(),
+        SearchKey::Sequence(set) => Criterion::Uids(view.span(&set, false)),
+        SearchKey::Uid(set) => Criterion::Uids(view.span(&set, true)),
         SearchKey::Flag(flag) => Criterion::Flags(match flag {
             SearchFlag::Answered => SystemFlags::ANSWERED,
             SearchFlag::Deleted => SystemFlags::DELETED,

@@ -14,6 +14,9 @@ use std::cmp::Ordering;
 use std::collections::HashMap;
 use subject::{base_subject, collation_key};
 
+/// The approximate memory of a node of a thread in bytes, with its entry in the table of IDs.
+const NODE_BYTES: usize = 64;
+
 /// The first address of a header, decoded. Missing components are empty.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FirstAddress<'a> {
@@ -122,6 +125,14 @@ impl Order {
 }
 
 impl Summary {
+    /// The memory in bytes that the message needs while it is ordered, not counting allocator overhead.
+    pub fn bytes(&self) -> usize {
+        let texts: usize = self.texts.iter().map(|text| size_of::<Box<str>>() + text.len()).sum();
+        // Threading makes a node for each ID.
+        let nodes = self.references.len() + usize::from(self.message_id.is_some());
+        size_of::<Summary>() + texts + nodes * NODE_BYTES
+    }
+
     /// The base subject of a message that is to be threaded.
     fn subject(&self) -> &str {
         self.texts.first().map_or("", |subject| subject)

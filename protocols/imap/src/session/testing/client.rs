@@ -24,6 +24,10 @@ pub(in crate::session) struct Client {
     pub(in crate::session) slow: bool,
     open: Option<Request>,
     sent: bool,
+    has_yielded: bool,
+    /// How often the session has yielded, and how often it has asked for a worker.
+    pub(in crate::session) yields: usize,
+    pub(in crate::session) computations: usize,
     pub(in crate::session) clock: Duration,
 }
 
@@ -45,6 +49,9 @@ impl Client {
             slow: false,
             open: None,
             sent: false,
+            has_yielded: false,
+            yields: 0,
+            computations: 0,
             clock: Duration::from_secs(1000),
         };
         client.step(|session, now, out| session.opened(now, out));
@@ -83,6 +90,8 @@ impl Client {
             let mut out = Vec::new();
             if self.closed {
                 return;
+            } else if std::mem::take(&mut self.has_yielded) {
+                self.session.resumed(now, &mut out);
             } else if self.open.is_some() {
                 if self.slow {
                     return;
@@ -108,6 +117,7 @@ impl Client {
     fn perform(&mut self, out: Actions<Request>) {
         for action in out {
             assert!(!self.closed, "nothing comes after Close");
+            assert!(!self.has_yielded, "a yield ends its step");
             match action {
                 Action::Send(bytes) => {
                     self.sent = true;
@@ -117,6 +127,14 @@ impl Client {
                     assert!(self.open.replace(request).is_none(), "one request at a time")
                 }
                 Action::Arm(time) => self.timer = Some(time),
+                Action::Yield => {
+                    self.has_yielded = true;
+                    self.yields += 1;
+                }
+                Action::Compute => {
+                    self.has_yielded = true;
+                    self.computations += 1;
+                }
                 Action::StartTls => self.handshake = true,
                 Action::Close => self.closed = true,
             }

@@ -18,5 +18,6 @@ mod parts;
 mod random;
 mod resync;
 mod search;
+mod steps;
 mod uid_only;
 mod updates;

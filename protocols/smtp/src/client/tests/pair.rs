@@ -56,6 +56,7 @@ impl Pair {
                 }
                 Action::Arm(_) => {}
                 Action::Close => self.ended = true,
+                Action::Yield | Action::Compute => panic!("no step is divided"),
             }
             queue.extend(more);
         }

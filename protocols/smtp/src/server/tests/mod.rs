@@ -87,6 +87,7 @@ impl Driver {
                 }
                 Action::Arm(time) => self.armed = Some(time),
                 Action::Close => self.closed = true,
+                Action::Yield | Action::Compute => panic!("no step is divided"),
             }
         }
     }

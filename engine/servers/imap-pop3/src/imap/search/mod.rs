@@ -16,6 +16,8 @@ const FEW_CANDIDATES: u32 = 512;
 const CRITERIA_MAX: usize = 16;
 /// That number for few candidates, which are searched on the session's thread.
 const FEW_CRITERIA_MAX: usize = 4;
+/// This many bytes of a text, or runs of a set, count as one more condition.
+const CONDITION_ELEMENTS: usize = 64;
 
 #[derive(Clone)]
 pub(super) struct ImapQuery(pub(super) Criterion);
@@ -28,6 +30,10 @@ impl Query for ImapQuery {
             SearchDepth::Header => Depth::Header(self.0.content_lookups()),
             SearchDepth::Body => Depth::Body,
         }
+    }
+
+    fn size(&self) -> usize {
+        size(&self.0)
     }
 
     fn narrow(self, snapshot: &Snapshot<'_>, at: MailboxRef, among: UidSet) -> Result<(UidSet, Self), Error> {
@@ -43,6 +49,17 @@ impl Query for ImapQuery {
     fn matches(&mut self, candidate: &mut Candidate<'_>) -> Result<bool, Error> {
         let flags = convert::message_flags(candidate.keywords(), candidate.message());
         self.0.matches(&mut ImapCandidate { candidate, flags })
+    }
+}
+
+fn size(criterion: &Criterion) -> usize {
+    1 + match criterion {
+        Criterion::And(all) | Criterion::Or(all) => all.iter().map(size).sum(),
+        Criterion::Not(one) => size(one),
+        Criterion::Uids(uids) => uids.runs().len() / CONDITION_ELEMENTS,
+        Criterion::Header { name, text } => (name.len() + text.as_str().len()) / CONDITION_ELEMENTS,
+        Criterion::Address(_, text) => text.as_str().len() / CONDITION_ELEMENTS,
+        _ => 0,
     }
 }
 

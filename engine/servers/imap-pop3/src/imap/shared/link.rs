@@ -6,7 +6,7 @@
 //! needs no connection of its own.
 
 use super::guest::Guest;
-use super::wire::{Call, Head, Reply};
+use super::wire::{Call, Forwarded, Head, Reply};
 use bytes::{Buf, Bytes, BytesMut};
 use estafette_imap::session::request::Failure;
 use estafette_mailbox::AccountRef;
@@ -80,7 +80,14 @@ impl Visit {
             is_notified = frame.is_none();
             let output = match frame {
                 Some(frame) => {
-                    let reply = self.call(decode(&frame).map_err(io::Error::other)?).await;
+                    let call: Call = decode(&frame).map_err(io::Error::other)?;
+                    let is_search =
+                        matches!(call, Call::Request(Forwarded::Search { .. } | Forwarded::Arrange { .. }));
+                    // Nothing arrives during a call but the end of the stream, with which a search ends.
+                    let reply = tokio::select! {
+                        reply = self.call(call) => reply,
+                        ended = frames.read(), if is_search => return ended.map(drop),
+                    };
                     framed(&reply).or_else(|_| framed(&Err::<Reply, _>(Failure::Limit)))?
                 }
                 None => vec![0; LENGTH_BYTES],

@@ -16,6 +16,7 @@ mod wire;
 pub(crate) use link::GuestAcceptor;
 pub(super) use link::Link;
 
+use super::commands::INLINE_NAMES_MAX;
 use super::{append, execute_with_retries, failure};
 use estafette_directory::Shared;
 use estafette_imap::codec::command::Mailbox;
@@ -23,6 +24,7 @@ use estafette_imap::session::request::{Failure, MailboxInfo, NewMessage, NewPart
 use estafette_imap::session::{Request, Response, SHARED_MAILBOX, Share};
 use estafette_mailstore::{AccountSession, Error, MailStore};
 use estafette_mesh::BoxFuture;
+use estafette_node::admission::{is_abandoned, yield_turn};
 use estafette_types::{AccountId, MailboxId, Rights};
 use futures_util::StreamExt;
 use guest::Guest;
@@ -298,18 +300,35 @@ impl<'a> Router<'a> {
 
     /// Removes the names in the namespace from a list of the own account. Returns the subscribed ones,
     /// each in its present and its stored form.
-    fn take_subscriptions(&self, all: &mut Vec<MailboxInfo>) -> Vec<(Mailbox, Mailbox)> {
-        let directory = self.mail.directory().read();
-        let owners = names::owners(&directory, self.user);
-        let subscribed = all.extract_if(.., |info| is_shared(&info.name)).filter(|info| info.subscribed);
-        subscribed.map(|info| (names::present(&directory, &owners, &info.name), info.name)).collect()
+    async fn take_subscriptions(
+        &self,
+        all: &mut Vec<MailboxInfo>,
+    ) -> Result<Vec<(Mailbox, Mailbox)>, Failure> {
+        let shared = all.extract_if(.., |info| is_shared(&info.name));
+        let stored: Vec<Mailbox> = shared.filter(|info| info.subscribed).map(|info| info.name).collect();
+        if stored.is_empty() {
+            return Ok(Vec::new());
+        }
+        let owners = names::owners(&self.mail.directory().read(), self.user);
+        let heavy = stored.len() * owners.len().max(1) > INLINE_NAMES_MAX;
+        let mail = Arc::clone(self.mail);
+        let rename = move || {
+            let mut pairs = Vec::new();
+            for name in stored.into_iter().take_while(|_| !is_abandoned()) {
+                yield_turn();
+                // The directory is locked for each name, because its changes wait for the lock.
+                pairs.push((names::present(&mail.directory().read(), &owners, &name), name));
+            }
+            Ok(pairs)
+        };
+        self.session.compute(heavy, rename).await.map_err(|error| self.failure(error))
     }
 
     /// Ends the subscription to a shared mailbox under its present and its former names.
     async fn unsubscribe(&mut self, name: Mailbox) -> Result<Response, Failure> {
         let listed = self.personal(Request::Mailboxes { counts: false, deleted_bytes: false }).await?;
         let Response::Mailboxes(mut all) = listed else { return Err(Failure::Internal) };
-        for (present, stored) in self.take_subscriptions(&mut all) {
+        for (present, stored) in self.take_subscriptions(&mut all).await? {
             if present == name && stored != name {
                 self.personal(Request::Subscribe { name: stored, subscribed: false }).await?;
             }
@@ -324,24 +343,45 @@ impl<'a> Router<'a> {
         else {
             return Err(Failure::Internal);
         };
-        let mut subscribed: BTreeSet<Mailbox> =
-            self.take_subscriptions(&mut all).into_iter().map(|(present, _)| present).collect();
+        let subscriptions = self.take_subscriptions(&mut all).await?;
         let shared = list_shared(self.mail, self.user, counts, deleted_bytes).await;
-        all.extend(
-            shared.into_iter().map(|info| MailboxInfo { subscribed: subscribed.remove(&info.name), ..info }),
-        );
-        all.extend(subscribed.into_iter().map(|name| MailboxInfo {
-            id: None,
-            name,
-            special_use: Vec::new(),
-            subscribed: true,
-            no_select: false,
-            counts: None,
-            share: None,
-        }));
-        all.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(Response::Mailboxes(all))
+        let added = subscriptions.len() + shared.iter().map(|(_, list)| list.len()).sum::<usize>();
+        if added == 0 {
+            return Ok(Response::Mailboxes(all));
+        }
+        let heavy = all.len() + added > INLINE_NAMES_MAX;
+        let merge = move || Ok(Response::Mailboxes(merge_lists(all, shared, subscriptions)));
+        self.session.compute(heavy, merge).await.map_err(|error| self.failure(error))
     }
+}
+
+/// The level of an owner in the namespace, and the mailboxes that it shares, under its own names.
+type SharedList = (String, Vec<MailboxInfo>);
+
+/// Adds the shared mailboxes and the subscriptions in their namespace to the own ones, in order.
+fn merge_lists(
+    mut all: Vec<MailboxInfo>,
+    shared: Vec<SharedList>,
+    subscriptions: Vec<(Mailbox, Mailbox)>,
+) -> Vec<MailboxInfo> {
+    let mut subscribed: BTreeSet<Mailbox> = subscriptions.into_iter().map(|(present, _)| present).collect();
+    for (address, list) in shared {
+        for info in list {
+            let Some(name) = names::join(&address, &info.name) else { continue };
+            all.push(MailboxInfo { subscribed: subscribed.remove(&name), name, ..info });
+        }
+    }
+    all.extend(subscribed.into_iter().map(|name| MailboxInfo {
+        id: None,
+        name,
+        special_use: Vec::new(),
+        subscribed: true,
+        no_select: false,
+        counts: None,
+        share: None,
+    }));
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all
 }
 
 /// The mailboxes that other users share with `user`. An account that cannot be reached is left out,
@@ -351,30 +391,30 @@ async fn list_shared(
     user: AccountId,
     counts: bool,
     deleted_bytes: bool,
-) -> Vec<MailboxInfo> {
+) -> Vec<SharedList> {
     let deadline = Instant::now() + LIST_TIMEOUT;
     let owners = names::owners(&mail.directory().read(), user);
-    let ask = |(owner, address): (AccountId, String)| -> BoxFuture<'static, Vec<MailboxInfo>> {
+    let ask = |(owner, address): (AccountId, String)| -> BoxFuture<'static, SharedList> {
         let call = Call::Request(wire::Forwarded::Mailboxes { counts, deleted_bytes });
         let reply = timeout_at(deadline, link::query(Arc::clone(mail), Head { owner, user }, call));
         Box::pin(async move {
             let reply = reply.await.unwrap_or(Err(Failure::Unavailable));
             let Ok(Response::Mailboxes(all)) = reply.and_then(Reply::into_response) else {
                 tracing::warn!(owner = owner.0, "cannot list the shared mailboxes of an account");
-                return Vec::new();
+                return (address, Vec::new());
             };
-            let named =
-                |info: MailboxInfo| Some(MailboxInfo { name: names::join(&address, &info.name)?, ..info });
-            all.into_iter().filter_map(named).collect()
+            (address, all)
         })
     };
     let queries: Vec<_> = owners.into_iter().map(ask).collect();
     let mut lists = futures_util::stream::iter(queries).buffered(LIST_QUERIES_MAX);
     let mut all = Vec::new();
-    while all.len() < LISTED_MAX
-        && let Some(list) = lists.next().await
+    let mut listed = 0;
+    while listed < LISTED_MAX
+        && let Some((address, list)) = lists.next().await
     {
-        all.extend(list);
+        listed += list.len();
+        all.push((address, list));
     }
     all
 }

@@ -6,12 +6,16 @@
 //! for each batch before that batch is sent. A FETCH of nothing but FLAGS, UID and MODSEQ asks the
 //! backend only for these. A damaged message is skipped, and named in the tagged response.
 
+mod estimate;
 mod render;
 pub(in crate::session) mod source;
 
-use self::render::Piece;
-use self::source::Source;
+pub(in crate::session) use self::estimate::field_names;
+
+use self::estimate::Shape;
+use self::render::{Items, Piece, Rest};
 use super::super::core::{Core, Next, Outcome, damage_outcome, refused, uid_numbers};
+use super::super::cost;
 use super::super::flags::{Flags, SystemFlags};
 use super::super::request::{BlobKey, Changed, Failure, FetchItems, Message, Request, Response};
 use super::super::share::{Share, id_suffix};
@@ -19,7 +23,7 @@ use super::super::sync::Then;
 use super::Pending;
 use crate::codec::command::{Fetch, StoreAction, Tag};
 use crate::codec::fetch::FetchAttribute;
-use crate::codec::fetch_encode::without_nul;
+use crate::codec::fetch_encode::{FetchWriter, Suspended, without_nul};
 use crate::codec::response::Code;
 use crate::codec::sequence::{SequenceNumber, SequenceRange, SequenceSet};
 use bytes::Bytes;
@@ -29,6 +33,10 @@ use std::collections::{HashMap, VecDeque};
 use std::num::NonZeroU32;
 use std::ops::Range;
 use std::sync::Arc;
+
+/// The cost of the messages that are printed together, unless one alone has more. It leaves room in
+/// the step, so that ordinary messages need no worker.
+const GROUP_COST: usize = cost::STEP / 2;
 
 /// Formats an EMAILID (RFC 8474 §5.1).
 fn email_id(id: EmailId, share: Option<Share>) -> String {
@@ -72,6 +80,16 @@ struct Ready {
     message: Message,
     /// Whether this FETCH set `\Seen`, in which case FLAGS is included.
     newly_seen: bool,
+    shape: Shape,
+    /// The cost of its response.
+    cost: usize,
+}
+
+impl Ready {
+    fn new(plan: &Plan, message: Message, newly_seen: bool) -> Ready {
+        let shape = Shape::of(&message);
+        Ready { message, newly_seen, shape, cost: shape.cost_from(plan, 0) }
+    }
 }
 
 /// A FETCH in progress.
@@ -83,6 +101,8 @@ pub(crate) struct Fetching {
     rest: UidSet,
     /// The messages that were fetched but not sent yet.
     ready: VecDeque<Ready>,
+    /// The response whose items are being printed in several steps.
+    unfinished: Option<Box<(Suspended, Items)>>,
     /// The response that is being sent in pieces.
     stream: VecDeque<Piece>,
     outstanding: Outstanding,
@@ -212,6 +232,7 @@ fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outco
         plan,
         rest,
         ready: VecDeque::new(),
+        unfinished: None,
         stream: VecDeque::new(),
         outstanding: Outstanding::Nothing,
         missing: false,
@@ -232,15 +253,56 @@ fn begin(core: &mut Core, purpose: Purpose, what: Fetch, selecting: Option<Outco
 
 impl Fetching {
     pub(super) fn mid_response(&self) -> bool {
-        !self.stream.is_empty()
+        self.unfinished.is_some() || !self.stream.is_empty()
+    }
+
+    /// The estimated cost of [`Fetching::resume`].
+    pub(super) fn cost_of_resuming(&self) -> usize {
+        if let Some((_, items)) = self.unfinished.as_deref() {
+            return items.cost(&self.plan);
+        }
+        if !self.stream.is_empty() {
+            return 0;
+        }
+        let mut total = 0;
+        for ready in &self.ready {
+            if total > 0 && total + ready.cost > GROUP_COST {
+                break;
+            }
+            total += ready.cost;
+        }
+        total
+    }
+
+    /// The part of the cost of [`Fetching::on_response`] that depends on the items.
+    pub(super) fn cost_of_response(&self, response: &Response) -> usize {
+        // Estimating an item, or printing one of the few that flags supply, is cheaper than others.
+        let items = self.plan.attributes.len() * estimate::ITEM / 4;
+        match (&self.outstanding, response) {
+            (Outstanding::Parts(group), _) => group.iter().map(|(ready, _)| ready.cost).sum(),
+            (Outstanding::Seen(messages), _) => messages.len() * (cost::MESSAGE + items),
+            (_, Response::Fetched { messages, .. }) => messages.len() * (cost::MESSAGE + items),
+            (_, Response::Flags { messages, .. }) => messages.len() * items,
+            _ => 0,
+        }
     }
 
     /// Sends what is available, and then requests more or completes.
     pub(super) fn resume(mut self: Box<Self>, core: &mut Core) -> Next {
+        if let Some(unfinished) = self.unfinished.take() {
+            let (line, items) = *unfinished;
+            let rest = render::print_items(FetchWriter::resume(&mut core.encoder, line), &self.plan, items);
+            self.keep(rest);
+            return Next::Drain(Pending::Fetch(self));
+        }
         while let Some(piece) = self.stream.pop_front() {
             match piece {
                 Piece::Ready(bytes) => core.send(bytes),
                 Piece::Raw { blob, range, literal8 } => return self.request_stream(blob, range, literal8),
+            }
+            // The next messages are another piece of work.
+            if self.stream.is_empty() {
+                return Next::Drain(Pending::Fetch(self));
             }
         }
         if !self.ready.is_empty() {
@@ -327,7 +389,7 @@ impl Fetching {
                 if self.must_isolate(&group.iter().map(|(ready, _)| ready.message.uid).collect()) {
                     group.into_iter().rev().for_each(|(ready, _)| self.ready.push_front(ready));
                 }
-                self.resume(core)
+                Next::Drain(Pending::Fetch(self))
             }
             // The length of the literal was already sent, so the response cannot be completed.
             (Outstanding::Stream { .. }, _) => Next::Abort,
@@ -362,8 +424,8 @@ impl Fetching {
             .map(|message| message.uid)
             .collect();
         let Some(view) = core.view.as_ref().filter(|_| !unseen.is_empty()) else {
-            self.ready = messages.into_iter().map(|message| Ready { message, newly_seen: false }).collect();
-            return self.resume(core);
+            self.ready = messages.into_iter().map(|message| Ready::new(&self.plan, message, false)).collect();
+            return Next::Drain(Pending::Fetch(self));
         };
         let request = Request::Store {
             mailbox: view.id,
@@ -394,10 +456,10 @@ impl Fetching {
                 message.flags = Arc::unwrap_or_clone(flags);
                 message.modseq = modseq;
             }
-            Ready { message, newly_seen }
+            Ready::new(&self.plan, message, newly_seen)
         });
         self.ready = ready.collect();
-        self.resume(core)
+        Next::Drain(Pending::Fetch(self))
     }
 
     /// Takes as many messages as fit the budget, and requests the ranges that are not in memory.
@@ -405,7 +467,12 @@ impl Fetching {
         let mut group = Vec::new();
         let mut ranges = Vec::new();
         let mut bytes = 0;
-        while let Some(Ready { message, .. }) = self.ready.front() {
+        let mut group_cost = 0;
+        while let Some(Ready { message, cost, .. }) = self.ready.front() {
+            group_cost += cost;
+            if !group.is_empty() && group_cost > GROUP_COST {
+                break;
+            }
             let needed = source::ranges_to_read(&self.plan, message);
             let read: u64 = needed.iter().map(|range| range.end - range.start).sum();
             let size = read.saturating_add(source::bytes_in_memory(message));
@@ -432,21 +499,26 @@ impl Fetching {
     ) -> Next {
         let mut parts = parts.into_iter();
         let mut group = group.into_iter();
-        for (Ready { message, newly_seen }, ranges) in group.by_ref() {
+        for (ready, ranges) in group.by_ref() {
             let read = ranges.into_iter().zip(parts.by_ref()).collect();
-            core.learn_keywords(&message.flags.keywords);
-            let source = Source { message: &message, read };
-            let rest = render::response(core, &self.plan, &source, newly_seen);
-            self.undecodable |= rest.undecodable;
-            self.stream = rest.streamed;
-            if !self.stream.is_empty() {
+            core.learn_keywords(&ready.message.flags.keywords);
+            let rest = render::response(core, &self.plan, ready, read);
+            self.keep(rest);
+            if self.mid_response() {
                 break;
             }
         }
-        // A streamed response goes first. The later messages are queued and read again.
+        // An unfinished response goes first. The later messages are queued and read again.
         let left: Vec<Ready> = group.map(|(ready, _)| ready).collect();
         left.into_iter().rev().for_each(|ready| self.ready.push_front(ready));
         Next::Drain(Pending::Fetch(self))
+    }
+
+    /// Keeps what is left of the response that was printed last.
+    fn keep(&mut self, rest: Rest) {
+        self.undecodable |= rest.undecodable;
+        self.unfinished = rest.unfinished;
+        self.stream = rest.streamed;
     }
 
     /// Asks for the next bytes of the stream, no more than the budget.

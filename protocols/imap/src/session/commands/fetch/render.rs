@@ -1,14 +1,17 @@
 //! Encodes the FETCH response of one message.
 //!
-//! Items are in the requested order, except that streamed items come last.
+//! Items are in the requested order, except that streamed items come last. A response
+//! with much work or much output is printed in several steps.
 
 use super::super::super::core::Core;
+use super::super::super::cost;
 use super::super::super::request::{BlobKey, Changed};
+use super::estimate::Shape;
 use super::source::{self, Located, Source};
-use super::{Plan, email_id, thread_id};
+use super::{Plan, Ready, email_id, thread_id};
 use crate::codec::date::DateTime;
 use crate::codec::fetch::{FetchAttribute, Section, SectionText};
-use crate::codec::fetch_encode::FetchWriter;
+use crate::codec::fetch_encode::{FetchWriter, Suspended};
 use crate::codec::rope::Rope;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -16,6 +19,8 @@ use std::ops::Range;
 
 /// What ends a FETCH response.
 const END: &[u8] = b")\r\n";
+/// With this much output, the further items of a response wait until the client has read it.
+const OUTPUT_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// A piece of a response.
 #[derive(Debug)]
@@ -36,43 +41,87 @@ pub(super) struct Rest {
     pub(super) streamed: VecDeque<Piece>,
     /// A part of it could not be decoded.
     pub(super) undecodable: bool,
+    /// Present if some items have not been printed yet.
+    pub(super) unfinished: Option<Box<(Suspended, Items)>>,
 }
 
-/// Prints the response, up to the first item that is to be streamed.
-pub(super) fn response(core: &mut Core, plan: &Plan, source: &Source<'_>, newly_seen: bool) -> Rest {
-    let message = source.message;
+/// The items of a response that is being printed.
+#[derive(Debug)]
+pub(super) struct Items {
+    source: Source,
+    shape: Shape,
+    recent: bool,
+    /// The index of the next item.
+    next: usize,
+    streamed: Vec<Streamed>,
+}
+
+impl Items {
+    /// The cost of the items that are left.
+    pub(super) fn cost(&self, plan: &Plan) -> usize {
+        self.shape.cost_from(plan, self.next)
+    }
+}
+
+/// Prints the response, up to the first item that is to be streamed or to the end of the step.
+pub(super) fn response(
+    core: &mut Core,
+    plan: &Plan,
+    ready: Ready,
+    read: Vec<(Range<u64>, Vec<Bytes>)>,
+) -> Rest {
+    let Ready { message, newly_seen, shape, .. } = ready;
     let condstore = core.enabled.condstore;
     let recent = core.is_recent(message.uid);
     // With QRESYNC, a change of flags names the UID (RFC 7162 §3.2.4).
     let with_uid = plan.by_uid || (newly_seen && core.enabled.qresync);
     let adds_uid = with_uid && !plan.attributes.contains(&FetchAttribute::Uid);
     let Some(mut line) = core.begin_fetch(message.uid, adds_uid) else { return Rest::default() };
-    let mut streamed: Vec<Streamed> = Vec::new();
-    let mut undecodable = false;
     if newly_seen && !plan.attributes.contains(&FetchAttribute::Flags) {
         line.flags(message.flags.names(), recent);
         if condstore && !plan.attributes.contains(&FetchAttribute::ModSeq) {
             line.mod_seq(message.modseq);
         }
     }
-    for attribute in &plan.attributes {
-        if let Some((located, partial)) = source::locate(plan, message, attribute) {
-            undecodable |= located == Located::Undecodable;
-            let content = source.content(&located, partial);
-            match (located, content) {
-                (Located::Raw(range), _) if matches!(attribute, FetchAttribute::BinarySize(_)) => {
-                    size_item(&mut line, attribute, range.end - range.start);
-                }
-                (Located::Raw(range), None) => {
-                    streamed.push((head(attribute), source::clip(&range, partial)));
-                }
-                (_, content) => bytes_item(&mut line, attribute, content),
+    let source = Source::new(message, read);
+    print_items(line, plan, Items { source, shape, recent, next: 0, streamed: Vec::new() })
+}
+
+/// Prints the next items of a response.
+pub(super) fn print_items(mut line: FetchWriter<'_>, plan: &Plan, mut items: Items) -> Rest {
+    let mut undecodable = false;
+    let mut spent = 0;
+    while let Some(attribute) = plan.attributes.get(items.next) {
+        if spent >= cost::LONG_STEP || (spent > 0 && line.buffered_bytes() >= OUTPUT_MAX_BYTES) {
+            return Rest {
+                undecodable,
+                unfinished: Some(Box::new((line.suspend(), items))),
+                ..Rest::default()
+            };
+        }
+        items.next += 1;
+        spent += items.shape.cost_of(plan, attribute);
+        let Some((located, partial)) = source::locate(plan, &items.source.message, attribute) else {
+            plain_item(&mut line, plan, attribute, &items.source, items.recent);
+            continue;
+        };
+        let content = items.source.content(&located, partial);
+        undecodable |= matches!(located, Located::Undecodable | Located::Decoded(..)) && content.is_none();
+        match (located, content) {
+            (Located::Raw(range), _) if matches!(attribute, FetchAttribute::BinarySize(_)) => {
+                size_item(&mut line, attribute, range.end - range.start);
             }
-        } else {
-            plain_item(&mut line, plan, attribute, source, recent);
+            (Located::Raw(range), None) => {
+                items.streamed.push((head(attribute), source::clip(&range, partial)))
+            }
+            (_, content) => bytes_item(&mut line, attribute, content),
         }
     }
-    Rest { streamed: finish(line, message.blob_key, streamed), undecodable }
+    Rest {
+        streamed: finish(line, items.source.message.blob_key, items.streamed),
+        undecodable,
+        unfinished: None,
+    }
 }
 
 /// Prints the responses of a FETCH whose only items are FLAGS, UID and MODSEQ.
@@ -174,10 +223,10 @@ fn plain_item(
     line: &mut FetchWriter<'_>,
     plan: &Plan,
     attribute: &FetchAttribute,
-    source: &Source<'_>,
+    source: &Source,
     recent: bool,
 ) {
-    let message = source.message;
+    let message = &source.message;
     match attribute {
         FetchAttribute::Flags => line.flags(message.flags.names(), recent),
         FetchAttribute::Uid => line.uid(message.uid),

@@ -12,6 +12,9 @@ use estafette_mime::{
 };
 use std::ops::Range;
 
+/// The most bytes of unchanged sections that are read ahead for one message. Others are streamed.
+const RAW_READ_MAX_BYTES: u64 = 4 * 1024 * 1024;
+
 /// The location of a section's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::session) enum Located<'a> {
@@ -29,9 +32,11 @@ pub(in crate::session) enum Located<'a> {
 
 /// A message and what has been read of it.
 #[derive(Debug)]
-pub(super) struct Source<'a> {
-    pub(super) message: &'a Message,
-    pub(super) read: Vec<(Range<u64>, Vec<Bytes>)>,
+pub(super) struct Source {
+    pub(super) message: Message,
+    read: Vec<(Range<u64>, Vec<Bytes>)>,
+    /// The bodies that were decoded, for further items of the same part.
+    decoded: Vec<(Range<u64>, Bytes)>,
 }
 
 /// Whether the item needs the MIME structure.
@@ -174,17 +179,23 @@ pub(in crate::session) fn clip(range: &Range<u64>, partial: Option<Partial>) -> 
 }
 
 /// The ranges to read before a message can be sent. A raw range over the budget is streamed
-/// instead.
+/// instead. The number of items does not multiply the memory that they take.
 pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> {
     let mut ranges: Vec<Range<u64>> = Vec::new();
+    let mut raw_left = RAW_READ_MAX_BYTES.max(plan.budget_bytes);
+    let mut coded_left = plan.decode_bytes_max;
     for attribute in &plan.attributes {
         let range = match locate(plan, message, attribute) {
             // The size is known without the bytes.
             Some((Located::Raw(_), _)) if matches!(attribute, FetchAttribute::BinarySize(_)) => continue,
             Some((Located::Raw(range), partial)) => {
                 let range = clip(&range, partial);
-                match range.end - range.start > plan.budget_bytes {
-                    false => range,
+                let bytes = range.end - range.start;
+                match bytes > plan.budget_bytes.min(raw_left) {
+                    false => {
+                        raw_left -= bytes;
+                        range
+                    }
                     // The backend has checked a message whose body was requested.
                     true if plan.items.body => continue,
                     // Known damage must show before the literal begins.
@@ -196,7 +207,13 @@ pub(super) fn ranges_to_read(plan: &Plan, message: &Message) -> Vec<Range<u64>> 
             {
                 continue;
             }
-            Some((Located::Fields(range, ..) | Located::Decoded(range, _), _)) => range,
+            Some((Located::Fields(range, ..), _)) => range,
+            // Encoded parts can contain each other, so their sum may exceed the size of the message.
+            Some((Located::Decoded(range, _), _)) if !ranges.contains(&range) => {
+                let Some(left) = coded_left.checked_sub(range.end - range.start) else { continue };
+                coded_left = left;
+                range
+            }
             _ => continue,
         };
         let is_in_memory = message.body.is_some() || in_header(message, &range).is_some();
@@ -230,7 +247,20 @@ pub(super) fn bytes_in_memory(message: &Message) -> u64 {
     header.saturating_add(body) as u64
 }
 
-impl Source<'_> {
+impl Source {
+    pub(super) fn new(message: Message, read: Vec<(Range<u64>, Vec<Bytes>)>) -> Source {
+        Source { message, read, decoded: Vec::new() }
+    }
+
+    fn decode(&mut self, range: &Range<u64>, encoding: Option<&[u8]>) -> Option<Bytes> {
+        if let Some((_, content)) = self.decoded.iter().find(|(decoded, _)| decoded == range) {
+            return Some(content.clone());
+        }
+        let content = Bytes::from(decode_body(encoding, self.bytes(range)?.pieces(), usize::MAX));
+        self.decoded.push((range.clone(), content.clone()));
+        Some(content)
+    }
+
     /// The bytes of a range, if they are in memory.
     pub(super) fn bytes(&self, range: &Range<u64>) -> Option<Rope> {
         if range.start >= range.end {
@@ -251,21 +281,18 @@ impl Source<'_> {
     }
 
     /// The content of an item; `None` if it does not exist or is not in memory.
-    pub(super) fn content(&self, located: &Located<'_>, partial: Option<Partial>) -> Option<Rope> {
+    pub(super) fn content(&mut self, located: &Located<'_>, partial: Option<Partial>) -> Option<Rope> {
         let made: Bytes = match located {
             Located::Nothing | Located::Undecodable => return None,
             Located::Raw(range) => return self.bytes(&clip(range, partial)),
-            Located::Fields(range, names, select) => match in_header(self.message, range) {
+            Located::Fields(range, names, select) => match in_header(&self.message, range) {
                 Some(header) => select_fields(header, names, *select),
                 None => {
-                    let excerpt = in_excerpt(self.message, range, names, *select);
+                    let excerpt = in_excerpt(&self.message, range, names, *select);
                     select_fields(&excerpt.or_else(|| Some(self.bytes(range)?.to_bytes()))?, names, *select)
                 }
             },
-            Located::Decoded(range, encoding) => {
-                let body = self.bytes(range)?;
-                decode_body(encoding.as_deref(), body.pieces(), usize::MAX).into()
-            }
+            Located::Decoded(range, encoding) => self.decode(range, encoding.as_deref())?,
         };
         let wanted = partial.map_or(0..made.len(), |partial| partial.range(made.len()));
         Some(Rope::from(made.slice(wanted)))

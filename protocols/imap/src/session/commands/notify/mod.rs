@@ -19,7 +19,7 @@ use super::super::core::{Core, Finished, Next, Outcome, SyncMode, refused};
 use super::super::request::{Request, Response};
 use super::super::scope::Scope;
 use super::super::sync::{self, Then};
-use super::Pending;
+use super::{Pending, fetch};
 use crate::codec::command::{CommandBody, Tag};
 use crate::codec::fetch::FetchAttribute;
 use crate::codec::notify::{Events, NotifySet, SelectedEvents};
@@ -51,6 +51,11 @@ impl Notify {
     /// Whether EXPUNGE responses may be sent between commands.
     pub(crate) fn is_immediate(&self) -> bool {
         self.selected.as_ref().is_some_and(|selected| !selected.delayed)
+    }
+
+    /// The number of header names among the items that are sent for new messages.
+    pub(crate) fn field_names(&self) -> usize {
+        self.selected.iter().flat_map(|selected| &selected.attributes).map(fetch::field_names).sum()
     }
 
     /// Records a change notification.
