@@ -4,8 +4,8 @@
 //! sends byte by byte gains no time. Nothing is sent after a TLS handshake until the caller has
 //! judged the certificates and calls [`Connection::proceed`].
 
-use super::leases::Hold;
 use super::message_reader::MessageReader;
+use crate::job::Gate;
 use crate::policy::{TlsRequirement, Trust};
 use crate::route::{Peer, Route};
 use crate::transcript::Transcript;
@@ -41,7 +41,7 @@ pub(super) struct Sent {
     pub(super) closed_without_reply: bool,
     /// Whether the session failed.
     pub(super) failed: bool,
-    /// Whether the transaction was aborted because the lease expired.
+    /// Whether the transaction was aborted because the lease expired or the job was cancelled.
     pub(super) lost: bool,
 }
 
@@ -95,8 +95,8 @@ pub(super) struct Connection {
     /// The message that is being sent.
     reader: Option<MessageReader>,
     failure: Option<Failure>,
-    /// The lease on the current queue entry.
-    hold: Option<Arc<Hold>>,
+    /// The gate of the current job.
+    gate: Option<Arc<Gate>>,
     lost: bool,
     messages: u32,
 }
@@ -125,7 +125,7 @@ impl Connection {
             finished: None,
             reader: None,
             failure: None,
-            hold: None,
+            gate: None,
             lost: false,
             messages: 0,
         }
@@ -199,12 +199,12 @@ impl Connection {
 }
 
 impl Connection {
-    /// Sends a message, and returns as soon as its outcomes are known. `hold` is checked again just
-    /// before the end of the data is written.
+    /// Sends a message, and returns as soon as its outcomes are known. `gate` is passed just before the
+    /// end of the data is written.
     pub(super) async fn send(
         &mut self,
         (mut message, reader): (Outgoing, MessageReader),
-        hold: &Arc<Hold>,
+        gate: &Arc<Gate>,
         transcript: &mut Transcript,
     ) -> Sent {
         if self.messages > 0 {
@@ -219,7 +219,7 @@ impl Connection {
         }
         let recipients = message.envelope.recipients.len();
         self.reader = Some(reader);
-        self.hold = hold.token().is_some().then(|| Arc::clone(hold));
+        self.gate = Some(Arc::clone(gate));
         self.drive(|connection| connection.ready, transcript).await;
         if self.ready {
             self.ready = false;
@@ -230,7 +230,7 @@ impl Connection {
         }
         self.messages = self.messages.saturating_add(1);
         self.reader = None;
-        self.hold = None;
+        self.gate = None;
         let closed_without_reply = self.closed && !self.heard;
         let failure = self.failure.take().map(|failure| failure.reply);
         if let Some(reply) = &failure {
@@ -420,13 +420,13 @@ impl Connection {
         }
     }
 
-    /// Writes `output`, but withholds the end of the data if the lease has expired.
+    /// Writes `output`, but withholds the end of the data if the gate is closed.
     async fn write(&mut self, output: &[Bytes]) -> Result<(), Event<'static>> {
-        if let (Some(hold), true, Some((end, before))) =
-            (self.hold.clone(), self.client.completes(), output.split_last())
+        if let (Some(gate), true, Some((end, before))) =
+            (self.gate.clone(), self.client.completes(), output.split_last())
         {
             self.put(before).await?;
-            if !hold.is_good() {
+            if !gate.pass() {
                 self.stream = None;
                 self.lost = true;
             }

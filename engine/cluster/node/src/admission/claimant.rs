@@ -66,6 +66,16 @@ impl Claimant {
         Claimant { member, ..Claimant::domain(directory, directory.domain_of_login_name(name)) }
     }
 
+    /// The customer of this claimant as a whole.
+    pub fn customer(self) -> Claimant {
+        Claimant { member: Member::Anyone, ..self }
+    }
+
+    /// Whether no customer's share limits this claimant.
+    pub fn is_sole(self) -> bool {
+        self.party == Party::Sole
+    }
+
     /// Whether both use the share of the same customer.
     pub fn shares_with(self, other: Claimant) -> bool {
         self.party == other.party

@@ -36,6 +36,7 @@ pub use workers::{Worker, Workers, is_abandoned, processor_share, while_idle, yi
 use ledger::Ledger;
 use metrics::{Counter, Gauge};
 use parking_lot::Mutex;
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::oneshot;
@@ -88,10 +89,38 @@ pub struct Pool(Arc<Shared>);
 
 struct Shared {
     ledger: Mutex<Ledger>,
+    metrics: PoolMetrics,
+}
+
+/// The metrics of a [`Pool`], or of a scheduler that keeps shares by itself.
+pub struct PoolMetrics {
     held: Gauge,
     waiting: Gauge,
     delayed: Counter,
     refused: Counter,
+}
+
+impl PoolMetrics {
+    /// Registers the metrics, with `name` as their label `pool`.
+    pub fn new(name: &str) -> PoolMetrics {
+        PoolMetrics {
+            held: metrics::gauge!("estafette_admission_used_ratio", "pool" => name.to_owned()),
+            waiting: metrics::gauge!("estafette_admission_waiting", "pool" => name.to_owned()),
+            delayed: metrics::counter!("estafette_admission_delayed_total", "pool" => name.to_owned()),
+            refused: metrics::counter!("estafette_admission_refused_total", "pool" => name.to_owned()),
+        }
+    }
+
+    /// Shows that `held` of `total` units are in use, and that `waiting` claims wait.
+    pub fn set(&self, held: usize, total: usize, waiting: usize) {
+        self.held.set(held as f64 / total as f64);
+        self.waiting.set(waiting as f64);
+    }
+
+    /// Counts a claim that has to wait.
+    pub fn count_delayed(&self) {
+        self.delayed.increment(1);
+    }
 }
 
 /// Units of a [`Pool`]. They return when the last clone is dropped.
@@ -124,13 +153,14 @@ impl Drop for Claim {
 impl Pool {
     /// Creates a pool. `name` is the label of its metrics.
     pub fn new(name: &str, shares: Shares) -> Pool {
-        Pool(Arc::new(Shared {
-            ledger: Mutex::new(Ledger::new(shares)),
-            held: metrics::gauge!("estafette_admission_used_ratio", "pool" => name.to_owned()),
-            waiting: metrics::gauge!("estafette_admission_waiting", "pool" => name.to_owned()),
-            delayed: metrics::counter!("estafette_admission_delayed_total", "pool" => name.to_owned()),
-            refused: metrics::counter!("estafette_admission_refused_total", "pool" => name.to_owned()),
-        }))
+        let ledger = Mutex::new(Ledger::new(shares));
+        Pool(Arc::new(Shared { ledger, metrics: PoolMetrics::new(name) }))
+    }
+
+    /// Changes the size and the shares. Holders keep their units. No claim may be waiting for more than
+    /// the new shares allow.
+    pub fn resize(&self, shares: Shares) {
+        self.update(|ledger| ledger.shares = shares);
     }
 
     /// Changes the ledger, and then wakes the claims that have become possible.
@@ -138,8 +168,7 @@ impl Pool {
         let mut ledger = self.0.ledger.lock();
         let result = change(&mut ledger);
         let granted: Vec<_> = std::iter::from_fn(|| ledger.grant_next()).collect();
-        self.0.held.set(ledger.held as f64 / ledger.shares.total as f64);
-        self.0.waiting.set(ledger.waiting as f64);
+        self.0.metrics.set(ledger.held, ledger.shares.total, ledger.waiting);
         drop(ledger);
         for wake in granted {
             // A claim whose caller has gone returns its units when it is dropped.
@@ -161,7 +190,7 @@ impl Pool {
         });
         let (ticket, mut granted) = queued.unzip();
         drop(granted.take_if(|granted| granted.try_recv().is_ok()));
-        self.0.delayed.increment(u64::from(granted.is_some()));
+        self.0.metrics.delayed.increment(u64::from(granted.is_some()));
         (self.permit(claimant, units, ticket.filter(|_| granted.is_some())), granted)
     }
 
@@ -213,6 +242,18 @@ impl Pool {
     }
 }
 
+impl fmt::Debug for Pool {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pool").finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for Permit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Permit").field(&self.0.claimant).finish()
+    }
+}
+
 impl Permit {
     /// Starts `work` on a blocking thread, which shares the permit until the work ends.
     pub fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
@@ -234,7 +275,7 @@ impl Permit {
             let after = ledger.clamp(*claimant, before.saturating_add(more));
             ledger.take(*claimant, after - before).map(|()| units.store(after, Ordering::Relaxed))
         });
-        taken.inspect_err(|_| pool.0.refused.increment(1))
+        taken.inspect_err(|_| pool.0.metrics.refused.increment(1))
     }
 
     /// Whether a customer that holds nothing is waiting. Work of unbounded length then makes way.

@@ -4,19 +4,20 @@
 //! commits them. `local` serves local recipients and DSNs, and `remote` speaks SMTP. `hosted` first
 //! decides anew on the recipients in hosted domains.
 
+mod gate;
 mod hosted;
 mod local;
 mod remote;
 
+pub(crate) use gate::Gate;
 pub(crate) use remote::Link;
 
-use crate::leases::Hold;
 use crate::prepare::CONVERTING_KIB_MAX;
 use crate::scheduler::{LaneRef, Place};
 use crate::settings::Settings;
 use crate::{Error, Route};
 use estafette_delivery::Acceptor;
-use estafette_node::admission::{Pool, Shares};
+use estafette_node::admission::{Claimant, Pool, Shares};
 use estafette_queue::{
     Command, Destination, Entry, EntryId, EntryKey, LastReply, LocalAction, Recipient, State,
 };
@@ -45,7 +46,9 @@ pub(crate) struct Order {
     pub(crate) entry: Entry,
     /// The recipients, in ascending order. Remote ones share their `Delivered-To` header and forwarders.
     pub(crate) indexes: Vec<u32>,
-    pub(crate) hold: Arc<Hold>,
+    pub(crate) gate: Arc<Gate>,
+    /// Whose shares the job uses.
+    pub(crate) claimant: Claimant,
     pub(crate) lane: LaneRef,
     pub(crate) place: Place,
     /// Whether the job ends unsent if its look-up gives another site than `place`.
@@ -135,7 +138,7 @@ impl Context {
     }
 
     /// Carries out an order, on a cached connection if there is one.
-    pub(crate) async fn work(self: Arc<Context>, order: Order, link: Option<Link>) -> Done {
+    pub(crate) async fn work(self: Arc<Context>, order: Arc<Order>, link: Option<Link>) -> Done {
         let mut job = Job {
             context: &self,
             key: order.key,

@@ -16,7 +16,6 @@ use crate::shaping::{Claim, Flow, Scope, SiteKey};
 use crate::{Error, Route, Source, TlsRequirement, Transcript, Undeliverable};
 use estafette_delivery::forwarding::mark_forward;
 use estafette_delivery::{forwarding_headers, relay_header};
-use estafette_node::admission::Claimant;
 use estafette_queue::{EntryId, LastReply, Recipient, State};
 use estafette_smtp::client::Outcome;
 use estafette_smtp::{BounceClass, ReplyScope};
@@ -280,13 +279,11 @@ impl Job<'_> {
         transcript: &mut Transcript,
     ) -> Result<Sent, Error> {
         let context = self.context;
-        let Order { entry, hold, .. } = self.order;
+        let Order { entry, gate, .. } = self.order;
         let kib = usize::try_from(entry.size.min(HELD_BYTES) / 1024 + 1).unwrap_or(usize::MAX);
-        let claimant = entry
-            .submitter
-            .map_or(Claimant::SERVER, |id| Claimant::account(&context.acceptor.directory().read(), id));
+        let claimant = self.order.claimant;
         let _buffers = context.memory.acquire_many(claimant, kib).await;
-        if !hold.is_good() {
+        if !gate.has_lease() {
             return Err(Error::LeaseLost(self.key));
         }
         let (message, reader) = MessageReader::open(body, envelope(self.order, indexes))?;
@@ -319,7 +316,7 @@ impl Job<'_> {
             let header = relay_header(context.acceptor.directory(), &copy.to, message.body.clone());
             message.body.insert(0, header);
         }
-        let sent = connection.send((message, reader), hold, transcript).await;
+        let sent = connection.send((message, reader), gate, transcript).await;
         if sent.lost { Err(Error::LeaseLost(self.key)) } else { Ok(sent) }
     }
 

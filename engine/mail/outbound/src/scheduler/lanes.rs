@@ -6,7 +6,6 @@
 //!
 //! A listed entry is only a hint: it may be listed twice, or be gone.
 
-use super::fair::Owner;
 use crate::Error;
 use estafette_queue::read::{self, Position};
 use estafette_queue::{EntryId, Lane};
@@ -31,12 +30,6 @@ pub(crate) struct LaneKey {
 }
 
 pub(crate) type LaneRef = Arc<LaneKey>;
-
-impl LaneKey {
-    pub(super) fn owner(&self) -> Owner {
-        (self.lane.account, self.lane.sender.clone().filter(|_| self.lane.account.is_none()))
-    }
-}
 
 #[derive(Debug, Default)]
 struct State {

@@ -13,6 +13,7 @@ mod outcome;
 mod recorder;
 mod report;
 mod resolved;
+mod shares;
 mod sites;
 mod slowed;
 mod turn;
@@ -21,7 +22,7 @@ pub(crate) use lanes::{LaneKey, LaneRef};
 pub(crate) use sites::Place;
 
 use crate::Error;
-use crate::job::{Context, Done};
+use crate::job::{Context, Done, Order};
 use crate::leases::{Hold, Leases};
 use crate::overdue::Overdue;
 use backoff::{Backoffs, Target};
@@ -29,6 +30,7 @@ use estafette_queue::read::{self, Position};
 use estafette_queue::{EntryId, EntryKey, Lane, News, Subscription};
 use estafette_storage::now_ms;
 use estafette_types::ShardId;
+use fair::Owner;
 use lanes::Lanes;
 use recorder::Recorder;
 use resolved::Resolved;
@@ -38,7 +40,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::task::{Id, JoinSet, yield_now};
+use tokio::task::{AbortHandle, Id, JoinSet, yield_now};
 use tokio::time::{Instant, sleep_until, timeout};
 
 /// The interval of housekeeping while there is work.
@@ -89,6 +91,9 @@ struct Running {
     target: Target,
     is_probe: bool,
     context: Arc<Context>,
+    owner: Owner,
+    order: Arc<Order>,
+    task: AbortHandle,
 }
 
 /// An entry that is left alone for a while, because its job failed or another node has its lease.
@@ -178,6 +183,7 @@ impl Scheduler {
                 self.release_slowed(now);
             }
             let has_more = self.dispatch(now);
+            self.sites.publish_metrics();
             self.leases.flush();
             self.recorder.flush();
             let next = self.next_alarm(now);
@@ -251,6 +257,7 @@ impl Scheduler {
         let running = self.active.iter().filter(|(_, active)| !active.is_ending);
         self.leases.renew(running.map(|(key, active)| (*key, &active.hold)));
         self.leases.sweep(&self.led, now);
+        self.cancel_stopped_jobs();
         self.sites.sweep(false, now);
         self.context.settings.shaper.sweep(now);
         self.release_slowed(now);

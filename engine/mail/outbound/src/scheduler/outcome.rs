@@ -1,9 +1,10 @@
 //! The end of jobs: what they teach about their destination, and the commit of their results.
 
 use super::recorder::Recorded;
-use super::{LaneRef, Parked, Running, Scheduler, Ticket};
+use super::{LaneRef, Parked, Place, Running, Scheduler, Ticket};
 use crate::Error;
 use crate::job::{Done, End, Reach};
+use estafette_mailstore::Stop;
 use estafette_queue::{Command, EntryId, EntryKey};
 use estafette_types::ShardId;
 use std::sync::Arc;
@@ -19,14 +20,29 @@ const PARKED_MAX: usize = 10_000;
 const PAUSE_MEMORY: Duration = Duration::from_secs(30);
 
 impl Scheduler {
+    /// Ends the remote jobs whose mail a hold or a suspension now stops. A job that has sent the end of
+    /// its message waits for the reply.
+    pub(super) fn cancel_stopped_jobs(&self) {
+        let directory = self.context.acceptor.directory().read();
+        for Running { order, task, .. } in self.running.values() {
+            let Some(index) = order.indexes.first().filter(|_| order.place != Place::Local) else { continue };
+            if Stop::of(&directory, &order.entry, *index).is_some() && order.gate.cancel() {
+                let queue_id = EntryId(order.entry.message);
+                tracing::info!(queue_entry = %order.key, %queue_id, "delivery attempt ended by a hold");
+                task.abort();
+            }
+        }
+    }
+
     pub(super) fn ended(&mut self, ended: Result<(Id, Done), JoinError>) {
         let now = Instant::now();
         let (id, Done { link, reach, end }) = ended.unwrap_or_else(|error| {
             (error.id(), Done { link: None, reach: Reach::Unknown, end: Err(Error::Panicked) })
         });
-        let Some(Running { ticket, target, is_probe, context }) = self.running.remove(&id) else { return };
+        let Some(running) = self.running.remove(&id) else { return };
+        let Running { ticket, target, is_probe, context, owner, order, .. } = running;
         let is_current = Arc::ptr_eq(&context, &self.context);
-        self.sites.end(&target.0, link, is_current, now);
+        self.sites.end(&target.0, &owner, link, is_current, now);
         let mut lanes = if is_probe { self.backoffs.probed(&target) } else { Vec::new() };
         match reach {
             Reach::Up => lanes.extend(self.backoffs.clear(&target)),
@@ -56,6 +72,8 @@ impl Scheduler {
                 self.settle(Ticket { revisit: true, ..ticket });
             }
             Ok(End::Early) => self.settle(Ticket { revisit: true, ..ticket }),
+            // The next turn of the lane records the hold.
+            Err(_) if order.gate.is_cancelled() => self.settle(Ticket { revisit: true, ..ticket }),
             Err(error) => {
                 self.failed(&ticket.lane, ticket.id, &error, now);
                 self.settle(ticket);

@@ -21,6 +21,9 @@ impl Scheduler {
             waiting: domains(lanes.iter()),
             ..self.context.settings.shaper.describe(site)
         });
+        let over_share = self.sites.over_share().take(REPORTS_MAX.0).filter_map(|(place, lane)| {
+            Some(SiteReport { waiting: domains(std::iter::once(lane)), ..self.describe(place)? })
+        });
         let suspended = self.backoffs.suspended().filter_map(|(target, reply, until)| {
             let unreachable = Unreachable {
                 destination: backoff::name(target).to_owned(),
@@ -29,7 +32,12 @@ impl Scheduler {
             };
             Some(SiteReport { unreachable: vec![unreachable], ..self.describe(&target.0)? })
         });
-        in_use.take(REPORTS_MAX.0).chain(slowed).chain(suspended.take(REPORTS_MAX.0)).collect()
+        in_use
+            .take(REPORTS_MAX.0)
+            .chain(over_share)
+            .chain(slowed)
+            .chain(suspended.take(REPORTS_MAX.0))
+            .collect()
     }
 
     fn describe(&self, place: &Place) -> Option<SiteReport> {

@@ -1,14 +1,17 @@
 //! Decides which lane has the next turn, within the limits of its site, and caches connections.
 //!
-//! Sites take turns, and so do the owners of the lanes at one site. A site that is slow or at its
-//! limit therefore delays no other, and an owner with much mail delays no other owner.
+//! Sites take turns, and so do the customers and the owners of the lanes at one site. A lane whose
+//! owner has used up a share of the node waits away from its site. A site that is slow or at its
+//! limit therefore delays no other, and a customer with much or slow mail delays no other customer.
 
-use super::fair::Fair;
+use super::fair::{Fair, Owner};
 use super::lanes::LaneRef;
+use super::shares::{Counts, Usage, site_share};
 use crate::job::Link;
 use crate::shaping::{Allowance, Shaper, SiteKey};
+use estafette_node::admission::{Claimant, PoolMetrics};
 use estafette_types::Domain;
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -51,6 +54,7 @@ impl Place {
 struct Site {
     lanes: Fair<LaneRef>,
     running: usize,
+    running_by_customer: Counts<Claimant>,
     closing: usize,
     /// The most recently used connection is last.
     idle: Vec<(Instant, Link)>,
@@ -63,6 +67,11 @@ struct Site {
 impl Site {
     fn connections(&self) -> usize {
         self.running + self.closing + self.idle.len()
+    }
+
+    /// Whether a customer is below its share of the `connections` that the site allows.
+    fn admits(&self, customer: Claimant, connections: usize) -> bool {
+        self.running_by_customer.get(&customer) < site_share(customer, connections)
     }
 }
 
@@ -86,6 +95,15 @@ pub(super) struct Sites {
     closing: JoinSet<Place>,
     /// The connections of all direct sites.
     direct: usize,
+    usage: Usage,
+    /// The lanes whose owner or customer has used up its share of the node.
+    over_share: Fair<(Place, LaneRef)>,
+    over_share_count: usize,
+    /// Whether `over_share` has the next turn. It alternates with the sites, so neither starves.
+    is_over_share_next: bool,
+    /// The lanes whose last turn went into waiting for a lease or a commit.
+    kept_turns: HashSet<LaneRef>,
+    metrics: PoolMetrics,
 }
 
 impl Sites {
@@ -98,6 +116,12 @@ impl Sites {
             timers: BTreeSet::new(),
             closing: JoinSet::new(),
             direct: 0,
+            usage: Usage::default(),
+            over_share: Fair::default(),
+            over_share_count: 0,
+            is_over_share_next: false,
+            kept_turns: HashSet::new(),
+            metrics: PoolMetrics::new("outgoing-connections"),
         }
     }
 
@@ -118,8 +142,14 @@ impl Sites {
     }
 
     /// Lines a lane up for a turn.
-    pub(super) fn push(&mut self, place: &Place, lane: LaneRef) {
-        self.change(place, |site| site.lanes.push(lane.owner(), lane));
+    pub(super) fn push(&mut self, place: &Place, owner: Owner, lane: LaneRef) {
+        self.change(place, |site| site.lanes.push(owner, lane));
+    }
+
+    /// Lets a lane that could not use its turn go before the other lanes of its owner. At the end of a
+    /// long line, its lease would expire unused.
+    pub(super) fn keep_turn(&mut self, lane: &LaneRef) {
+        self.kept_turns.insert(Arc::clone(lane));
     }
 
     /// Changes a site, and then lists or forgets it.
@@ -145,30 +175,77 @@ impl Sites {
             self.change(&place, |_| {});
         }
         let connections_max = self.shaper.settings().max_connections;
+        let next = if self.is_over_share_next {
+            self.next_over_share(connections_max, now).or_else(|| self.next_at_site(connections_max, now))
+        } else {
+            self.next_at_site(connections_max, now).or_else(|| self.next_over_share(connections_max, now))
+        };
+        self.is_over_share_next ^= next.is_some();
+        next
+    }
+
+    /// Takes a lane whose owner has room in its shares again, and whose site has room too.
+    fn next_over_share(&mut self, connections_max: usize, now: Instant) -> Option<(Place, LaneRef)> {
+        loop {
+            let owner = self.over_share.next_owner(
+                |customer| self.usage.customer_has_room(customer, connections_max),
+                |owner| self.usage.owner_has_room(owner, connections_max),
+            )?;
+            let (place, lane) = self.over_share.pop_of(&owner)?;
+            self.over_share_count = self.over_share_count.saturating_sub(1);
+            let connections = self.allowance(&place, now).connections;
+            let is_admitted =
+                self.sites.get(&place).is_none_or(|site| site.admits(owner.customer, connections));
+            if is_admitted && matches!(self.room(&place, connections_max, now), Room::Free) {
+                return Some((place, lane));
+            }
+            self.push(&place, owner, lane);
+        }
+    }
+
+    fn next_at_site(&mut self, connections_max: usize, now: Instant) -> Option<(Place, LaneRef)> {
         loop {
             let starved = if self.direct < connections_max { self.starved.pop() } else { None };
             let place = starved.or_else(|| self.runnable.pop_front())?;
             let room = self.room(&place, connections_max, now);
+            let connections = self.allowance(&place, now).connections;
             let Some(site) = self.sites.get_mut(&place) else { continue };
             site.is_listed = false;
-            match (room, site.lanes.next_owner().cloned()) {
-                (Room::Free, _) | (_, None) => {
-                    if let Some(lane) = self.change(&place, |site| site.lanes.pop()) {
+            let owner = site.lanes.next_owner(|customer| site.admits(customer, connections), |_| true);
+            match (room, owner) {
+                // The site is listed again when one of its jobs ends, and forgotten by the next sweep.
+                (Room::Full, _) | (_, None) => {}
+                (Room::Free, Some(owner)) => {
+                    let Some(lane) = self.change(&place, |site| site.lanes.pop_of(&owner)) else { continue };
+                    let has_kept_turn = self.kept_turns.remove(&lane);
+                    if self.is_within_shares(&place, &owner, connections_max) {
                         return Some((place, lane));
+                    }
+                    self.over_share_count += 1;
+                    self.metrics.count_delayed();
+                    match has_kept_turn {
+                        true => self.over_share.push_front(owner, (place, lane)),
+                        false => self.over_share.push(owner, (place, lane)),
                     }
                 }
                 (Room::Starved, Some(owner)) => {
                     site.is_listed = true;
                     self.starved.push(owner, place);
                 }
-                (Room::At(time), _) => drop(self.timers.insert((time, place))),
-                (Room::Full, _) => {}
+                (Room::At(time), Some(_)) => drop(self.timers.insert((time, place))),
             }
         }
     }
 
+    fn is_within_shares(&self, place: &Place, owner: &Owner, connections_max: usize) -> bool {
+        !matches!(place, Place::Direct(_))
+            || (self.usage.customer_has_room(owner.customer, connections_max)
+                && self.usage.owner_has_room(owner, connections_max))
+    }
+
     fn room(&self, place: &Place, connections_max: usize, now: Instant) -> Room {
-        let Some(site) = self.sites.get(place) else { return Room::Full };
+        let unused = Site::default();
+        let site = self.sites.get(place).unwrap_or(&unused);
         let allowance = self.allowance(place, now);
         if site.running >= allowance.connections {
             return Room::Full;
@@ -198,10 +275,20 @@ impl Sites {
     }
 
     /// Counts a new job, and returns a cached connection for it, preferably one to its `domain`.
-    pub(super) fn begin(&mut self, place: &Place, domain: Option<&Domain>, now: Instant) -> Option<Link> {
+    pub(super) fn begin(
+        &mut self,
+        place: &Place,
+        owner: &Owner,
+        domain: Option<&Domain>,
+        now: Instant,
+    ) -> Option<Link> {
         let interval = self.allowance(place, now).interval;
+        if matches!(place, Place::Direct(_)) {
+            self.usage.begin(owner);
+        }
         self.change(place, |site| {
             site.running += 1;
+            site.running_by_customer.increment(&owner.customer);
             // The job counts its message against the rate only when it is sure to send it.
             site.next_message = interval.map(|interval| now + interval.min(ADMISSION));
             match site.idle.iter().rposition(|(_, link)| Some(&link.domain) == domain) {
@@ -212,11 +299,22 @@ impl Sites {
     }
 
     /// Counts the end of a job, and caches its connection if it `may_reuse` it.
-    pub(super) fn end(&mut self, place: &Place, link: Option<Link>, may_reuse: bool, now: Instant) {
+    pub(super) fn end(
+        &mut self,
+        place: &Place,
+        owner: &Owner,
+        link: Option<Link>,
+        may_reuse: bool,
+        now: Instant,
+    ) {
         let allowance = self.allowance(place, now);
         let may_reuse = may_reuse && self.starved.is_empty();
+        if matches!(place, Place::Direct(_)) {
+            self.usage.end(owner);
+        }
         let spent = self.change(place, |site| {
             site.running = site.running.saturating_sub(1);
+            site.running_by_customer.decrement(&owner.customer);
             let link = link?;
             if may_reuse
                 && link.connection.messages() < allowance.messages_per_connection
@@ -287,6 +385,15 @@ impl Sites {
 
     pub(super) fn is_empty(&self) -> bool {
         self.sites.is_empty()
+    }
+
+    pub(super) fn publish_metrics(&self) {
+        self.metrics.set(self.direct, self.shaper.settings().max_connections, self.over_share_count);
+    }
+
+    /// Lists the lanes that wait for a share of the node, each with its site.
+    pub(super) fn over_share(&self) -> impl Iterator<Item = &(Place, LaneRef)> {
+        self.over_share.iter()
     }
 
     /// Lists the sites, each with its number of connections and the lanes that wait for a turn.

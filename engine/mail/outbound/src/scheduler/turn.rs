@@ -1,8 +1,9 @@
 //! The start of jobs: gives a lane its turn, and claims recipients of its first entry.
 
 use super::backoff::{Target, Verdict};
+use super::fair::{Owner, claimant};
 use super::{LaneRef, Place, Running, Scheduler, Ticket, slowed};
-use crate::job::{FORWARDING_STOPPED, Order, TEAM_STOPPED};
+use crate::job::{FORWARDING_STOPPED, Gate, Order, TEAM_STOPPED};
 use crate::leases::{AHEAD, Hold, Step};
 use crate::shaping::SiteKey;
 use crate::{Error, Route};
@@ -117,8 +118,17 @@ impl Scheduler {
     pub(super) fn line_up(&mut self, lanes: impl IntoIterator<Item = LaneRef>) {
         for lane in lanes {
             let place = if lane.is_late { Place::Late } else { self.place_of(&lane.lane).0 };
-            self.sites.push(&place, lane);
+            self.push(&place, lane);
         }
+    }
+
+    fn push(&mut self, place: &Place, lane: LaneRef) {
+        let owner = self.owner_of(&lane.lane);
+        self.sites.push(place, owner, lane);
+    }
+
+    fn owner_of(&self, lane: &Lane) -> Owner {
+        Owner::of(&self.context.acceptor.directory().read(), lane)
     }
 
     /// Returns the place of a lane, and its route if that is a relay host.
@@ -148,7 +158,7 @@ impl Scheduler {
     fn turn(&mut self, place: &Place, lane: LaneRef, now: Instant, now_ms: u64) {
         let (own, route) = self.place_of(&lane.lane);
         if own != *place && !lane.is_late {
-            return self.sites.push(&own, lane);
+            return self.push(&own, lane);
         }
         let Some(id) = self.front(&lane, now_ms) else { return };
         let target = target(&own, &lane.lane);
@@ -165,6 +175,7 @@ impl Scheduler {
             false => self.find(place, &lane, id, now, now_ms),
         };
         if matches!(found, Ok(Found::Blocked)) {
+            self.sites.keep_turn(&lane);
             return self.blocked.entry(lane.shard).or_default().push(lane);
         }
         self.lanes.pop(&lane);
@@ -175,11 +186,13 @@ impl Scheduler {
                 let lane = Arc::clone(&lane);
                 let may_move =
                     target.1.as_ref().is_some_and(|domain| !self.resolved.is_unstable(domain, now));
+                let claimant = claimant(&self.context.acceptor.directory().read(), &lane.lane);
                 let order = Order {
                     key,
                     entry: *entry,
                     indexes,
-                    hold,
+                    gate: Arc::new(Gate::new(hold)),
+                    claimant,
                     lane,
                     place: own,
                     may_move,
@@ -192,7 +205,7 @@ impl Scheduler {
             Err(error) => self.failed(&lane, id, &error, now),
         }
         if self.front(&lane, now_ms).is_some() {
-            self.sites.push(place, lane);
+            self.push(place, lane);
         }
     }
 
@@ -313,11 +326,13 @@ impl Scheduler {
         if let Some(site) = order.place.site() {
             self.context.settings.shaper.pace(site, &order.slow_downs, now);
         }
-        let link = self.sites.begin(&order.place, target.1.as_ref(), now);
+        let owner = self.owner_of(&order.lane.lane);
+        let link = self.sites.begin(&order.place, &owner, target.1.as_ref(), now);
         let context = Arc::clone(&self.context);
-        let job = self.jobs.spawn(context.task(order, link));
+        let order = Arc::new(order);
+        let task = self.jobs.spawn(context.task(Arc::clone(&order), link));
         let is_probe = matches!(verdict, Verdict::Probe);
-        self.running.insert(job.id(), Running { ticket, target, is_probe, context });
+        self.running.insert(task.id(), Running { ticket, target, is_probe, context, owner, order, task });
     }
 
     /// Returns the commands that record a hold or a suspension, if one stops a remote order. All
