@@ -23,7 +23,7 @@ const OPEN_MAX: Duration = Duration::from_secs(120);
 const LEAVE: Duration = Duration::from_secs(5);
 /// Limits that admit a whole flood. An io_uring ring holds about 20,000 sessions under an open file
 /// limit of that size.
-const SETTINGS: &str = "[node]\nthreads = 2\n[sessions]\nmax = 60000\n";
+const SETTINGS: &str = "[node]\nthreads = 2\n[sessions]\nmax = 60000\nmax_per_account = 60000\n";
 
 /// Flood each service with sessions stalled in each state in turn, and measure the latency of
 /// well-behaved clients.

@@ -204,6 +204,7 @@ impl Node {
         let mut jobs = services.mail.job_runner();
         let mut session_settings = config.sessions.clone();
         session_settings.max = session_settings.max.min(limits.sessions);
+        services.auth.sessions().set_shares(session_settings.login_shares());
         let sessions = session_settings.share(threads, stopping.clone());
         ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut jobs);
         let protocols = Protocols::new(&services, &config);

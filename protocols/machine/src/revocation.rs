@@ -21,6 +21,12 @@ pub enum Revocation {
     Moving,
     /// The protocol was switched off for the account, its domain or its plan.
     ServiceDisabled,
+    /// The account has its share of the node's sessions. This refuses a login, and ends no session.
+    AccountSessions,
+    /// The customer has its share of the node's sessions. This refuses a login, and ends no session.
+    CustomerSessions,
+    /// The node has no room for all sessions. A connection without a login gives way to a new one.
+    ServerFull,
 }
 
 impl Revocation {
@@ -35,13 +41,15 @@ impl Revocation {
             Revocation::Requested => "requested",
             Revocation::Moving => "moving",
             Revocation::ServiceDisabled => "service_disabled",
+            Revocation::AccountSessions => "account_sessions",
+            Revocation::CustomerSessions => "customer_sessions",
+            Revocation::ServerFull => "server_full",
         }
     }
-}
 
-impl fmt::Display for Revocation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
+    /// Returns the text for the client.
+    pub fn text(self) -> &'static str {
+        match self {
             Revocation::AccountDisabled => "Account disabled",
             Revocation::AccountDeleted => "Account deleted",
             Revocation::DomainSuspended => "Domain suspended",
@@ -50,6 +58,15 @@ impl fmt::Display for Revocation {
             Revocation::Requested => "Session terminated on request",
             Revocation::Moving => "Mailbox is moving, please reconnect",
             Revocation::ServiceDisabled => "Service disabled for this account",
-        })
+            Revocation::AccountSessions => "Maximum number of sessions for this account exceeded",
+            Revocation::CustomerSessions => "Maximum number of sessions for this customer exceeded",
+            Revocation::ServerFull => "Too many connections",
+        }
+    }
+}
+
+impl fmt::Display for Revocation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.text())
     }
 }

@@ -101,6 +101,8 @@ pub enum Refusal {
     /// Too many logins have failed: `[SYS/TEMP]` (RFC 3206 §4). `[LOGIN-DELAY]` would tell the client
     /// that its password is right and that it polls too often (RFC 2449 §8.1.1).
     TooManyAttempts,
+    /// The credentials are right, but a limit on sessions is reached: `[SYS/TEMP]`, with this text.
+    TooManySessions(&'static str),
     /// The backend failed.
     Failed(Failure),
 }

@@ -232,6 +232,11 @@ def test_sessions_are_limited_by_address(new_server):
         with Wire(server.address(listener)) as wire:
             assert wire.rest() == b"", "no handshake for one too many"
     others = [dial(server, "smtp", source=OTHER_ADDRESS) for _ in range(3)]
+    # Connections with a message under way do not give way to a new one.
+    for wire in wires + others:
+        wire.ask(b"EHLO client.test\r\n")
+        wire.ask(b"MAIL FROM:<>\r\n")
+        assert wire.ask(f"RCPT TO:<{server.accounts[0]['address']}>\r\n".encode()).startswith(b"250")
     with Wire(server.address("smtp"), source=OTHER_ADDRESS) as wire:
         assert wire.rest().startswith(b"421 4.3.2")
     assert all(wire.goes_on("smtp") for wire in wires + others)

@@ -116,7 +116,7 @@ pub(crate) fn classify(listener: &str, outcome: &Outcome) -> Option<(SignInProto
         Outcome::InvalidCredentials => SignInResult::WrongPassword,
         Outcome::Disabled | Outcome::ServiceDisabled | Outcome::NotAuthorized => SignInResult::Refused,
         Outcome::RateLimited => SignInResult::Blocked,
-        Outcome::Unavailable | Outcome::NotMoved => return None,
+        Outcome::Unavailable | Outcome::NotMoved | Outcome::TooManySessions(_) => return None,
     };
     Some((protocol, result))
 }

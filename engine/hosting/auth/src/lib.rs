@@ -177,6 +177,8 @@ pub enum Outcome {
     Unavailable,
     /// A temporary failure: the password is correct, but the mailbox is still on the old server.
     NotMoved,
+    /// A temporary failure: the password is correct, but this limit on sessions is reached.
+    TooManySessions(Revocation),
 }
 
 impl Outcome {
@@ -186,6 +188,9 @@ impl Outcome {
             Revocation::PasswordChanged | Revocation::AccountDeleted => Outcome::InvalidCredentials,
             Revocation::Moving => Outcome::NotMoved,
             Revocation::ServiceDisabled => Outcome::ServiceDisabled,
+            Revocation::AccountSessions | Revocation::CustomerSessions | Revocation::ServerFull => {
+                Outcome::TooManySessions(why)
+            }
             _ => Outcome::Disabled,
         }
     }
@@ -712,7 +717,7 @@ fn report(listener: &'static str, name: &str, client: IpAddr, outcome: &Outcome)
         Outcome::ServiceDisabled => "service_disabled",
         Outcome::NotAuthorized => "authorization_failed",
         Outcome::RateLimited => "rate_limited",
-        Outcome::Unavailable | Outcome::NotMoved => "unavailable",
+        Outcome::Unavailable | Outcome::NotMoved | Outcome::TooManySessions(_) => "unavailable",
     };
     report_failure(listener, name, client, result);
 }

@@ -13,7 +13,8 @@ use estafette_directory::{
     Touched,
 };
 use estafette_directory::{PermissionScope, PermissionsChange};
-use estafette_reactor::{Party, Peer, Revocation, RevocationSignal, SessionId};
+use estafette_node::admission::{Busy, Claimant, Permit, Pool, Shares};
+use estafette_reactor::{Party, Peer, Revocation, RevocationSignal, SessionId, Standing};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use parking_lot::Mutex;
@@ -65,8 +66,10 @@ struct Entry {
 }
 
 /// The authenticated IMAP, POP3, ManageSieve and submission sessions of this node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct SessionRegistry {
+    /// The shares of customers and accounts. Sessions that other nodes proxy to this one count too.
+    shares: Pool,
     entries: Mutex<BTreeMap<Key, Entry>>,
     /// The position in the directory's journal up to which the sessions were checked.
     journal_position: AtomicU64,
@@ -137,7 +140,34 @@ fn keys_of(account: Option<AccountId>) -> RangeInclusive<Key> {
     (account.unwrap_or(AccountId(0)), 0)..=(account.unwrap_or(AccountId(u64::MAX)), u64::MAX)
 }
 
+impl Default for SessionRegistry {
+    fn default() -> SessionRegistry {
+        SessionRegistry {
+            shares: Pool::new("sessions", Shares::new(usize::MAX, usize::MAX)),
+            entries: Mutex::default(),
+            journal_position: AtomicU64::new(0),
+        }
+    }
+}
+
 impl SessionRegistry {
+    /// Limits the sessions of customers and accounts. A node calls this before it opens its listeners.
+    pub fn set_shares(&self, shares: Shares) {
+        self.shares.resize(shares);
+    }
+
+    /// Counts one session for `claimant`, until the permit is dropped.
+    ///
+    /// # Errors
+    /// The limit that the session would exceed.
+    pub fn take_share(&self, claimant: Claimant) -> Result<Permit, Revocation> {
+        self.shares.try_acquire(claimant, 1).map_err(|busy| match busy {
+            Busy::Account => Revocation::AccountSessions,
+            Busy::Customer => Revocation::CustomerSessions,
+            Busy::Pool => Revocation::ServerFull,
+        })
+    }
+
     /// The number of sessions.
     pub fn count(&self) -> usize {
         self.entries.lock().len()
@@ -247,13 +277,23 @@ pub struct SessionLogin {
     key: Option<Key>,
     /// Present after the login, also if another node has checked it.
     party: Option<Party>,
+    /// Present while the session has a login, here or at an old server.
+    share: Option<Permit>,
     /// The login that a SCRAM client has proved, until the client accepts the server's signature.
     pub(crate) proved: Option<(Arc<Account>, Proof)>,
 }
 
 impl SessionLogin {
     pub(crate) fn new(registry: Arc<SessionRegistry>, purpose: Purpose) -> SessionLogin {
-        SessionLogin { registry, signal: Arc::default(), purpose, key: None, party: None, proved: None }
+        SessionLogin {
+            registry,
+            signal: Arc::default(),
+            purpose,
+            key: None,
+            party: None,
+            share: None,
+            proved: None,
+        }
     }
 
     /// Returns the signal that is raised when the login is revoked.
@@ -298,6 +338,16 @@ impl SessionLogin {
         if let Some(key) = self.key.take() {
             self.registry.entries.lock().remove(&key);
         }
+        if self.share.take().is_some() {
+            self.signal.set_standing(Standing::Anonymous);
+        }
+    }
+
+    /// Counts the session in the shares of `claimant`. It then no longer gives way to new connections.
+    pub(crate) fn take_share(&mut self, claimant: Claimant) -> Result<(), Revocation> {
+        self.share = Some(self.registry.take_share(claimant)?);
+        self.signal.set_standing(Standing::Kept);
+        Ok(())
     }
 
     /// Checks that a login whose secret is right is valid in `directory`.
@@ -324,6 +374,7 @@ impl SessionLogin {
         self.log_out();
         self.admit(directory, account, (proof, check))?;
         feature_revocation(directory, account, listener).map_or(Ok(()), Err)?;
+        self.take_share(Claimant::account(directory, account.id))?;
         self.run_for(directory, account.id);
         let key = (account.id, peer.session.0);
         let account = Arc::clone(account);

@@ -30,6 +30,12 @@ pub const METRICS: &[Metric] = &[
     ),
     counter(
         Sessions,
+        "estafette_connections_displaced_total",
+        &[],
+        "Connections without a login that were closed to make room for a new one.",
+    ),
+    counter(
+        Sessions,
         "estafette_session_received_bytes_total",
         &[LISTENER],
         "Bytes received from clients, counted when a session ends.",

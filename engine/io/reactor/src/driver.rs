@@ -120,6 +120,10 @@ impl<P: Protocol> Driver<P> {
         }
     }
 
+    pub(crate) fn revocation_signal(&self) -> Option<&Arc<RevocationSignal>> {
+        self.revocation.as_ref()
+    }
+
     /// Lets the peer name its client.
     pub(crate) fn trust_proxy(&mut self, xclient: Xclient) {
         self.xclient = Some(Box::new(xclient));
@@ -147,7 +151,9 @@ impl<P: Protocol> Driver<P> {
         self.core.set_party(self.service.party());
         let signal = self.revocation.clone();
         let ended = unless_revoked(signal.as_deref(), SESSION_GRACE, pin!(self.serve(implicit_tls))).await;
-        if let Some(why) = signal.and_then(|signal| signal.reason()) {
+        // A flood of connections must not flood the log.
+        let reason = signal.and_then(|signal| signal.reason());
+        if let Some(why) = reason.filter(|why| *why != crate::Revocation::ServerFull) {
             tracing::info!(reason = why.label(), "session revoked");
         }
         ended.unwrap_or(Ok(()))

@@ -36,7 +36,7 @@ pub use error::Error;
 pub use estafette_machine::Revocation;
 pub use injector::Injector;
 pub use io::{Choice, Io, IoPreference};
-pub use limiter::{ConnectionLimiter, ConnectionLimits, ConnectionPermit};
+pub use limiter::{ConnectionClass, ConnectionLimiter, ConnectionLimits, ConnectionPermit, Standing};
 pub use listener::{Listener, bind, serve};
 pub use protocol::{
     Duplex, Limits, Peer, Protocol, ProxyEnd, ProxyObserver, ProxyTarget, Refusal, Service, SessionId,

@@ -1,13 +1,50 @@
-//! Limits the number of concurrent sessions, in total and per client address.
+//! Limits the number of concurrent sessions, in total and per client address (decision 143).
 //!
 //! The total covers only this node. The count of an address includes the sessions that other nodes
 //! have reported ([`ConnectionLimiter::set_remote_counts`]).
+//!
+//! Invariants:
+//! - Only incoming mail uses the reserve, and it never gives way to a client within the reserve.
+//! - A connection gives way only to one that is then admitted, and never while it is
+//!   [kept](Standing::Kept).
 
-use crate::Refusal;
+use crate::{Refusal, Revocation, RevocationSignal};
+use ipnet::Ipv6Net;
 use parking_lot::Mutex;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// An IPv6 /48 network, which one subscriber often has, counts as this many addresses.
+const ADDRESSES_PER_SITE: usize = 4;
+/// An [active](Standing::Active) connection counts as younger by this time.
+const ACTIVE_BONUS: Duration = Duration::from_secs(60);
+/// The most connections that have given way and are not closed yet. They hold descriptors beyond the limit.
+const LEAVING_MAX: usize = 128;
+
+/// What a connection is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConnectionClass {
+    /// A client that is expected to log in.
+    Client,
+    /// A mail server that delivers by SMTP or LMTP. It may use the reserve.
+    IncomingMail,
+}
+
+/// How readily a connection gives way to a new one when the limit is reached. Its age counts from
+/// the last change of its standing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// It has no login, and has achieved nothing. The oldest gives way first.
+    Anonymous,
+    /// A recipient of its mail was accepted, or its last request had a login. It gives way after the
+    /// anonymous ones, and incoming mail has a minute for its next step.
+    Active,
+    /// It has a login, or its message is being stored. It never gives way.
+    Kept,
+}
 
 /// The limits of a [`ConnectionLimiter`].
 #[derive(Clone, Copy, Debug)]
@@ -36,48 +73,159 @@ pub struct ConnectionLimits {
 #[derive(Clone)]
 pub struct ConnectionLimiter {
     limits: ConnectionLimits,
+    /// The sessions that only incoming mail can have.
+    reserve: usize,
+    /// The age below which no connection gives way.
+    patience: Duration,
     counts: Arc<Mutex<Counts>>,
 }
 
 #[derive(Default)]
 struct Counts {
-    total: usize,
+    clients: Class,
+    incoming: Class,
     by_address: HashMap<IpAddr, usize>,
+    /// The sessions per IPv6 /48 network.
+    by_site: HashMap<IpAddr, usize>,
     /// The sessions per address on other nodes.
     remote: HashMap<IpAddr, usize>,
+    /// The connections that can be told to give way, by the number of their permit.
+    known: HashMap<u64, Known>,
+    /// The permits whose connections have given way. They no longer count in their class.
+    leaving: HashSet<u64>,
+    last_number: u64,
+}
+
+/// The connections of one [`ConnectionClass`].
+#[derive(Default)]
+struct Class {
+    sessions: usize,
+    /// The rank and the number of those that are not kept, in the order in which they give way.
+    line: BTreeSet<(Instant, u64)>,
+}
+
+struct Known {
+    class: ConnectionClass,
+    standing: Standing,
+    /// When it got its standing, plus the bonus of that standing.
+    rank: Instant,
+    signal: Arc<RevocationSignal>,
+}
+
+impl Counts {
+    fn class(&mut self, class: ConnectionClass) -> &mut Class {
+        match class {
+            ConnectionClass::Client => &mut self.clients,
+            ConnectionClass::IncomingMail => &mut self.incoming,
+        }
+    }
+
+    fn total(&self) -> usize {
+        self.clients.sessions + self.incoming.sessions
+    }
+
+    fn remember(&mut self, number: u64, known: Known) {
+        if known.standing != Standing::Kept {
+            self.class(known.class).line.insert((known.rank, number));
+        }
+        self.known.insert(number, known);
+    }
+
+    fn forget(&mut self, number: u64) -> Option<Known> {
+        let known = self.known.remove(&number)?;
+        self.class(known.class).line.remove(&(known.rank, number));
+        Some(known)
+    }
+
+    fn has_room_for(&self, address: IpAddr, limit: usize) -> bool {
+        let count = |counts: &HashMap<IpAddr, usize>, key| counts.get(&key).copied().unwrap_or(0);
+        count(&self.by_address, address).saturating_add(count(&self.remote, address)) < limit
+            && site(address)
+                .is_none_or(|site| count(&self.by_site, site) < limit.saturating_mul(ADDRESSES_PER_SITE))
+    }
+
+    fn add_address(&mut self, address: IpAddr) {
+        *self.by_address.entry(address).or_default() += 1;
+        if let Some(site) = site(address) {
+            *self.by_site.entry(site).or_default() += 1;
+        }
+    }
+
+    fn remove_address(&mut self, address: IpAddr) {
+        decrement(&mut self.by_address, address);
+        if let Some(site) = site(address) {
+            decrement(&mut self.by_site, site);
+        }
+    }
+}
+
+fn decrement(counts: &mut HashMap<IpAddr, usize>, key: IpAddr) {
+    if let Some(count @ 2..) = counts.remove(&key) {
+        counts.insert(key, count - 1);
+    }
 }
 
 /// The right to run one session. Dropping the permit releases it.
 pub struct ConnectionPermit {
-    counts: Arc<Mutex<Counts>>,
-    /// `None` if another node counts the client address.
+    place: Place,
+    class: ConnectionClass,
+    /// `None` if the client is not known, or another node counts its address.
     address: Option<IpAddr>,
+    sessions_per_address: usize,
+}
+
+/// Identifies a connection in its limiter.
+#[derive(Clone)]
+pub(crate) struct Place {
+    counts: Arc<Mutex<Counts>>,
+    number: u64,
+}
+
+impl fmt::Debug for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Place").field(&self.number).finish()
+    }
+}
+
+impl Place {
+    /// Returns false if the connection has given way or has ended.
+    pub(crate) fn set_standing(&self, standing: Standing) -> bool {
+        let mut counts = self.counts.lock();
+        let Some(mut known) = counts.forget(self.number) else { return false };
+        match standing {
+            _ if standing == known.standing => {}
+            Standing::Active => known.rank = Instant::now() + ACTIVE_BONUS,
+            Standing::Anonymous | Standing::Kept => known.rank = Instant::now(),
+        }
+        known.standing = standing;
+        counts.remember(self.number, known);
+        true
+    }
 }
 
 impl ConnectionLimiter {
     /// Creates a limiter without sessions.
     pub fn new(limits: ConnectionLimits) -> ConnectionLimiter {
-        ConnectionLimiter { limits, counts: Arc::default() }
+        ConnectionLimiter { limits, reserve: 0, patience: Duration::ZERO, counts: Arc::default() }
     }
 
-    /// Acquires a permit for a connection from `address`.
+    /// Keeps this many sessions for [incoming mail](ConnectionClass::IncomingMail).
+    pub fn with_reserve(self, reserve: usize) -> ConnectionLimiter {
+        ConnectionLimiter { reserve, ..self }
+    }
+
+    /// Lets an anonymous connection give way only after this time. It suits a listener whose new
+    /// connections can wait.
+    pub fn with_patience(self, patience: Duration) -> ConnectionLimiter {
+        ConnectionLimiter { patience, ..self }
+    }
+
+    /// Acquires a permit for a client at `address`.
     ///
     /// # Errors
     /// The [`Refusal`] that names the exceeded limit.
     pub fn acquire(&self, address: IpAddr) -> Result<ConnectionPermit, Refusal> {
-        let address = network(address);
-        let mut counts = self.counts.lock();
-        if counts.total >= self.limits.sessions {
-            return Err(Refusal::Full);
-        }
-        let local = counts.by_address.get(&address).copied().unwrap_or(0);
-        let remote = counts.remote.get(&address).copied().unwrap_or(0);
-        if local.saturating_add(remote) >= self.limits.sessions_per_address {
-            return Err(Refusal::Address);
-        }
-        counts.by_address.insert(address, local + 1);
-        counts.total += 1;
-        Ok(ConnectionPermit { counts: Arc::clone(&self.counts), address: Some(address) })
+        self.acquire_as(ConnectionClass::Client, Some(address))
     }
 
     /// Acquires a permit for an injected session, which counts only towards the total.
@@ -85,12 +233,71 @@ impl ConnectionLimiter {
     /// # Errors
     /// [`Refusal::Full`] if the session limit is reached.
     pub fn acquire_injected(&self) -> Result<ConnectionPermit, Refusal> {
+        self.acquire_as(ConnectionClass::Client, None)
+    }
+
+    /// Acquires a permit for a connection, which counts towards `address` if there is one. At the limit
+    /// on all sessions, another connection gives way if its [`Standing`] allows that.
+    ///
+    /// # Errors
+    /// The [`Refusal`] that names the exceeded limit.
+    pub fn acquire_as(
+        &self,
+        class: ConnectionClass,
+        address: Option<IpAddr>,
+    ) -> Result<ConnectionPermit, Refusal> {
+        let ConnectionLimits { sessions, sessions_per_address } = self.limits;
+        let address = address.map(network);
         let mut counts = self.counts.lock();
-        if counts.total >= self.limits.sessions {
-            return Err(Refusal::Full);
+        if address.is_some_and(|address| !counts.has_room_for(address, sessions_per_address)) {
+            return Err(Refusal::Address);
         }
-        counts.total += 1;
-        Ok(ConnectionPermit { counts: Arc::clone(&self.counts), address: None })
+        let mut displaced = None;
+        if counts.total() >= sessions || self.is_at_reserve(&counts, class) {
+            let number = self.next_to_give_way(&counts, class).ok_or(Refusal::Full)?;
+            let known = counts.forget(number).ok_or(Refusal::Full)?;
+            counts.class(known.class).sessions -= 1;
+            counts.leaving.insert(number);
+            displaced = Some(known.signal);
+        }
+        counts.class(class).sessions += 1;
+        if let Some(address) = address {
+            counts.add_address(address);
+        }
+        counts.last_number += 1;
+        let place = Place { counts: Arc::clone(&self.counts), number: counts.last_number };
+        drop(counts);
+        if let Some(signal) = displaced {
+            signal.raise(Revocation::ServerFull);
+            metrics::counter!("estafette_connections_displaced_total").increment(1);
+        }
+        Ok(ConnectionPermit { place, class, address, sessions_per_address })
+    }
+
+    /// Whether one more connection of this class would take from the reserve of incoming mail.
+    fn is_at_reserve(&self, counts: &Counts, class: ConnectionClass) -> bool {
+        class == ConnectionClass::Client && counts.clients.sessions + self.reserve >= self.limits.sessions
+    }
+
+    /// Returns the number of the connection that gives way to a new one of `class`.
+    fn next_to_give_way(&self, counts: &Counts, class: ConnectionClass) -> Option<u64> {
+        if counts.leaving.len() >= LEAVING_MAX {
+            return None;
+        }
+        let now = Instant::now();
+        let is_active =
+            |number: &u64| counts.known.get(number).is_some_and(|one| one.standing == Standing::Active);
+        let client = counts
+            .clients
+            .line
+            .first()
+            .filter(|(rank, number)| *rank + self.patience <= now || is_active(number));
+        // Anybody can begin a transaction, so those that have most of the node must not lock out its users.
+        let is_crowding =
+            class == ConnectionClass::Client && counts.incoming.sessions > self.limits.sessions / 2;
+        let incoming = counts.incoming.line.first().filter(|(rank, _)| *rank <= now || is_crowding);
+        let incoming = incoming.filter(|_| !self.is_at_reserve(counts, class));
+        client.into_iter().chain(incoming).min().map(|(_, number)| *number)
     }
 
     /// Returns the configured limits.
@@ -120,28 +327,64 @@ impl ConnectionLimiter {
 
     /// Returns the number of sessions on this node.
     pub fn sessions(&self) -> usize {
-        self.counts.lock().total
+        self.counts.lock().total()
+    }
+}
+
+impl ConnectionPermit {
+    /// Lets the limiter end the connection through `signal`, as long as its [`Standing`] allows that.
+    /// The connection begins as an anonymous one.
+    pub fn give_way_by(&self, signal: &Arc<RevocationSignal>) {
+        signal.add_place(self.place.clone());
+        let signal = Arc::clone(signal);
+        let known = Known { class: self.class, standing: Standing::Anonymous, rank: Instant::now(), signal };
+        self.place.counts.lock().remember(self.place.number, known);
+    }
+
+    /// Counts the connection towards the address that a proxy has named.
+    ///
+    /// # Errors
+    /// [`Refusal::Address`] if that address has reached its limit.
+    pub fn set_address(&mut self, address: IpAddr) -> Result<(), Refusal> {
+        let address = network(address);
+        let mut counts = self.place.counts.lock();
+        if let Some(before) = self.address.take() {
+            counts.remove_address(before);
+        }
+        if !counts.has_room_for(address, self.sessions_per_address) {
+            return Err(Refusal::Address);
+        }
+        counts.add_address(address);
+        self.address = Some(address);
+        Ok(())
     }
 }
 
 impl Drop for ConnectionPermit {
     fn drop(&mut self) {
-        let mut counts = self.counts.lock();
-        counts.total = counts.total.saturating_sub(1);
-        let Some(address) = self.address else { return };
-        if let Some(of_address) = counts.by_address.get_mut(&address) {
-            *of_address -= 1;
-            if *of_address == 0 {
-                counts.by_address.remove(&address);
-            }
+        let mut counts = self.place.counts.lock();
+        if !counts.leaving.remove(&self.place.number) {
+            counts.class(self.class).sessions -= 1;
         }
+        if let Some(address) = self.address {
+            counts.remove_address(address);
+        }
+        counts.forget(self.place.number);
+    }
+}
+
+/// Returns the /48 network of an IPv6 address.
+fn site(address: IpAddr) -> Option<IpAddr> {
+    match address {
+        IpAddr::V6(six) => Some(Ipv6Net::new_assert(six, 48).network().into()),
+        IpAddr::V4(_) => None,
     }
 }
 
 /// The unit in which addresses are counted: one IPv4 address, one IPv6 /64.
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
-        IpAddr::V6(six) => ipnet::Ipv6Net::new_assert(six, 64).network().into(),
+        IpAddr::V6(six) => Ipv6Net::new_assert(six, 64).network().into(),
         four @ IpAddr::V4(_) => four,
     }
 }
@@ -149,6 +392,72 @@ fn network(address: IpAddr) -> IpAddr {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    use ConnectionClass::{Client, IncomingMail};
+
+    type Connection = (ConnectionPermit, Arc<RevocationSignal>);
+
+    fn of_size(sessions: usize) -> ConnectionLimiter {
+        ConnectionLimiter::new(ConnectionLimits { sessions, sessions_per_address: 1 })
+    }
+
+    fn connect(limiter: &ConnectionLimiter, class: ConnectionClass, standing: Standing) -> Connection {
+        let permit = limiter.acquire_as(class, None).unwrap();
+        let signal = Arc::<RevocationSignal>::default();
+        permit.give_way_by(&signal);
+        assert!(signal.set_standing(standing));
+        (permit, signal)
+    }
+
+    fn has_given_way(connection: &Connection) -> bool {
+        connection.1.reason().is_some()
+    }
+
+    #[test]
+    fn anonymous_connections_give_way_first_and_kept_ones_never() {
+        let limiter = of_size(3);
+        let old =
+            [Standing::Kept, Standing::Active, Standing::Anonymous].map(|one| connect(&limiter, Client, one));
+        let _first = connect(&limiter, Client, Standing::Kept);
+        assert_eq!(old.each_ref().map(has_given_way), [false, false, true]);
+        assert!(!old[2].1.set_standing(Standing::Kept));
+        let _second = connect(&limiter, Client, Standing::Kept);
+        assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
+        assert_eq!(old.each_ref().map(has_given_way), [false, true, true]);
+        drop(old);
+        assert_eq!(limiter.sessions(), 2);
+    }
+
+    #[test]
+    fn clients_take_nothing_from_the_reserve() {
+        let limiter = of_size(2).with_reserve(1);
+        let _client = connect(&limiter, Client, Standing::Kept);
+        assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
+        let _mail = connect(&limiter, IncomingMail, Standing::Anonymous);
+        assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
+    }
+
+    #[test]
+    fn transactions_give_way_only_to_clients_that_they_crowd_out() {
+        let limiter = of_size(2);
+        let mail = [0, 1].map(|_| connect(&limiter, IncomingMail, Standing::Active));
+        assert_eq!(limiter.acquire_as(IncomingMail, None).err(), Some(Refusal::Full));
+        let _client = connect(&limiter, Client, Standing::Kept);
+        assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
+        assert_eq!(mail.each_ref().map(has_given_way), [true, false]);
+    }
+
+    #[test]
+    fn an_ipv6_site_has_a_share() {
+        let limiter = of_size(100);
+        let acquire =
+            |site: u16, subnet: u16| limiter.acquire([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1].into());
+        let permits = [0, 1, 2, 3].map(|subnet| acquire(1, subnet).unwrap());
+        assert_eq!(acquire(1, 4).err(), Some(Refusal::Address));
+        assert!(acquire(2, 4).is_ok());
+        drop(permits);
+        assert!(acquire(1, 4).is_ok());
+    }
 
     #[test]
     fn permits_are_counted_and_released() {
@@ -198,7 +507,7 @@ mod tests {
         let injected = limiter.acquire_injected().unwrap();
         let _own = limiter.acquire(one).unwrap();
         assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
-        assert_eq!(limiter.acquire(one).err(), Some(Refusal::Full));
+        assert_eq!(limiter.acquire([192, 0, 2, 2].into()).err(), Some(Refusal::Full));
         drop(injected);
         assert_eq!((limiter.sessions(), limiter.acquire(one).err()), (1, Some(Refusal::Address)));
         assert!(limiter.acquire_injected().is_ok());

@@ -221,10 +221,9 @@ async fn connection<P: Protocol>(
         }
     }
     let is_proxy = serving.xclient_from.contain(remote.ip());
-    let admit =
-        || if is_proxy { serving.limiter.acquire_injected() } else { serving.limiter.acquire(remote.ip()) };
-    let mut permit = match admit() {
-        Ok(permit) => Some(permit),
+    let address = (!is_proxy).then_some(remote.ip());
+    let permit = match serving.limiter.acquire_as(serving.protocol.class(), address) {
+        Ok(permit) => permit,
         Err(why) => {
             serving.metrics.rejected(why);
             if !serving.implicit_tls {
@@ -236,14 +235,19 @@ async fn connection<P: Protocol>(
     };
     let peer = Peer { session: next_session(), remote, local, implicit_tls: serving.implicit_tls };
     let mut driver = driver(serving, serving.protocol.open(peer), socket);
-    if is_proxy {
+    if let Some(signal) = driver.revocation_signal() {
+        permit.give_way_by(signal);
+    }
+    let permit = if is_proxy {
         driver.trust_proxy(Xclient {
             proxies: Arc::clone(&serving.xclient_from),
-            limiter: serving.limiter.clone(),
-            permit: permit.take(),
+            permit,
             refusal: serving.protocol.refusal(Refusal::Address),
         });
-    }
+        None
+    } else {
+        Some(permit)
+    };
     session(serving, driver, peer, permit).await;
 }
 

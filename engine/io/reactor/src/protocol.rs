@@ -1,6 +1,6 @@
 //! The interface between the driver and a protocol: sessions, backend requests and timeouts.
 
-use crate::{Party, RevocationSignal};
+use crate::{ConnectionClass, Party, RevocationSignal};
 use bytes::Bytes;
 use estafette_machine::{Revocation, SessionMachine};
 use estafette_types::AccountId;
@@ -39,7 +39,7 @@ pub struct Peer {
 pub enum Refusal {
     /// The node has reached its limit on all sessions.
     Full,
-    /// The client address has reached its limit.
+    /// The client address, or its IPv6 /48 network, has reached its limit.
     Address,
 }
 
@@ -146,6 +146,10 @@ pub trait Protocol: Send + Sync + 'static {
     fn name(&self) -> &'static str;
     /// Creates the state machine and its service for a new connection.
     fn open(&self, peer: Peer) -> (Self::SessionMachine, Self::Service);
+    /// Returns the part of the node's sessions that the connections may use.
+    fn class(&self) -> ConnectionClass {
+        ConnectionClass::Client
+    }
     /// Returns the response for a client that exceeds a connection limit (`421 …`, `* BYE …`).
     fn refusal(&self, why: Refusal) -> Bytes;
 }

@@ -2,6 +2,7 @@
 //!
 //! Invariant: a session keeps the settings with which it began. Only new sessions see a change.
 
+use crate::ConnectionClass;
 use crate::protocol::{Peer, Protocol, Refusal};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
@@ -78,6 +79,10 @@ impl<S: Send + Sync + 'static, P: Protocol> Protocol for Reloading<S, P> {
 
     fn open(&self, peer: Peer) -> (P::SessionMachine, P::Service) {
         self.current().open(peer)
+    }
+
+    fn class(&self) -> ConnectionClass {
+        self.built.load().1.class()
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {

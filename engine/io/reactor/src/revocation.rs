@@ -1,8 +1,9 @@
-//! The signal with which any thread ends an authenticated session.
+//! The signal with which any thread ends a session.
 //!
 //! A revoked session starts no further command or backend request. It ends within
 //! [`SESSION_GRACE`], whatever its client and its backend do.
 
+use crate::limiter::{Place, Standing};
 use crate::thread::Timer;
 use estafette_machine::Revocation;
 use parking_lot::Mutex;
@@ -18,7 +19,11 @@ pub(crate) const REQUEST_GRACE: Duration = Duration::from_millis(750);
 /// read the last response.
 pub(crate) const SESSION_GRACE: Duration = Duration::from_millis(1250);
 
-/// Tells the driver of one session that its login was revoked. The signal cannot be reset.
+/// The same time for a connection that gives way, whose successor is already running.
+const GIVE_WAY_GRACE: Duration = Duration::from_millis(20);
+
+/// Tells the driver of one session that its login was revoked, or that it must give way to a new
+/// connection. The signal cannot be reset.
 #[derive(Debug, Default)]
 pub struct RevocationSignal(Mutex<State>);
 
@@ -28,6 +33,8 @@ struct State {
     task: Option<Waker>,
     /// When the client last sent something.
     active: Option<SystemTime>,
+    /// The limiters that may make the connection give way.
+    places: Vec<Place>,
 }
 
 impl RevocationSignal {
@@ -43,6 +50,23 @@ impl RevocationSignal {
     /// Returns the reason, once the signal has been raised.
     pub fn reason(&self) -> Option<Revocation> {
         self.0.lock().reason
+    }
+
+    /// Completes when the signal has been raised. Only one task may wait for a signal.
+    pub async fn raised(&self) {
+        poll_fn(|context| if self.poll(context) { Poll::Ready(()) } else { Poll::Pending }).await;
+    }
+
+    /// Says how readily the connection gives way. Returns false if it has already been chosen to.
+    pub fn set_standing(&self, standing: Standing) -> bool {
+        // A limiter never locks a signal while it is locked itself.
+        self.0.lock().places.iter().all(|place| place.set_standing(standing))
+    }
+
+    pub(crate) fn add_place(&self, place: Place) {
+        let mut state = self.0.lock();
+        state.places.reserve_exact(1);
+        state.places.push(place);
     }
 
     /// Returns when the client last sent something, if it ever did.
@@ -83,7 +107,8 @@ pub(crate) fn unless_revoked<F: Future>(
         }
         let timer = timer.get_or_insert_with(|| {
             let mut timer = Timer::new();
-            timer.set(Some(grace));
+            let gives_way = signal.and_then(RevocationSignal::reason) == Some(Revocation::ServerFull);
+            timer.set(Some(if gives_way { GIVE_WAY_GRACE } else { grace }));
             timer
         });
         pin!(timer.expired()).poll(context).map(|()| None)

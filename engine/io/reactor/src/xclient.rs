@@ -3,7 +3,7 @@
 //! Invariant: the connection counts towards the total of sessions, and towards the limit per address of
 //! the client once it is named. It never counts towards that of a trusted proxy.
 
-use crate::{ConnectionLimiter, ConnectionPermit, Refusal};
+use crate::{ConnectionPermit, Refusal};
 use bytes::Bytes;
 use estafette_types::Networks;
 use std::net::IpAddr;
@@ -11,8 +11,7 @@ use std::sync::Arc;
 
 pub(crate) struct Xclient {
     pub(crate) proxies: Arc<Networks>,
-    pub(crate) limiter: ConnectionLimiter,
-    pub(crate) permit: Option<ConnectionPermit>,
+    pub(crate) permit: ConnectionPermit,
     /// The response for a client that exceeds its limit.
     pub(crate) refusal: Bytes,
 }
@@ -22,8 +21,7 @@ impl Xclient {
     pub(crate) fn admit(&mut self, client: IpAddr) -> Result<bool, Refusal> {
         let is_proxy = self.proxies.contain(client);
         if !is_proxy {
-            drop(self.permit.take());
-            self.permit = Some(self.limiter.acquire(client)?);
+            self.permit.set_address(client)?;
         }
         Ok(is_proxy)
     }

@@ -7,7 +7,7 @@ use estafette_machine::{Action, Actions, Now, SessionMachine, Tls};
 use estafette_proxy::Addresses;
 use estafette_reactor::{
     ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Listener, Peer, Protocol, Refusal,
-    Revocation, RevocationSignal, Service, Threads, bind, serve, tls,
+    Revocation, RevocationSignal, Service, Standing, Threads, bind, serve, tls,
 };
 use estafette_types::{Network, Networks};
 use std::pin::Pin;
@@ -145,6 +145,9 @@ impl Service<Echo> for Answers {
     async fn handle(&mut self, ask: String) -> String {
         if ask.starts_with("revoke ") {
             self.0.raise(Revocation::Requested);
+        }
+        if ask == "login" {
+            self.0.set_standing(Standing::Kept);
         }
         let pause = if ask.ends_with("never") { Duration::MAX } else { Duration::from_millis(20) };
         tokio::time::sleep(pause).await;
@@ -344,9 +347,14 @@ async fn plaintext_pipelined_after_starttls_is_discarded(io: Io) {
 
 async fn the_limiter_rejects_and_sessions_are_notified_of_shutdown(io: Io) {
     let server = server(io, 1).await;
+    let mut anonymous = TcpStream::connect(server.address).await.unwrap();
+    anonymous.read_exact(&mut [0; "hello\n".len()]).await.unwrap();
     let mut first = TcpStream::connect(server.address).await.unwrap();
-    let mut hello = [0; 6];
-    first.read_exact(&mut hello).await.unwrap();
+    first.write_all(b"ask login\n").await.unwrap();
+    first.read_exact(&mut [0; "hello\nanswer to login\n".len()]).await.unwrap();
+    let mut farewell = String::new();
+    anonymous.read_to_string(&mut farewell).await.unwrap();
+    assert_eq!(farewell, "server_full\n");
     assert_eq!(exchange(server.address, b"").await, "refused session_limit\n");
     server.stop.send(true).unwrap();
     let mut text = String::new();

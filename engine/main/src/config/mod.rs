@@ -11,6 +11,7 @@ mod listen;
 pub(crate) use error::ConfigError;
 pub(crate) use listen::Listen;
 
+use estafette_node::admission::Shares;
 use estafette_raft::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX};
 use estafette_reactor::tls::CertificateFiles;
 use estafette_reactor::{ConnectionLimiter, ConnectionLimits, Io, IoPreference, Limits, Sessions, Threads};
@@ -183,11 +184,16 @@ pub(crate) struct CertificateConfig {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct SessionsConfig {
-    /// The maximum number of concurrent sessions on this node.
+    /// The maximum number of concurrent sessions on this node. A tenth is reserved for incoming mail.
     pub(crate) max: usize,
     /// The maximum number of concurrent sessions from one client address, over the whole cluster.
     /// An IPv6 /64 network counts as one address.
     pub(crate) max_per_address: usize,
+    /// The maximum number of sessions of one customer on this node. 0 means half of `max`. It does not
+    /// apply to the only customer of a server.
+    pub(crate) max_per_customer: usize,
+    /// The maximum number of sessions of one account on this node. 0 means a tenth of `max`.
+    pub(crate) max_per_account: usize,
     /// The timeout for a TLS handshake.
     pub(crate) handshake_timeout: TimeSpan,
     /// The timeout for a client to read the data that is sent to it.
@@ -204,6 +210,8 @@ impl Default for SessionsConfig {
         SessionsConfig {
             max: 100_000,
             max_per_address: 10_000,
+            max_per_customer: 0,
+            max_per_account: 0,
             handshake_timeout: TimeSpan::seconds(20),
             write_timeout: TimeSpan::minutes(5),
             drain_timeout: TimeSpan::seconds(10),
@@ -213,6 +221,21 @@ impl Default for SessionsConfig {
 }
 
 impl SessionsConfig {
+    /// One in this many sessions is reserved for incoming mail.
+    const RESERVE_DIVISOR: usize = 10;
+    /// By default, a customer may have one in this many sessions.
+    const CUSTOMER_DIVISOR: usize = 2;
+    /// By default, an account may have one in this many sessions.
+    const ACCOUNT_DIVISOR: usize = 10;
+
+    /// Returns the shares of the sessions with a login.
+    pub(crate) fn login_shares(&self) -> Shares {
+        let or_part = |set: usize, divisor: usize| if set == 0 { self.max.div_ceil(divisor) } else { set };
+        let customer = or_part(self.max_per_customer, Self::CUSTOMER_DIVISOR);
+        let account = or_part(self.max_per_account, Self::ACCOUNT_DIVISOR);
+        Shares::new(self.max - self.max / Self::RESERVE_DIVISOR, customer).per_account(account)
+    }
+
     /// Creates the resources that all listeners share.
     pub(crate) fn share(&self, threads: Threads, stopping: watch::Receiver<bool>) -> Sessions {
         Sessions {
@@ -220,7 +243,8 @@ impl SessionsConfig {
             limiter: ConnectionLimiter::new(ConnectionLimits {
                 sessions: self.max,
                 sessions_per_address: self.max_per_address,
-            }),
+            })
+            .with_reserve(self.max / Self::RESERVE_DIVISOR),
             limits: Limits {
                 handshake_timeout: self.handshake_timeout.get(),
                 write_timeout: self.write_timeout.get(),

@@ -148,6 +148,7 @@ impl ManageSieveService {
                 return Response::Refused(None, "ManageSieve is disabled for this account".to_owned());
             }
             Login::RateLimited => return try_later("Too many login attempts, try again later"),
+            Login::TooManySessions(limit) => return try_later(limit.text()),
             Login::NotMoved => return try_later("The account is still on its previous server"),
             Login::Unavailable => return try_later("Login failed due to a server error"),
         };

@@ -169,6 +169,7 @@ impl Pop3Service {
             }
             Login::ServiceDisabled => Response::Refused(Refusal::ServiceDisabled),
             Login::RateLimited => Response::Refused(Refusal::TooManyAttempts),
+            Login::TooManySessions(limit) => Response::Refused(Refusal::TooManySessions(limit.text())),
             Login::Unavailable | Login::NotMoved => Response::Refused(Refusal::Failed(Failure::Temporary)),
         }
     }

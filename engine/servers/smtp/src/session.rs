@@ -13,7 +13,10 @@ use estafette_directory::{Poster, Targets};
 use estafette_machine::SpoolHandle;
 use estafette_message_log::QueueId;
 use estafette_node::admission::{Claimant, metered};
-use estafette_reactor::{Party, Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId};
+use estafette_reactor::{
+    ConnectionClass, Party, Peer, Protocol, ProxyTarget, Refusal, RevocationSignal, Service, SessionId,
+    Standing,
+};
 use estafette_smtp::Reply;
 use estafette_smtp::server::{
     Delivery, Identity, Kind, Part, Peer as Client, Rejected, Rejection, Request, Response, ServerConfig,
@@ -59,6 +62,14 @@ impl Protocol for SmtpProtocol {
         let mut session = if is_welcome { Session::new(config) } else { Session::rejected(config) };
         service.set_server_name(&mut session, None);
         (session, service)
+    }
+
+    fn class(&self) -> ConnectionClass {
+        if self.config.kind == Kind::Submission {
+            ConnectionClass::Client
+        } else {
+            ConnectionClass::IncomingMail
+        }
     }
 
     fn refusal(&self, why: Refusal) -> Bytes {
@@ -199,6 +210,9 @@ impl SmtpService {
                     self.log_refused(reply, (&envelope, &peer), recipients, refusal.get());
                 }
                 self.report_recipient(&recipient, &envelope, checked.as_ref().err());
+                if checked.is_ok() {
+                    self.set_standing(Standing::Active);
+                }
                 accepted(checked)
             }
             Request::Data { .. } if !self.inbound.mail.accepts_mail() => {
@@ -207,10 +221,19 @@ impl SmtpService {
             Request::Data { .. } => Response::Accepted,
             // These futures are boxed, so that they do not enlarge the future of every request.
             Request::Part(part) => {
-                Box::pin(self.part(*part)).await.map_or_else(Response::Refused, Response::Spooled)
+                self.set_standing(Standing::Kept);
+                let spooled = Box::pin(self.part(*part)).await;
+                self.set_standing(Standing::Active);
+                spooled.map_or_else(Response::Refused, Response::Spooled)
             }
             Request::Deliver(delivery) => {
-                Box::pin(self.deliver(*delivery)).await.map_or_else(Response::Refused, Response::Delivered)
+                // A connection that gave way during the commit would make its client send a duplicate.
+                if !self.set_standing(Standing::Kept) {
+                    return Response::Refused(replies::temporary());
+                }
+                let delivered = Box::pin(self.deliver(*delivery)).await;
+                self.set_standing(Standing::Active);
+                delivered.map_or_else(Response::Refused, Response::Delivered)
             }
             Request::Restart => self.restart(),
             Request::Record(rejection) => {
@@ -238,6 +261,12 @@ impl SmtpService {
             transaction: Transaction::default(),
             proxy_target: None,
         }
+    }
+
+    /// Tells a full node how far incoming mail has come. Returns false if the connection has already
+    /// given way. A submission is kept because of its login.
+    fn set_standing(&self, standing: Standing) -> bool {
+        self.kind == Kind::Submission || self.login.signal().set_standing(standing)
     }
 
     /// Chooses the queue ID of the current transaction.
@@ -276,6 +305,9 @@ impl SmtpService {
                 "Error: authentication failed: account disabled",
             )),
             Login::Unavailable | Login::NotMoved => Response::Refused(replies::login_unavailable()),
+            Login::TooManySessions(limit) => {
+                Response::Refused(Reply::new(421, (4, 7, 0), format!("{limit}, try again later")))
+            }
             Login::RateLimited => Response::Refused(Reply::new(
                 421,
                 (4, 7, 0),

@@ -518,6 +518,8 @@ pub enum Refusal {
     ServiceDisabled,
     /// Too many attempts: LIMIT.
     TooMany,
+    /// The credentials are right, but a limit on sessions is reached: UNAVAILABLE, with this text.
+    TooManySessions(&'static str),
 }
 
 /// The reason why a request failed, with its response code (RFC 9051 §7.1, RFC 5530).

@@ -153,6 +153,7 @@ impl Session {
             Response::Refused(Refusal::TooManyAttempts) => {
                 "-ERR [SYS/TEMP] Too many login attempts, try again later".to_owned()
             }
+            Response::Refused(Refusal::TooManySessions(text)) => format!("-ERR [SYS/TEMP] {text}"),
             Response::Refused(Refusal::Failed(failure)) | Response::Failed(failure) => {
                 format!("-ERR {} Login failed due to a server error", code(*failure))
             }

@@ -106,6 +106,9 @@ pub(crate) enum ApiError {
     /// A share is used up. The request has had no effect, and the response has `Retry-After`.
     #[error(transparent)]
     Busy(#[from] Busy),
+    /// Like [`ApiError::Busy`], for the share of HTTP connections that the text names.
+    #[error("{0}")]
+    TooManyConnections(&'static str),
     /// The request is a cross-site request from a browser.
     #[error("cross-site requests are not allowed")]
     CrossSiteRequest,
@@ -245,7 +248,7 @@ impl ApiError {
             ApiError::AuthenticationFailed => (StatusCode::UNAUTHORIZED, "authentication-failed"),
             ApiError::AccountDisabled => (StatusCode::FORBIDDEN, "account-disabled"),
             ApiError::TooManyFailures => (StatusCode::TOO_MANY_REQUESTS, "too-many-failures"),
-            ApiError::AuthenticationUnavailable | ApiError::Busy(_) => {
+            ApiError::AuthenticationUnavailable | ApiError::Busy(_) | ApiError::TooManyConnections(_) => {
                 (StatusCode::SERVICE_UNAVAILABLE, "unavailable")
             }
             ApiError::CrossSiteRequest => (StatusCode::FORBIDDEN, "cross-site-request"),
@@ -377,7 +380,7 @@ fn mail_status(refusal: MailRefusal) -> (StatusCode, &'static str) {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let is_busy = matches!(self, ApiError::Busy(_));
+        let is_busy = matches!(self, ApiError::Busy(_) | ApiError::TooManyConnections(_));
         let Coded { status, code, message, field, values } = self.into_coded();
         let body = wire::ErrorBody { code: code.to_owned(), message, field, values };
         let mut response = (status, Json(&body)).into_response();

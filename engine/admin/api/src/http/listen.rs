@@ -4,6 +4,7 @@
 //! read a response. Aborting a listener's task also closes its connections.
 
 use super::anonymous::AnonymousLimits;
+use super::connection::{self, Connection};
 use super::drain::Drain;
 use super::socket;
 use super::stand_in::ProbedListener;
@@ -13,8 +14,10 @@ use crate::{Server, WebProtocols};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::response::{IntoResponse, Response};
+use estafette_node::admission::Pool;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_proxy::forwarded_client;
+use estafette_reactor::{ConnectionLimiter, ConnectionLimits};
 use estafette_types::Networks;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -25,7 +28,6 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use std::convert::Infallible;
 use std::future::Future;
 use std::io;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,6 +39,11 @@ use tower_service::Service;
 
 /// The maximum number of concurrent connections on one listener.
 pub(crate) const CONNECTIONS_MAX: usize = 256;
+/// How long a connection without a login keeps its place on a full `http` listener. New connections wait
+/// meanwhile, so that a burst of requests is served in order.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The interval at which a new connection asks a full `http` listener for a place.
+const PLACE_POLL: Duration = Duration::from_millis(5);
 /// The timeout for receiving the header of the next request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a blocked write on the control socket, whose client may be writing to a slow pipe.
@@ -74,28 +81,60 @@ pub fn serve_network(
     jobs: &mut Jobs,
 ) {
     let router = router::build(server, ListenerKind::Network, Some(protocols));
-    let listener = ProbedListener::new(listener, &router, forwarded_from);
+    let logins = connection::login_pool("http-connections", CONNECTIONS_MAX);
+    let listener = ProbedListener::new(listener, &router, forwarded_from, &logins);
     jobs.add(
         Job::continuous("http-listener"),
-        &(Arc::new(listener), router, Arc::clone(forwarded_from)),
-        |(listener, router, forwarded_from)| async move {
-            let accept = || async {
-                let (stream, address) = listener.accept().await?;
-                stream.set_nodelay(true)?;
-                Ok((stream, Peer::Client(address, Arc::clone(&forwarded_from))))
-            };
-            serve(accept, router).await;
+        &(Arc::new(listener), router, Arc::clone(forwarded_from), logins),
+        |(listener, router, forwarded_from, logins)| async move {
+            accept_network(&listener, router, forwarded_from, logins).await;
             Ok(Done)
         },
     );
+}
+
+async fn accept_network(listener: &ProbedListener, router: Router, proxies: Arc<Networks>, logins: Pool) {
+    let limits = ConnectionLimits { sessions: CONNECTIONS_MAX, sessions_per_address: CONNECTIONS_MAX };
+    let limiter = ConnectionLimiter::new(limits).with_patience(PATIENCE);
+    let mut connections = JoinSet::new();
+    loop {
+        let (stream, address) = match listener.accept().await {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                tracing::warn!(%error, "cannot accept an API connection");
+                tokio::time::sleep(ACCEPT_BACKOFF).await;
+                continue;
+            }
+        };
+        while connections.try_join_next().is_some() {}
+        // Without this option, responses are only slower.
+        let _ = stream.set_nodelay(true);
+        // Logins cannot fill the listener, so a place becomes free within `PATIENCE`.
+        let permit = loop {
+            match limiter.acquire_injected() {
+                Ok(permit) => break permit,
+                Err(_) => tokio::time::sleep(PLACE_POLL).await,
+            }
+        };
+        let signal = Arc::default();
+        permit.give_way_by(&signal);
+        let connection = Connection::new(address, Arc::clone(&proxies), logins.clone(), Arc::clone(&signal));
+        let router = router.clone();
+        connections.spawn(estafette_watchdog::watch("http", async move {
+            tokio::select! {
+                () = exchange(Box::new(stream), Peer::Client(connection), router) => {}
+                () = signal.raised() => {}
+            }
+            drop(permit);
+        }));
+    }
 }
 
 /// The other end of a connection.
 #[derive(Clone)]
 pub(crate) enum Peer {
     Local,
-    /// A host, and the reverse proxies whose `X-Forwarded-For` is believed.
-    Client(SocketAddr, Arc<Networks>),
+    Client(Arc<Connection>),
 }
 
 /// Marks a request that comes from this host, or from a trusted proxy that has received it with TLS.
@@ -116,7 +155,7 @@ where
             Ok((stream, peer)) => {
                 let router = router.clone();
                 connections.spawn(estafette_watchdog::watch("http", async move {
-                    connection(Box::new(stream), peer, router).await;
+                    exchange(Box::new(stream), peer, router).await;
                     drop(permit);
                 }));
             }
@@ -133,7 +172,7 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-async fn connection(stream: Box<dyn Stream>, peer: Peer, router: Router) {
+async fn exchange(stream: Box<dyn Stream>, peer: Peer, router: Router) {
     let timeout = if matches!(peer, Peer::Local) { LOCAL_WRITE_TIMEOUT } else { WRITE_TIMEOUT };
     let stream = WriteTimeout::new(stream, timeout);
     let service = service_fn(move |request| handle(request, peer.clone(), router.clone()));
@@ -153,7 +192,10 @@ pub(crate) async fn handle(
     let drain = Drain::default();
     let limits = AnonymousLimits::default();
     let mut request = request.map(|body| limits.wrap(drain.wrap(body)));
-    if let Peer::Client(address, proxies) = peer {
+    let mut in_progress = None;
+    if let Peer::Client(connection) = peer {
+        let address = connection.address;
+        let proxies = &connection.proxies;
         let has_tls = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
         if address.ip().to_canonical().is_loopback() || (has_tls && proxies.contain(address.ip())) {
             request.extensions_mut().insert(Confidential);
@@ -162,10 +204,16 @@ pub(crate) async fn handle(
         let client = forwarded_client(address, fields, |ip| proxies.contain(ip));
         request.extensions_mut().insert(ConnectInfo(client));
         request.extensions_mut().insert(limits.clone());
+        in_progress = Some(connection.begin_request());
+        request.extensions_mut().insert(connection);
     } else {
         limits.lift();
     }
     let response = router.call(request).await?;
     drain.discard(expects_continue).await;
-    Ok(limits.violation().map_or(response, IntoResponse::into_response))
+    let response = limits.violation().map_or(response, IntoResponse::into_response);
+    Ok(match in_progress {
+        Some(in_progress) => in_progress.end_with(response),
+        None => response,
+    })
 }

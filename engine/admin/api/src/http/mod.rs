@@ -5,6 +5,7 @@ pub(crate) mod anonymous;
 pub(crate) mod authentication;
 pub(crate) mod authorization;
 pub(crate) mod caller;
+pub(crate) mod connection;
 pub(crate) mod drain;
 pub(crate) mod error;
 pub(crate) mod extract;

@@ -4,16 +4,20 @@
 //! lower limit of its own, so that web clients cannot use up the sessions or the file descriptors of
 //! mail. Without TLS, no path accepts credentials.
 
+use crate::http::connection::{Connection, login_pool};
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
 use crate::http::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, Server, WebProtocols, router};
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use estafette_node::admission::Pool;
 use estafette_node::job::{Job, Jobs};
 use estafette_proxy::{Parsed, parse};
 use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
-use estafette_reactor::{ConnectionLimiter, ConnectionLimits, ConnectionPermit, Sessions};
+use estafette_reactor::{
+    ConnectionClass, ConnectionLimiter, ConnectionLimits, ConnectionPermit, RevocationSignal, Sessions,
+};
 use estafette_types::Networks;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -56,6 +60,7 @@ pub struct PublicServer {
     hsts: Option<HeaderValue>,
     sessions: ConnectionLimiter,
     connections: ConnectionLimiter,
+    logins: Pool,
     handshake_timeout: Duration,
     proxy_from: Arc<Networks>,
     forwarded_from: Arc<Networks>,
@@ -87,6 +92,7 @@ impl PublicServer {
             hsts: HeaderValue::try_from(format!("max-age={}", hsts_max_age.as_secs())).ok(),
             sessions: sessions.limiter.clone(),
             connections: ConnectionLimiter::new(limits),
+            logins: login_pool("https-connections", total),
             handshake_timeout: sessions.limits.handshake_timeout,
             proxy_from,
             forwarded_from,
@@ -123,10 +129,8 @@ impl PublicServer {
     /// carries the requests of many clients.
     fn admit(&self, client: Option<SocketAddr>) -> Option<[ConnectionPermit; 2]> {
         let client = client.filter(|client| !self.forwarded_from.contain(client.ip()));
-        let acquire = |limiter: &ConnectionLimiter| match client {
-            Some(client) => limiter.acquire(client.ip().to_canonical()).ok(),
-            None => limiter.acquire_injected().ok(),
-        };
+        let address = client.map(|client| client.ip());
+        let acquire = |limiter: &ConnectionLimiter| limiter.acquire_as(ConnectionClass::Client, address).ok();
         let permits = acquire(&self.connections).and_then(|own| Some([own, acquire(&self.sessions)?]));
         if permits.is_none() {
             metrics::counter!("estafette_http_connections_refused_total").increment(1);
@@ -134,27 +138,45 @@ impl PublicServer {
         permits
     }
 
+    /// Serves a connection until it ends or gives way to a new one.
     async fn connection(
         self: Arc<Self>,
-        mut stream: TcpStream,
-        mut client: SocketAddr,
+        stream: TcpStream,
+        client: SocketAddr,
         proxied: bool,
         tls: bool,
         permits: [ConnectionPermit; 2],
     ) {
-        let _permits = if proxied {
+        let signal = Arc::<RevocationSignal>::default();
+        permits.iter().for_each(|permit| permit.give_way_by(&signal));
+        tokio::select! {
+            () = self.converse(stream, client, proxied, tls, permits, Arc::clone(&signal)) => {}
+            () = signal.raised() => {}
+        }
+    }
+
+    async fn converse(
+        &self,
+        mut stream: TcpStream,
+        mut client: SocketAddr,
+        proxied: bool,
+        tls: bool,
+        mut permits: [ConnectionPermit; 2],
+        signal: Arc<RevocationSignal>,
+    ) {
+        if proxied {
             let header = timeout(self.handshake_timeout, read_proxy_header(&mut stream)).await;
             let Ok(Ok(source)) = header else { return };
             client = source.unwrap_or(client);
-            drop(permits);
-            let Some(permits) = self.admit(Some(client)) else { return };
-            permits
-        } else {
-            permits
-        };
-        let proxies = Arc::clone(&self.forwarded_from);
+            let is_counted = !self.forwarded_from.contain(client.ip());
+            if is_counted && permits.iter_mut().any(|permit| permit.set_address(client.ip()).is_err()) {
+                return metrics::counter!("estafette_http_connections_refused_total").increment(1);
+            }
+        }
+        let connection =
+            Connection::new(client, Arc::clone(&self.forwarded_from), self.logins.clone(), signal);
         if !tls {
-            return exchange(Box::new(stream), client, proxies, self.plain.clone(), None).await;
+            return exchange(Box::new(stream), connection, self.plain.clone(), None).await;
         }
         match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
             // The handshake itself has answered the challenge (RFC 8737 §4).
@@ -162,7 +184,7 @@ impl PublicServer {
                 let _ = timeout(self.handshake_timeout, stream.shutdown()).await;
             }
             Ok(Ok(stream)) => {
-                exchange(Box::new(stream), client, proxies, self.secure.clone(), self.hsts.clone()).await
+                exchange(Box::new(stream), connection, self.secure.clone(), self.hsts.clone()).await
             }
             Ok(Err(error)) => tracing::debug!(%client, %error, "HTTPS handshake failed"),
             Err(_) => tracing::debug!(%client, "HTTPS handshake timed out"),
@@ -187,13 +209,13 @@ async fn read_proxy_header(stream: &mut TcpStream) -> io::Result<Option<SocketAd
 
 async fn exchange(
     stream: Box<dyn Stream>,
-    client: SocketAddr,
-    proxies: Arc<Networks>,
+    connection: Arc<Connection>,
     router: Router,
     hsts: Option<HeaderValue>,
 ) {
     let stream = WriteTimeout::new(stream, WRITE_TIMEOUT);
-    let peer = Peer::Client(client, proxies);
+    let client = connection.address;
+    let peer = Peer::Client(connection);
     let service = service_fn(move |request| respond(request, peer.clone(), router.clone(), hsts.clone()));
     let mut builder = Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_buf_size(HEADER_MAX_BYTES);

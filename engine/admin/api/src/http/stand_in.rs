@@ -6,6 +6,7 @@
 
 use super::listen::{ACCEPT_BACKOFF, Peer, handle};
 use axum::Router;
+use estafette_node::admission::Pool;
 use estafette_types::Networks;
 use estafette_watchdog::{Stall, ThreadKind};
 use hyper::server::conn::http1::Builder;
@@ -44,15 +45,25 @@ pub(crate) struct ProbedListener {
 struct StandIn {
     router: Router,
     forwarded_from: Arc<Networks>,
+    logins: Pool,
     left_over: mpsc::Sender<Connection>,
 }
 
 impl ProbedListener {
     /// Starts the stand-in, on a blocking thread of the current runtime.
-    pub(crate) fn new(listener: TcpListener, router: &Router, forwarded_from: &Arc<Networks>) -> Self {
+    pub(crate) fn new(
+        listener: TcpListener,
+        router: &Router,
+        forwarded_from: &Arc<Networks>,
+        logins: &Pool,
+    ) -> Self {
         let (left_over, receiver) = mpsc::channel(CONNECTIONS_MAX);
-        let stand_in =
-            StandIn { router: router.clone(), forwarded_from: Arc::clone(forwarded_from), left_over };
+        let stand_in = StandIn {
+            router: router.clone(),
+            forwarded_from: Arc::clone(forwarded_from),
+            logins: logins.clone(),
+            left_over,
+        };
         let socket = listener.as_fd().try_clone_to_owned();
         tokio::task::spawn_blocking(move || {
             if let Err(error) = socket.and_then(|socket| stand_in.run(&socket)) {
@@ -123,7 +134,9 @@ impl StandIn {
             }
             return;
         }
-        let peer = Peer::Client(client, self.forwarded_from);
+        let connection =
+            super::connection::Connection::new(client, self.forwarded_from, self.logins, Arc::default());
+        let peer = Peer::Client(connection);
         let router = self.router;
         let service = service_fn(move |request| handle(request, peer.clone(), router.clone()));
         let stream: Box<dyn super::listen::Stream> = Box::new(stream);

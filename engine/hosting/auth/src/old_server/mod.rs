@@ -253,6 +253,8 @@ impl Authenticator {
                 let registered =
                     session.register(&directory, account, (target.proof, proxied_revocation), listener, peer);
                 registered.map_err(Outcome::of_revocation)?;
+            } else {
+                session.take_share(attempt.claimant()).map_err(Outcome::of_revocation)?;
             }
             Ok((target, old))
         });

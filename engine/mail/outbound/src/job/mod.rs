@@ -125,7 +125,7 @@ impl Context {
     /// Returns the task for an order. Its costly steps count in the share of the message's submitter.
     pub(crate) fn task(
         self: &Arc<Context>,
-        order: Order,
+        order: Arc<Order>,
         link: Option<Link>,
     ) -> impl Future<Output = Done> + Send + use<> {
         let submitter = order.entry.submitter;

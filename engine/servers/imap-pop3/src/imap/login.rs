@@ -47,6 +47,7 @@ impl ImapService {
             Outcome::Disabled => Refusal::Disabled,
             Outcome::ServiceDisabled => Refusal::ServiceDisabled,
             Outcome::RateLimited => Refusal::TooMany,
+            Outcome::TooManySessions(limit) => Refusal::TooManySessions(limit.text()),
             Outcome::Unavailable | Outcome::NotMoved => return Ok(Response::Failed(Failure::Unavailable)),
         };
         Ok(Response::Refused(refusal))

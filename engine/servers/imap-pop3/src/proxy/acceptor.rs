@@ -1,7 +1,8 @@
 //! The backend side of the session proxy: accepts sessions that other nodes have authenticated.
 //!
 //! The session is created before the other node gets its response, so an accepted stream always has
-//! a session. This node checks only that it serves the account and is below its connection limit.
+//! a session. This node checks only that it serves the account, and that its limits and shares allow
+//! another session.
 
 use super::{Handshake, HandshakeReply, Protocol, relay};
 use crate::ImapPop3;
@@ -9,6 +10,7 @@ use crate::imap::ImapProtocol;
 use crate::pop3::Pop3Protocol;
 use estafette_mailbox::AccountRef;
 use estafette_node::StreamTask;
+use estafette_node::admission::Permit;
 use estafette_raft::NodeId;
 use estafette_reactor::{Current, Error, Injector, Reloading};
 use estafette_types::AccountId;
@@ -32,13 +34,20 @@ impl ProxyAcceptor {
     ) -> Result<(HandshakeReply, StreamTask), String> {
         let imap_pop3 = self.imap_pop3.get();
         let at = imap_pop3.mail.accept_proxy(AccountId(head.account)).await?;
-        let relay = self.start_session(&head, at).await?;
+        let claimant = imap_pop3.mail.peers().claimant(at.account);
+        let share = imap_pop3.auth.sessions().take_share(claimant).map_err(|limit| limit.to_string())?;
+        let relay = self.start_session(&head, at, share).await?;
         tracing::debug!(node = %from, client = %head.remote, account = head.account, "proxied session accepted");
         Ok((HandshakeReply { append_max_bytes: imap_pop3.imap.max_append_size.bytes() }, relay))
     }
 
     /// Starts the session and returns its relay, or the reason for rejecting it.
-    async fn start_session(&self, head: &Handshake, at: AccountRef) -> Result<StreamTask, String> {
+    async fn start_session(
+        &self,
+        head: &Handshake,
+        at: AccountRef,
+        share: Permit,
+    ) -> Result<StreamTask, String> {
         let (ours, theirs) = UnixStream::pair().map_err(|error| error.to_string())?;
         let ends = (head.remote, head.local);
         let begun = match head.protocol {
@@ -69,7 +78,12 @@ impl ProxyAcceptor {
         })?;
         let session = ours.set_nonblocking(true).and_then(|()| tokio::net::UnixStream::from_std(ours));
         let session = session.map_err(|error| error.to_string())?;
-        Ok(Box::new(move |stream| Box::pin(relay::run(session, stream))))
+        Ok(Box::new(move |stream| {
+            Box::pin(async move {
+                let _share = share;
+                relay::run(session, stream).await
+            })
+        }))
     }
 }
 

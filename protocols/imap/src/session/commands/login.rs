@@ -74,6 +74,8 @@ fn reject_login(core: &mut Core, tag: Tag, why: Refusal) -> Next {
         Refusal::Disabled => (Code::ContactAdmin, "Account disabled, contact the administrator"),
         Refusal::ServiceDisabled => (Code::ContactAdmin, "IMAP is disabled for this account"),
         Refusal::TooMany => (Code::Limit, "Too many failed login attempts, try again later"),
+        // This is no failed login, so the client may try again on the same connection.
+        Refusal::TooManySessions(text) => return Outcome::no(Some(Code::Unavailable), text).of(tag),
     };
     core.login_failures = core.login_failures.saturating_add(1);
     let outcome = Outcome::no(Some(code), text);

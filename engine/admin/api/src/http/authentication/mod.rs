@@ -8,6 +8,7 @@ pub(crate) mod token;
 
 use crate::http::anonymous::AnonymousLimits;
 use crate::http::caller::Caller;
+use crate::http::connection::Connection;
 use crate::http::error::Coded;
 use crate::{Api, ApiError, ListenerKind};
 use axum::body::Body;
@@ -190,6 +191,9 @@ pub(crate) async fn authenticate(
     } else {
         by_password(api, target, parts, from).await?
     };
+    if let Some(connection) = parts.extensions.get::<Arc<Connection>>() {
+        connection.log_in(&api.directory(), account)?;
+    }
     if let Some(limits) = parts.extensions.get::<AnonymousLimits>() {
         limits.lift();
     }
@@ -320,7 +324,9 @@ pub(crate) fn accepted(outcome: Outcome) -> Result<Arc<Account>, ApiError> {
         Outcome::InvalidCredentials | Outcome::NotAuthorized => Err(ApiError::AuthenticationFailed),
         Outcome::Disabled | Outcome::ServiceDisabled => Err(ApiError::AccountDisabled),
         Outcome::RateLimited => Err(ApiError::TooManyFailures),
-        Outcome::Unavailable | Outcome::NotMoved => Err(ApiError::AuthenticationUnavailable),
+        Outcome::Unavailable | Outcome::NotMoved | Outcome::TooManySessions(_) => {
+            Err(ApiError::AuthenticationUnavailable)
+        }
     }
 }
 
