@@ -43,7 +43,7 @@ def test_a_calendar_is_read_written_and_revoked(server, tenant, ann, bob):
     assert list(bob.find(bob.calendars))[-1] in url and privileges(bob, url) == {"read"}
     (changes, token), text = bob.sync(url), bob("GET", url + "a.ics").text
     assert changes == {"a.ics": True} and "Tea" in text
-    for method, name in ("PUT", "a.ics"), ("PUT", "b.ics"), ("DELETE", "a.ics"), ("DELETE", ""):
+    for method, name in ("PUT", "a.ics"), ("PUT", "b.ics"), ("DELETE", "a.ics"):
         refusal = bob(method, url + name, event(name[:1]))
         assert refusal.status == 403 and "need-privileges" in refusal.text
     hidden = url.replace("~default", "~work")

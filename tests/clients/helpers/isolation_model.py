@@ -59,6 +59,9 @@ class Recipient:
         # Who may write to an alias or a group, and the accounts that "listed" refers to.
         self.writers, self.allowed = "anyone", []
 
+    def is_paused(self, destination):
+        return False
+
     @property
     def customer(self):
         return customer_of(self.address)
@@ -78,6 +81,21 @@ class Account(Recipient):
         # Pairs of the key of an account and the name of what is shared with it, out of `SHARED`.
         self.grants = set()
         self.was_guest = False
+        self.may_share = True
+        # The keys of the accounts whose shares this one has declined.
+        self.declined = set()
+        # The addresses outside its customer that await an administrator's confirmation.
+        self.paused = set()
+
+    def is_paused(self, destination):
+        return destination.address in self.paused and customer_of(destination.address) != self.customer
+
+    def pause(self):
+        """An account without a script or an outside destination keeps its earlier pause."""
+        listed = [to for entries in self.lists.values() for to in entries if isinstance(to.target, str)]
+        outside = {to.address for to in listed if customer_of(to.address) != self.customer}
+        if outside or self.lists.get("sieve"):
+            self.paused = outside
 
 
 @dataclasses.dataclass
@@ -272,12 +290,13 @@ class Model:
             return [Copy(OLD + address, route, kinds)]
 
         def through(*wanted):
-            return [copy for kind in wanted for to in recipient.lists.get(kind, [])
+            return [copy for kind in wanted for to in recipient.lists.get(kind, []) if not recipient.is_paused(to)
                     for copy in self.expand(to, visits, (*route, recipient), (*kinds, kind))]
 
         copies = through("alias", "group", "forward") if recipient else []
         if isinstance(recipient, Account):
-            if recipient.keeps or not copies:
+            has_paused = any(recipient.is_paused(to) for kind in ("group", "forward") for to in recipient.lists.get(kind, []))
+            if recipient.keeps or has_paused or not copies:
                 copies.append(Copy(recipient, (*route, recipient), kinds))
             if recipient.lists.get("bcc"):
                 require(visits.setdefault(recipient, destination.by_address) == destination.by_address)
@@ -290,7 +309,8 @@ class Model:
         """Yields the final copies. A script whose redirect reaches nobody keeps the message."""
         for copy in copies:
             script = copy.to.lists.get("sieve", []) if isinstance(copy.to, Account) else []
-            redirected = [new for to in script for new in self.expand(to, {}, copy.route, (*copy.kinds, "sieve"))]
+            redirected = [new for to in script if not copy.to.is_paused(to)
+                          for new in self.expand(to, {}, copy.route, (*copy.kinds, "sieve"))]
             yield from self.run_sieve(redirected, given_away)
             if not redirected or copy.to.keeps:
                 yield copy
@@ -345,4 +365,5 @@ class Model:
 
     def sharing_with(self, guest, *objects):
         """Returns the accounts whose grant to a guest on one of `objects` is in force."""
-        return [one for one in self.active() if any((guest.key, name) in one.grants for name in objects)]
+        owners = [one for one in self.active() if one.may_share and one.key not in guest.declined]
+        return [one for one in owners if any((guest.key, name) in one.grants for name in objects)]

@@ -193,7 +193,7 @@ def sieve(model, dice, site):
 @operation(name="mailbox")
 @operation(name="calendar")
 def share(model, dice, site, name):
-    account = pick(dice, model.active())
+    account = pick(dice, [one for one in model.active() if one.may_share])
     guest = pick(dice, [one for one in model.active() if one.customer == account.customer and one is not account])
     stranger = pick(dice, [one for one in model.existing(Account) if one.customer != account.customer])
     account.grants.add((guest.key, name))
@@ -211,6 +211,37 @@ def revoke(model, dice, site):
     account.grants.remove((guest.key, name))
     yield f"take the {name} of {account.address} from {guest.address}"
     site.request(account, "DELETE", f"{site.home(account)}/mailboxes/acl/{guest.address}?{SHARED[name][1]}")
+
+
+@operation()
+def answer_shares(model, dice, site):
+    """A guest declines all that an owner shares, now and later, or takes that back."""
+    account, guest = pick(dice, [(account, guest) for account in model.active() for guest in model.active()
+                                 if account.may_share and any(key == guest.key for key, _ in account.grants)])
+    guest.declined ^= {account.key}
+    declines = account.key in guest.declined
+    yield f"let {guest.address} {'decline' if declines else 'accept'} the shares of {account.address}"
+    site.request(guest, "POST", f"{site.home(guest)}/shares/answer", {"owner": account.address, "declined": declines})
+
+
+@operation()
+def permit_sharing(model, dice, site):
+    account = pick(dice, owners(model), lambda one: one.grants)
+    account.may_share = not account.may_share
+    yield f"{'allow' if account.may_share else 'forbid'} {account.address} to share"
+    site.operate("PATCH", f"{site.home(account)}/permissions", {"share": account.may_share})
+
+
+@operation()
+def confirm_forwards(model, dice, site):
+    account = pick(dice, [one for one in owners(model) if one.paused])
+    stranger = pick(dice, [one for one in model.administrators.values() if one.customer != account.customer and one in model.active()])
+    account.paused = set()
+    yield f"confirm the forwards of {account.address}, which neither it nor {stranger.address} may"
+    request = "POST", f"{site.home(account)}/paused-forwards/confirm", {}
+    for caller in (account, stranger):
+        expect(site.refusal(caller, *request) == "not-allowed", SEPARATION, f"{caller.address} can confirm")
+    site.administer(account, *request)
 
 
 @operation(weight=2)
@@ -309,12 +340,17 @@ def issue(model, dice, site, kind):
 
 
 @operation(by="a new password")
-@operation(by="disabling and enabling it")
+@operation(weight=3, by="disabling and enabling it")
 def cut_off(model, dice, site, by):
     def concerns(account):
         return [one for one in model.issued if account in (one.holder, one.issuer)]
 
-    account = pick(dice, [one for one in model.active() if model.state(one.address) == LIVE], concerns)
+    def is_affected(account):
+        return concerns(account) or (by != "a new password" and any(account.lists.values()))
+
+    account = pick(dice, [one for one in model.active() if model.state(one.address) == LIVE], is_affected)
+    if by != "a new password":
+        account.pause()
     ended = concerns(account)
     model.issued = [one for one in model.issued if one not in ended]
     yield f"cut {account.address} off by {by}"

@@ -93,7 +93,7 @@ def test_grants_are_set_and_shown(server, pair, team):
     run(server, "account", "create", stranger)
     unknown = owner.command(f"SETACL INBOX nobody@{server.domain} lr")
     assert unknown[1].startswith(b"NO ") and owner.command(f"SETACL INBOX {stranger} lr") == unknown
-    for command in ('GETACL "%s"', f'SETACL "%s" {bob} +a', 'LISTRIGHTS "%s" anyone', f'DELETEACL "%s" {bob}'):
+    for command in ('GETACL "%s"', f'SETACL "%s" {bob} +a', 'LISTRIGHTS "%s" anyone', 'DELETEACL "%s" anyone'):
         guest.no(command % f"{team.root}/INBOX", b"[NOPERM]")
     team.grant("INBOX", "la")
     guest.ok(f'SETACL "{team.root}/INBOX" {bob} +r')

@@ -146,6 +146,7 @@ def test_a_leaver_loses_access_but_no_mail_and_returns(server, slapd):
     sessions, others = [mail.imap(server, login) for login in (cat, phone)], everywhere(server, own.login("dan"))
     token, device = console_token(server, cat), register(Page(server).sign_in(cat), cat)
     signed_in(server, device)
+    console(server, "PUT", f"/accounts/{own.at('cat')}/forward", {"to": ["cat@elsewhere.test"], "keep_copy": False})
     slapd.replace(own.dn("cat"), pwdAccountLockedTime="000001010000Z")
     assert own.sync()["listed"] == {("leave", "cat")}
     for session in sessions:
@@ -158,6 +159,7 @@ def test_a_leaver_loses_access_but_no_mail_and_returns(server, slapd):
     slapd.replace(own.dn("cat"), pwdAccountLockedTime=[])
     assert own.sync()["listed"] == {("return", "cat")}
     assert subjects(server, cat) == ["meanwhile"]
+    assert own.account("cat")["paused_forwards"]["destinations"] == ["cat@elsewhere.test"]
     assert accepted(server, phone) == set() and browser.call("GET", "/me")[0] == 401
     page = Page(server)
     assert page.refusal("POST", "/session/passkey", device.get(page)) == (422, "passkey-not-registered")

@@ -97,6 +97,29 @@ def test_an_account_returns_with_its_credentials_grants_and_places(node, tenant,
     Browser(node).sign_in(ann, "second-factor-due").do("POST", "/session/second-factor", {"code": codes[0]})
 
 
+@pytest.mark.parametrize("is_backup_older", [False, True])
+def test_a_restore_resumes_no_paused_forward(node, tenant, backup, is_backup_older):
+    ann = tenant.ann
+    console(node, "PUT", f"{home(ann)}/forward", {"to": ["ann@elsewhere.test"], "keep_copy": False})
+    if is_backup_older:
+        backup("create")
+    run(node, f"account disable {ann['address']}", f"account enable {ann['address']}")
+    if not is_backup_older:
+        backup("create")
+    purge(node, "account", ann["username"])
+    backup("restore", "--account", ann["address"])
+    assert console(node, "GET", home(ann))["paused_forwards"]["destinations"] == ["ann@elsewhere.test"]
+
+
+def test_a_restore_keeps_a_share_declined(node, tenant, backup):
+    ann, bob = tenant.ann, tenant.bob
+    run(node, f"account acl set {ann['address']} anyone lr", f"account acl decline {bob['address']} {ann['address']}")
+    backup("create")
+    purge(node, "account", bob["username"])
+    backup("restore", "--account", bob["address"])
+    assert [one["declined"] for one in console(node, "GET", f"{home(bob)}/shares")["items"]] == [True]
+
+
 @pytest.mark.tier("default", "any_driver")
 def test_later_revocations_and_restrictions_stay(node, tenant, backup):
     ann, bob, cy, name = tenant.ann, tenant.bob, tenant.create("cy"), tenant.name

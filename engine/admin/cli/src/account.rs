@@ -86,7 +86,7 @@ pub enum AccountCommand {
     },
     #[command(flatten)]
     Credential(CredentialCommand),
-    /// Reject logins and end the account's sessions; mail is still accepted
+    /// Reject logins, end the account's sessions and pause its forwards to the outside; mail is still accepted
     Disable(AccountArgument),
     /// Allow logins again
     Enable(AccountArgument),
@@ -106,6 +106,8 @@ pub enum AccountCommand {
     Address(AddressCommand),
     /// Forward the account's mail
     Forward(Forward),
+    /// Resume the forwards to the outside that are paused since the account was disabled or taken back
+    ConfirmForwards(crate::leavers::ConfirmForwards),
     /// Enable or disable services
     Services(Services),
     /// Set the quota
@@ -202,7 +204,7 @@ const COLUMNS: [Column<wire::AccountDetails>; 8] = [
     ("STATE", state),
 ];
 
-pub(super) const FIELDS: [Column<wire::AccountDetails>; 21] = [
+pub(super) const FIELDS: [Column<wire::AccountDetails>; 22] = [
     ("username", |v| v.account.username.clone()),
     ("domain", |v| optional(v.account.domain.as_ref())),
     ("addresses", addresses),
@@ -223,6 +225,7 @@ pub(super) const FIELDS: [Column<wire::AccountDetails>; 21] = [
     }),
     ("members", |v| joined(&v.account.members)),
     ("dead destinations", |v| joined(&v.account.dead_destinations)),
+    ("paused destinations", |v| optional(crate::leavers::paused(&v.account))),
     ("shard", |v| optional(v.account.shard)),
     ("created", |v| timestamp(v.account.created_ms)),
     ("password set", |v| timestamp(v.account.password_ms)),
@@ -251,6 +254,7 @@ fn state(details: &wire::AccountDetails) -> String {
         (account.ldap == Some(wire::LdapAccountState::Active), "LDAP"),
         (account.ldap == Some(wire::LdapAccountState::Left), "left LDAP"),
         (!account.dead_destinations.is_empty(), "dead destination"),
+        (account.paused_forwards.is_some(), "paused forwards"),
     ])
 }
 
@@ -297,16 +301,22 @@ impl AccountCommand {
             }
             AccountCommand::Change(change) => change.run(context, client),
             AccountCommand::Import(import) => import.run(context, client),
-            AccountCommand::Move { account, address } => relocate(context, client, account.account, address),
+            AccountCommand::Move { account, address } => ending_roles(context, client, &account, |client| {
+                relocate(context, client, account.account.clone(), address)
+            }),
             AccountCommand::Delete { account, confirm, purge, successor } => {
-                delete(context, client, &account, confirm, purge, successor)
+                ending_roles(context, client, &account, |client| {
+                    delete(context, client, &account, confirm, purge, successor)
+                })
             }
             AccountCommand::References(one) => context.output.list(&references(client, &one)?, &REFERENCES),
             AccountCommand::Password { account, stdin, none, must_change } => {
                 password(context, client, &account, stdin, none, must_change)
             }
             AccountCommand::Credential(command) => command.run(context, client),
-            AccountCommand::Disable(one) => patch(context, client, &one, disabled(true), "is disabled"),
+            AccountCommand::Disable(one) => ending_roles(context, client, &one, |client| {
+                patch(context, client, &one, disabled(true), "is disabled")
+            }),
             AccountCommand::Enable(one) => patch(context, client, &one, disabled(false), "is enabled"),
             AccountCommand::Lock(one) => {
                 patch(context, client, &one, locked(true), "is locked against delegates")
@@ -318,6 +328,7 @@ impl AccountCommand {
             }
             AccountCommand::Address(command) => command.run(context, client),
             AccountCommand::Forward(forward) => forward.run(context, client),
+            AccountCommand::ConfirmForwards(confirm) => confirm.run(context, client),
             AccountCommand::Services(services) => services.run(context, client),
             AccountCommand::Members(members) => members.run(context, client),
             AccountCommand::GroupPolicy(policy) => policy.run(context, client),
@@ -334,6 +345,18 @@ impl AccountCommand {
     }
 }
 
+/// Runs a command that can end the roles of a delegate or a reseller, and lists what that one has set.
+fn ending_roles(
+    context: &Context,
+    client: &mut Client,
+    one: &AccountArgument,
+    command: impl FnOnce(&mut Client) -> Result<(), CliError>,
+) -> Result<(), CliError> {
+    let (domains, username) = crate::leavers::roles_of(client, &one.account)?;
+    command(client)?;
+    crate::leavers::review_role(context, client, &domains, &username, false)
+}
+
 fn patch(
     context: &Context,
     client: &mut Client,
@@ -342,7 +365,8 @@ fn patch(
     sentence: &str,
 ) -> Result<(), CliError> {
     let details = client.send(&op::ChangeAccount { account: one.account.clone() }, &update)?;
-    context.output.done(&details, &format!("{} {sentence}", details.account.username))
+    context.output.done(&details, &format!("{} {sentence}", details.account.username))?;
+    crate::leavers::mention_pause(context, &details.account)
 }
 
 impl Create {

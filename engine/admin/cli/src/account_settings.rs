@@ -176,7 +176,9 @@ impl Forward {
         let username = &details.account.username;
         let to = joined(&details.account.forward_to);
         let copy = if body.keep_copy { ", and a copy is kept" } else { "" };
-        context.output.done(&details, &format!("mail for {username} is forwarded to {to}{copy}"))
+        let verb = if details.account.paused_forwards.is_some() { "has a forward" } else { "is forwarded" };
+        context.output.done(&details, &format!("mail for {username} {verb} to {to}{copy}"))?;
+        crate::leavers::mention_pause(context, &details.account)
     }
 }
 

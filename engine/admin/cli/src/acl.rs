@@ -2,7 +2,7 @@
 
 use crate::account::AccountArgument;
 use crate::client::Client;
-use crate::output::Column;
+use crate::output::{Column, optional, yes_no};
 use crate::{CliError, Context};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
@@ -23,6 +23,33 @@ pub enum AclCommand {
     },
     /// Remove one grant, or by default all grants to a grantee; --folder '*' names the whole mailbox
     Remove(Grant),
+    /// List what other accounts share with an account
+    Received(AccountArgument),
+    /// Decline one share, or by default all that an owner shares
+    Decline(Share),
+    /// Take a decline back
+    Accept(Share),
+}
+
+#[derive(Args, Debug)]
+pub struct Share {
+    #[command(flatten)]
+    account: AccountArgument,
+    /// The primary address of the account that shares
+    owner: String,
+    /// The ID that `estafette account acl received` shows
+    id: Option<String>,
+}
+
+impl Share {
+    fn answer(self, context: &Context, client: &mut Client, declined: bool) -> Result<(), CliError> {
+        let account = self.account.account;
+        let verb = if declined { "declined" } else { "accepted" };
+        let what = self.id.as_deref().unwrap_or("all shares");
+        let sentence = format!("{account} has {verb} {what} of {}", self.owner);
+        let body = wire::ShareAnswer { owner: self.owner, id: self.id, declined };
+        context.output.done(&client.send(&op::AnswerShare { account }, &body)?, &sentence)
+    }
 }
 
 #[derive(Args, Debug)]
@@ -42,12 +69,30 @@ pub struct Grant {
     address_book: Option<String>,
 }
 
-const GRANTS: [Column<wire::MailboxGrant>; 4] = [
+const GRANTS: [Column<wire::MailboxGrant>; 5] = [
     ("KIND", |v| kind(v.kind).to_owned()),
     ("NAME", |v| v.mailbox.clone()),
     ("GRANTEE", |v| v.grantee.clone()),
     ("RIGHTS", |v| v.rights.clone()),
+    ("INACTIVE", |v| optional(v.inactive.map(obstacle))),
 ];
+
+const RECEIVED: [Column<wire::ReceivedShare>; 6] = [
+    ("OWNER", |v| v.owner.clone()),
+    ("ID", |v| v.id.clone()),
+    ("KIND", |v| kind(v.kind).to_owned()),
+    ("NAME", |v| optional(v.name.as_ref())),
+    ("RIGHTS", |v| v.rights.clone()),
+    ("DECLINED", |v| yes_no(v.declined)),
+];
+
+fn obstacle(obstacle: wire::GrantObstacle) -> &'static str {
+    match obstacle {
+        wire::GrantObstacle::NotPermitted => "no permission to share",
+        wire::GrantObstacle::NoDirectory => "the directory is off",
+        wire::GrantObstacle::Declined => "declined",
+    }
+}
 
 fn kind(kind: wire::GrantKind) -> &'static str {
     match kind {
@@ -64,6 +109,12 @@ impl AclCommand {
             AclCommand::List(AccountArgument { account }) => {
                 client.call(&op::ListMailboxGrants { account })?
             }
+            AclCommand::Received(AccountArgument { account }) => {
+                let received = client.call(&op::ListReceivedShares { account })?;
+                return context.output.list(&received.items, &RECEIVED);
+            }
+            AclCommand::Decline(share) => return share.answer(context, client, true),
+            AclCommand::Accept(share) => return share.answer(context, client, false),
             AclCommand::Set { grant, rights } => {
                 let Grant { account, grantee, folder: mailbox, calendar, address_book } = grant;
                 let body = wire::NewMailboxGrant { mailbox, calendar, address_book, rights };

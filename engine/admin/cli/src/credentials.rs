@@ -278,7 +278,11 @@ fn take_back(
     lines.extend(done.more_passwords.then(|| "`estafette audit` shows the other passwords".to_owned()));
     lines.extend(done.held.then(|| "outgoing mail stays held until `estafette sender release`".to_owned()));
     lines.extend(done.forwards.iter().map(|forward| {
-        let state = if forward.enabled { "still in effect" } else { "switched off" };
+        let state = match (forward.paused, forward.enabled) {
+            (true, _) => "paused until `estafette account confirm-forwards`",
+            (false, true) => "still in effect",
+            (false, false) => "switched off",
+        };
         format!("review: {} to {} ({state})", forward.kind, forward.to)
     }));
     lines.extend(done.active_script.iter().map(|name| format!("review: the active Sieve script {name}")));

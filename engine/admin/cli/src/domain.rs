@@ -86,6 +86,9 @@ pub enum DomainCommand {
     /// Manage the accounts that have some rights in a domain
     #[command(subcommand)]
     Delegate(crate::permissions::DelegateCommand),
+    /// List or revoke what former delegates and resellers have set
+    #[command(subcommand)]
+    FormerStaff(crate::leavers::FormerStaffCommand),
     /// Show or change what owners may do by default; omitted options are unchanged
     Permissions {
         /// The name of the domain
@@ -320,6 +323,7 @@ impl DomainCommand {
             DomainCommand::Create(create) => return create.run(context, &mut client),
             DomainCommand::Administrator(command) => return command.run(context, &mut client),
             DomainCommand::Delegate(command) => return command.run(context, &mut client),
+            DomainCommand::FormerStaff(command) => return command.run(context, &mut client),
             DomainCommand::Permissions { name, options } => {
                 return options.run_on_domain(context, &mut client, name);
             }

@@ -144,6 +144,12 @@ pub enum CliError {
         /// The number of messages.
         count: u64,
     },
+    /// Some settings of a former delegate or reseller could not be revoked.
+    #[error("settings are still in effect ({count} in all); change them by hand")]
+    NotRevoked {
+        /// The number of settings.
+        count: usize,
+    },
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]
     Damaged {
@@ -166,7 +172,9 @@ impl CliError {
             CliError::NotCompared(_) => "not-compared",
             CliError::Unhealthy(_) => "unhealthy",
             CliError::ChecksNotPassed { .. } => "checks-not-passed",
-            CliError::Incomplete { .. } | CliError::NotRecalled { .. } => "incomplete",
+            CliError::Incomplete { .. } | CliError::NotRecalled { .. } | CliError::NotRevoked { .. } => {
+                "incomplete"
+            }
             CliError::ColdTierProblems { .. } => "cold-tier-problems",
             CliError::Damaged { .. } => "damaged",
             _ => "failed",

@@ -46,6 +46,7 @@ mod history;
 mod import;
 mod job;
 mod ldap;
+mod leavers;
 mod lists;
 mod login_block;
 mod login_name;

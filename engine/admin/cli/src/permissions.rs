@@ -3,7 +3,7 @@
 use crate::account::{AccountArgument, FIELDS};
 use crate::client::Client;
 use crate::output::{Column, joined, optional, set_flags, yes_no};
-use crate::{CliError, Context, units};
+use crate::{CliError, Context, leavers, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
@@ -27,8 +27,14 @@ pub enum DelegateCommand {
         #[arg(long)]
         open_locked: bool,
     },
-    /// Remove a delegate; the account stays
-    Remove(Member),
+    /// Remove a delegate, and list what it has set; the account stays
+    Remove {
+        #[command(flatten)]
+        member: Member,
+        /// Also revoke the passwords, links, forwards and grants that it has set
+        #[arg(long)]
+        revoke: bool,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -75,6 +81,9 @@ pub struct PermissionOptions {
     /// Give a disposable alias a name that does not contain the owner's
     #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
     choose_alias_names: Option<Choice<bool>>,
+    /// Share mail, calendars and address books with other accounts
+    #[arg(long, value_name = "yes|no|inherit", value_parser = switch)]
+    share: Option<Choice<bool>>,
     /// The number of aliases that an owner may create
     #[arg(long, value_name = "NUMBER|inherit", value_parser = count)]
     aliases: Option<Choice<u32>>,
@@ -132,13 +141,14 @@ const ADMINISTRATORS: [Column<wire::DomainAdministrator>; 4] = [
     ("ASSIGNED", |v| yes_no(v.assigned)),
 ];
 
-const PERMISSIONS: [Column<wire::PermissionSettings>; 17] = [
+const PERMISSIONS: [Column<wire::PermissionSettings>; 18] = [
     ("manager", |v| shown(yes_no(v.effective.manager), v.own.manager)),
     ("change-password", |v| shown(yes_no(v.effective.change_password), v.own.change_password)),
     ("forward-outside", |v| shown(yes_no(v.effective.forward_outside), v.own.forward_outside)),
     ("switch-services", |v| shown(yes_no(v.effective.switch_services), v.own.switch_services)),
     ("change-filter", |v| shown(yes_no(v.effective.change_filter), v.own.change_filter)),
     ("choose-alias-names", |v| shown(yes_no(v.effective.choose_alias_names), v.own.choose_alias_names)),
+    ("share", |v| shown(yes_no(v.effective.share), v.own.share)),
     ("aliases", |v| shown(v.effective.aliases.to_string(), v.own.aliases)),
     ("imap", |v| shown(yes_no(v.effective.imap), v.own.imap)),
     ("pop3", |v| shown(yes_no(v.effective.pop3), v.own.pop3)),
@@ -164,13 +174,17 @@ impl DelegateCommand {
             DelegateCommand::Set { member: Member { name, account }, rights, open_locked } => {
                 let sentence = format!("{account} is a delegate of {name}");
                 let body = wire::NewDelegate { rights, locked_closed: Some(!open_locked) };
-                context
-                    .output
-                    .done(&client.send(&op::SetDelegate { domain: name, account }, &body)?, &sentence)
+                let set = op::SetDelegate { domain: name.clone(), account: account.clone() };
+                context.output.done(&client.send(&set, &body)?, &sentence)?;
+                let (_, username) = leavers::roles_of(client, &account)?;
+                leavers::review_role(context, client, &[name], &username, false)
             }
-            DelegateCommand::Remove(Member { name, account }) => {
+            DelegateCommand::Remove { member: Member { name, account }, revoke } => {
                 let sentence = format!("{account} is no longer a delegate of {name}");
-                context.output.done(&client.call(&op::RemoveDelegate { domain: name, account })?, &sentence)
+                let remove = op::RemoveDelegate { domain: name.clone(), account: account.clone() };
+                context.output.done(&client.call(&remove)?, &sentence)?;
+                let (_, username) = leavers::roles_of(client, &account)?;
+                leavers::review_role(context, client, &[name], &username, revoke)
             }
         }
     }
@@ -208,6 +222,7 @@ impl PermissionOptions {
             switch_services: self.switch_services,
             change_filter: self.change_filter,
             choose_alias_names: self.choose_alias_names,
+            share: self.share,
             aliases: self.aliases,
             imap: self.imap,
             pop3: self.pop3,
@@ -273,6 +288,7 @@ const ACCESS: [Column<Shown>; 5] = [
             (permissions.switch_services, "switch-services"),
             (permissions.change_filter, "change-filter"),
             (permissions.choose_alias_names, "choose-alias-names"),
+            (permissions.share, "share"),
         ])
     }),
     ("own aliases", |v| format!("up to {}", v.access.permissions.aliases)),

@@ -39,11 +39,17 @@ pub enum ResellerCommand {
         username: String,
         /// The name of the customer
         customer: String,
+        /// Also revoke the passwords, links, forwards and grants that the former reseller has set
+        #[arg(long)]
+        revoke: bool,
     },
     /// Return a customer from its reseller to the provider
     Release {
         /// The name of the customer
         customer: String,
+        /// Also revoke the passwords, links, forwards and grants that the former reseller has set
+        #[arg(long)]
+        revoke: bool,
     },
 }
 
@@ -160,7 +166,7 @@ fn print_created(context: &Context, role: &str, created: &wire::CreatedOperator)
 impl ResellerCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
-        let (customer, reseller) = match self {
+        let (customer, reseller, revoke) = match self {
             ResellerCommand::Create { login, allowance } => {
                 let wire::NewOperator { username, real_name, password } = login.body()?;
                 let allowance = allowance.apply(wire::ResellerAllowance::default());
@@ -181,13 +187,16 @@ impl ResellerCommand {
                 let new = client.send(&op::SetResellerAllowance { reseller: username.clone() }, &body)?;
                 return context.output.done(&new, &format!("reseller {username} changed"));
             }
-            ResellerCommand::Assign { username, customer } => (customer, Some(username)),
-            ResellerCommand::Release { customer } => (customer, None),
+            ResellerCommand::Assign { username, customer, revoke } => (customer, Some(username), revoke),
+            ResellerCommand::Release { customer, revoke } => (customer, None, revoke),
         };
+        let former = client.call(&op::ShowCustomer { customer: customer.clone() })?.reseller;
         let changed =
             client.send(&op::SetCustomerReseller { customer }, &wire::CustomerReseller { reseller })?;
         let holder = changed.reseller.as_deref().unwrap_or("the provider");
-        context.output.done(&changed, &format!("customer {} now belongs to {holder}", changed.name))
+        context.output.done(&changed, &format!("customer {} now belongs to {holder}", changed.name))?;
+        let Some(former) = former else { return Ok(()) };
+        crate::leavers::review_role(context, &mut client, &changed.domain_names, &former, revoke)
     }
 }
 

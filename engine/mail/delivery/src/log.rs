@@ -254,6 +254,8 @@ struct Copies<'a> {
     dead_ends: Vec<(Party, &'a str)>,
     /// The forwards that were left out at a limit.
     limited: Vec<Via>,
+    /// The accounts that have a paused destination.
+    paused: Vec<AccountId>,
 }
 
 fn copies_of(plan: &Plan, recipients: usize) -> Vec<Copies<'_>> {
@@ -273,6 +275,9 @@ fn copies_of(plan: &Plan, recipients: usize) -> Vec<Copies<'_>> {
     }
     for (owner, via) in &plan.limited {
         all.get_mut(*owner).into_iter().for_each(|copies| copies.limited.push(*via));
+    }
+    for (owner, account) in &plan.paused {
+        all.get_mut(*owner).into_iter().for_each(|copies| copies.paused.push(*account));
     }
     for mailbox in &plan.deleted {
         for owner in &mailbox.owners {
@@ -405,12 +410,17 @@ impl Builder<'_> {
             let event = self.event(Status::Rejected, phrase!("dead-destination", name = *name));
             Recipient { verdict: Vec::new(), ..copy_of(first, *party, Destination::None, event) }
         });
+        let paused = copies.paused.iter().map(|account| {
+            let event = self.event(Status::Rejected, phrase!("forward-paused"));
+            let party = party_of(self.directory, *account);
+            Recipient { verdict: Vec::new(), ..copy_of(first, party, Destination::None, event) }
+        });
         let limited = copies.limited.iter().map(|via| {
             let event = self.event(Status::Rejected, phrase!("forwarding-limit"));
             let party = party_via(self.directory, *via);
             Recipient { verdict: Vec::new(), ..copy_of(first, party, Destination::None, event) }
         });
-        by_sieve.chain(by_policy).chain(dead).chain(limited).collect()
+        by_sieve.chain(by_policy).chain(dead).chain(paused).chain(limited).collect()
     }
 
     fn event(&self, status: Status, description: Phrase) -> Event {

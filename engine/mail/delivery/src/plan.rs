@@ -126,6 +126,8 @@ pub(crate) struct Plan {
     pub(crate) full: Vec<(ShardId, Mailbox)>,
     /// The destinations that accept no mail, each after its recipient and the party that lists it.
     pub(crate) dead_ends: Vec<(usize, Party, String)>,
+    /// The accounts that have a paused destination, each after its recipient.
+    pub(crate) paused: BTreeSet<(usize, AccountId)>,
     /// The target accounts that have not moved here, each with its address on the old server.
     pub(crate) unmoved: HashMap<AccountId, Address>,
     /// The accounts whose copies have been queued for their old servers.
@@ -312,6 +314,7 @@ impl Plan {
         if can_defer && let count @ 2.. = named().count() {
             self.mailbox_counts.insert(owner, count);
         }
+        self.paused.extend(targets.paused.iter().map(|account| (owner, *account)));
         let dead_ends = targets.dead_ends.iter();
         self.dead_ends.extend(dead_ends.map(|(via, name)| (owner, party_via(directory, *via), name.clone())));
         for target in &targets.mailboxes {

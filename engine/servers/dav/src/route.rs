@@ -42,6 +42,9 @@ impl Dav {
                         return Err(not_found());
                     }
                     let is_collection = matches!(target, Target::Collection(..));
+                    if is_collection && method == "DELETE" {
+                        return Box::pin(mount.decline(&self.mail, *home, user)).await;
+                    }
                     if is_collection && method == "PROPFIND" {
                         access.overlay = self.overlays(user).await?.remove(&mount.overlay_key(*home));
                     }

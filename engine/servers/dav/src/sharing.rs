@@ -5,12 +5,13 @@
 //!
 //! Invariant: the rights are read from the directory for each request, on the node that runs it.
 
+use crate::User;
 use crate::collection::storage_key;
 use crate::context::{Context, OrFail};
 use crate::http::Answer;
 use crate::target::Home;
-use estafette_dav::Error;
-use estafette_directory::{AclChange, Change, OwnerChange, Shared};
+use estafette_dav::{Condition, Error};
+use estafette_directory::{AclChange, Actor, Change, Origin, OwnerChange, Shared};
 use estafette_mailbox::DocumentEdit;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::yield_turn;
@@ -52,6 +53,21 @@ impl Mount {
         let on = Shared::Collection(storage_key(home, &self.name));
         let rights = mail.directory().read().rights_on(self.owner, &on, user);
         if user != self.owner && rights.has(Rights::READ) { rights } else { Rights::NONE }
+    }
+
+    /// Answers a `DELETE` of the collection, with which clients take a shared one out of their list.
+    pub(crate) async fn decline(&self, mail: &MailStore, home: Home, user: User) -> Result<Answer, Error> {
+        if user.is_read_only {
+            return Err(Condition::PRIVILEGES.failed("the token allows no changes"));
+        }
+        let on = Some(Shared::Collection(storage_key(home, &self.name)));
+        let change = OwnerChange::AnswerShare { owner: self.owner, on, accepted: false };
+        let change = Change::Owner { account: user.account, change };
+        match mail.peers().change(Actor::Account(user.account), Origin::Client(user.client), change).await {
+            Ok(_) => Ok(Answer::empty(204)),
+            Err(estafette_node::Error::Refused(refusal)) => Err(Error::http(403, refusal.to_string())),
+            Err(_) => Err(Error::http(503, "the directory is unavailable; try again later")),
+        }
     }
 
     /// The key of the user's own properties for it.

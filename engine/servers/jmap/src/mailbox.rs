@@ -3,6 +3,8 @@
 use crate::context::Context;
 use crate::error::OrFail;
 use crate::methods::{all_changes_since, changes_since, touched};
+use crate::settings::change_directory;
+use estafette_directory::{Change, OwnerChange, Shared};
 use estafette_jmap::{
     Changes, Comparator, Error, Fields, Filter, Get, Id, Object, QueryChanges, Set, SetResponse, Window,
     collation_key, object, patched,
@@ -281,12 +283,23 @@ fn create(context: &mut Context, properties: &Object) -> Result<Object, Error> {
     Ok(created)
 }
 
+/// Declines a shared mailbox for the guest, who then no longer sees it.
+fn decline(context: &Context, id: MailboxId) -> Result<Object, Error> {
+    let on = Some(Shared::Mailbox(id));
+    let change = OwnerChange::AnswerShare { owner: context.at.account, on, accepted: false };
+    change_directory(context, Change::Owner { account: context.user.account, change })?;
+    Ok(Object::new())
+}
+
 fn update(context: &mut Context, id: &str, patch: Object) -> Result<Object, Error> {
     let all = listed(context, &context.view()?)?;
     let mailbox = find(&all, context, id).ok_or_else(Error::not_found)?;
     let changed = patched(&render(context, mailbox), patch)?;
     let Wanted { parent, name, special_use, subscribed, sort_order } =
         Wanted::parse(context, &all, changed.clone())?;
+    if context.rights.is_some() && subscribed == Some(false) && changed.len() == 1 {
+        return decline(context, mailbox.id);
+    }
     if mailbox.path.is_inbox() && (parent.is_some() || name.is_some() || special_use.is_some()) {
         return Err(Error::new("forbidden", "the inbox keeps its name, its place and its role"));
     }

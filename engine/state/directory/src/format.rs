@@ -33,6 +33,7 @@ cluster_formats!(Change {
 
 cluster_formats!(PermissionsChange {
     FORMAT_FIRST: [AssignAdministrator, SetDelegate, ChangePermissions],
+    FORMAT_V0_2: [ConfirmForwards],
 } nested {
     Note: 0,
 });
@@ -80,6 +81,7 @@ cluster_formats!(CredentialEdit {
         CreateSignInLink,
         UseSignInLink,
     ],
+    FORMAT_V0_2: [RevokeSignInLink],
 });
 
 cluster_formats!(ClaimChange { FORMAT_V0_2: [Prove, Displace, NoteMx] });
@@ -128,6 +130,7 @@ cluster_formats!(OwnerChange {
         SetPreferences, SetFolderNaming, ChangeWebmail, CreateDisposable, ChangeDisposable, DeleteDisposable, ExpireDisposable,
         PauseForwarding, ReplaceSieve,
     ],
+    FORMAT_V0_2: [AnswerShare],
 } nested {
     Script: 0, Acl: 0,
 });

@@ -178,6 +178,7 @@ impl Directory {
             forward_keeps_copy: account.forwarding.as_ref().is_some_and(|r| r.keep_copy),
             members: names(account.group.as_ref().map(|g| g.members.as_slice())),
             dead_destinations: self.dead_in_account(account),
+            paused_forwards: self.paused_forwards(account),
             created_ms: account.created_ms,
             password_ms: account.password_ms,
             migration: (!is_live).then(|| self.migration_phase(account)),

@@ -28,6 +28,7 @@
 
 mod account;
 mod audit;
+mod authorship;
 mod budget;
 mod cluster;
 mod command;
@@ -74,6 +75,7 @@ pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptC
 pub use account::send_as::SenderPattern;
 pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
+pub use authorship::LeftSetting;
 pub use budget::{BudgetRefusal, CustomerBudgets};
 pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
 pub use cluster::decide::nodes::check_node_address;

@@ -5,8 +5,8 @@
 //! and a loop loses no mail: the back edge is skipped and reported in [`Targets::loops`]. The
 //! limits are [`DEPTH_MAX`], [`STEPS_MAX`] and [`TARGETS_MAX`].
 //!
-//! An account whose forward and group reach nobody keeps the mail. Mail to `postmaster` that would be
-//! refused goes to the mailbox of the domain's administrator (RFC 5321 §4.5.1).
+//! An account keeps the mail if its forward and group reach nobody, or have a paused destination. Mail to
+//! `postmaster` that would be refused goes to the mailbox of the domain's administrator (RFC 5321 §4.5.1).
 //!
 //! An address is deferred if all of its recipients are suspended. Beside another recipient, suspended ones
 //! are targets too, because the sender will not retry.
@@ -18,6 +18,7 @@ pub(crate) mod explain;
 pub(crate) mod foreign;
 mod members;
 mod old_server;
+mod remarks;
 pub(crate) mod restricted;
 mod targets;
 mod width;
@@ -40,7 +41,7 @@ pub const DEPTH_MAX: usize = 32;
 pub const STEPS_MAX: usize = 100_000;
 /// The most mailboxes and external addresses in one resolution.
 pub const TARGETS_MAX: usize = 10_000;
-/// The most dead ends, and the most loops, that are kept for the log.
+/// The most dead ends, paused accounts and loops that are kept for the log.
 const REMARKS_MAX: usize = 16;
 
 /// The result of resolving an address.
@@ -82,6 +83,8 @@ pub struct Targets {
     pub is_last_resort: bool,
     /// A few of the undeliverable destinations, each after the list that names it, for the log.
     pub dead_ends: Vec<(Via, String)>,
+    /// A few of the accounts that have a paused destination, for the log.
+    pub paused: Vec<AccountId>,
     /// A few of the names at which the expansion looped, for the log.
     pub loops: Vec<String>,
     /// The accounts that got the message from another account, each before that account.
@@ -593,8 +596,9 @@ impl<'a> Walk<'a> {
         while let Some((id, local)) = self.copied.pop() {
             self.copier = Some(Node::Account(id));
             let bcc = self.overlay.directory.user_rules(id).and_then(|user_rules| user_rules.bcc.get(&local));
+            let Some(from) = self.overlay.account(id) else { continue };
             for destination in bcc.into_iter().flatten() {
-                if self.overlay.account(id).is_some_and(|from| self.overlay.may_pass(from, destination)) {
+                if self.overlay.may_pass(from, destination) && !self.skips_paused(from, destination) {
                     self.destination(destination, Via::Copy(id))?;
                 }
             }
@@ -642,12 +646,17 @@ impl<'a> Walk<'a> {
         let reached = self.reached;
         let has_bcc = self.overlay.directory.user_rules(id).is_some_and(|rules| !rules.bcc.is_empty());
         let may_copy = has_bcc && account.services.forward && !self.stop_at_accounts;
+        let mut has_paused = false;
         if !self.stop_at_accounts {
             let without_forwards = self.without_forwards;
             let is_followed = |pass: &Pass| !(without_forwards && matches!(pass, Pass::Forwarding));
             for (destination, pass) in account.passes_to().filter(|(_, pass)| is_followed(pass)) {
                 if !self.overlay.may_pass(account, destination) {
                     self.dead_end(self.overlay.directory.destination_name(destination));
+                    continue;
+                }
+                if self.skips_paused(account, destination) {
+                    has_paused = true;
                     continue;
                 }
                 let via = match pass {
@@ -657,9 +666,10 @@ impl<'a> Walk<'a> {
                 self.destination(destination, via)?;
             }
         }
-        // Mail that none of the destinations may or can receive stays in the mailbox.
+        // Mail that none of the destinations may or can receive stays in the mailbox. A pause must
+        // lose no mail, so it stores even for an account whose mailbox is switched off.
         let passed = self.reached > reached;
-        let keeps = account.keeps() || (account.services.mailbox && !passed);
+        let keeps = account.keeps() || has_paused || (account.services.mailbox && !passed);
         if may_copy && (keeps || account.passes_to().any(|(to, _)| self.overlay.may_pass(account, to))) {
             self.copied.extend(name.local.clone().map(|local| (id, local)));
         }
@@ -673,21 +683,6 @@ impl<'a> Walk<'a> {
             self.dead_end(account.username.to_string());
         }
         self.within_limits()
-    }
-
-    /// Notes an undeliverable destination, unless it belongs to a list or account of another customer.
-    fn dead_end(&mut self, name: String) {
-        let customer = |node: Option<Node>| self.overlay.directory.customer_of_node(node?);
-        let is_own = customer(self.path.last().copied().or(self.copier)) == customer(self.start);
-        if is_own && self.targets.dead_ends.len() < REMARKS_MAX {
-            let via = match (self.copier, self.path.last().copied()) {
-                (Some(Node::Account(id)), _) => Via::Copy(id),
-                (_, Some(Node::Account(id))) => Via::Forwarding(id),
-                (_, Some(Node::Alias(id))) => Via::Alias(id),
-                (_, None) => return,
-            };
-            self.targets.dead_ends.push((via, name));
-        }
     }
 
     fn finish(&mut self, walked: Result<(), TooMany>) -> Resolution {

@@ -31,6 +31,9 @@ pub struct MailboxGrant {
     pub grantee: String,
     /// The rights, as letters out of `lrswipkxtea` (RFC 4314 §2.1).
     pub rights: String,
+    /// Present while the grant gives no right, for one of these reasons.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inactive: Option<GrantObstacle>,
 }
 
 /// The body of `PUT /accounts/{account}/mailboxes/acl/{grantee}`. It names at most one folder, calendar
@@ -63,4 +66,46 @@ pub struct MailboxGrantQuery {
     pub calendar: Option<String>,
     /// The last segment of the URL of an address book.
     pub address_book: Option<String>,
+}
+
+/// Why a grant gives no right.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum GrantObstacle {
+    /// The owner lacks the permission `share`.
+    NotPermitted,
+    /// The grant names `anyone`, and the directory of the domain is off.
+    NoDirectory,
+    /// The grantee has declined it, or had declined another share of the owner before.
+    Declined,
+}
+
+/// Something that another account shares with this one, as listed by `/accounts/{account}/shares`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ReceivedShare {
+    /// The primary address of the account that shares it.
+    pub owner: String,
+    /// Identifies the object among those of its owner.
+    pub id: String,
+    /// The kind of object.
+    pub kind: GrantKind,
+    /// The name as in a grant; `null` if the rights do not show it, or the owner's shard is unreachable.
+    pub name: Option<String>,
+    /// The rights that are offered, as letters out of `lrswipkxtea` (RFC 4314 §2.1).
+    pub rights: String,
+    /// Whether the account has declined it, and therefore has none of these rights.
+    pub declined: bool,
+}
+
+/// The body of `POST /accounts/{account}/shares/answer`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ShareAnswer {
+    /// The primary address of the account that shares.
+    pub owner: String,
+    /// The `id` of the share. If omitted, the answer applies to all that this owner shares.
+    #[serde(default)]
+    pub id: Option<String>,
+    /// True declines, and false takes a decline back.
+    pub declined: bool,
 }

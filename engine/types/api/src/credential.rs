@@ -262,6 +262,9 @@ pub struct ReviewedForward {
     pub to: String,
     /// Whether that setting is switched on.
     pub enabled: bool,
+    /// Present and true if the destination gets no mail until an administrator confirms it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 /// An account whose password somebody else has set, and may know.

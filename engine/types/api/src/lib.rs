@@ -46,6 +46,7 @@ mod health;
 mod history;
 mod import;
 mod import_export;
+mod leavers;
 mod list;
 mod mailbox;
 mod message_log;
@@ -83,7 +84,9 @@ pub use account::{
     MembersUpdate, NamedQuota, NewAccount, NewOperator, NewPassword, NewReseller, Quota,
 };
 pub use account_import::{AccountImport, AccountImportResult, AccountImportRow};
-pub use acl::{GrantKind, MailboxGrant, MailboxGrantQuery, NewMailboxGrant};
+pub use acl::{
+    GrantKind, GrantObstacle, MailboxGrant, MailboxGrantQuery, NewMailboxGrant, ReceivedShare, ShareAnswer,
+};
 pub use activity::{
     ClusterActivity, ClusterActivityQuery, LoadSample, NodeActivity, QueueGroup, QueueSummary,
 };
@@ -136,6 +139,7 @@ pub use import_export::{
     MirrorEntry, MirrorRequest, MirrorResult, MirrorStep, NewDavImport, NewImapImports, PasswordImport,
     PasswordImportOutcome, parse_logins,
 };
+pub use leavers::{ForwardConfirmation, RefusedRevocation, RevokedSettings, SettingsRevocation};
 pub use list::{AccountDeleteQuery, ConfirmQuery, DeleteQuery, Deletion, Empty, ListQuery, Order, Page};
 pub use mailbox::{CreatedMailbox, MailboxList, NewMailbox};
 pub use message_log::{

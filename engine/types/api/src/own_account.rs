@@ -41,9 +41,11 @@ pub struct AccountDelivery {
     pub arriving: Vec<crate::ArrivingAddress>,
     /// Whether `arriving` may lack some, because there are very many aliases and groups.
     pub arriving_truncated: bool,
-    /// The destinations of the forward that receive mail now, given the services and the permissions.
+    /// The destinations of the forward that receive mail now, given the services, the permissions and
+    /// the pause.
     pub forwarded_to: Vec<String>,
-    /// The destinations that rules and auto-replies name, if the service `forward` is on.
+    /// The destinations that rules and auto-replies name, if the service `forward` is on and they are
+    /// not paused.
     pub redirected_to: Vec<String>,
 }
 

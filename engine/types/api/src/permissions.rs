@@ -54,6 +54,8 @@ pub struct PermissionChoices {
     pub change_filter: Option<bool>,
     /// Give a disposable alias a name that does not contain the owner's.
     pub choose_alias_names: Option<bool>,
+    /// Share mail, calendars and address books with other accounts.
+    pub share: Option<bool>,
     /// The number of aliases that the owner may create.
     pub aliases: Option<u32>,
     /// Read mail with IMAP.
@@ -114,6 +116,9 @@ pub struct PermissionsUpdate {
     /// Give a disposable alias a name that does not contain the owner's.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub choose_alias_names: Option<Option<bool>>,
+    /// Share mail, calendars and address books with other accounts.
+    #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
+    pub share: Option<Option<bool>>,
     /// The number of aliases that the owner may create, at most 1,000.
     #[serde(deserialize_with = "crate::nullable", skip_serializing_if = "Option::is_none")]
     pub aliases: Option<Option<u32>>,

@@ -112,12 +112,27 @@ pub struct AccountInfo {
     pub members: Vec<String>,
     /// The members, forwards, Bcc recipients and redirects within the customer that receive no mail.
     pub dead_destinations: Vec<String>,
+    /// Present while destinations outside the customer await an administrator's confirmation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paused_forwards: Option<PausedForwards>,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
     /// The time of the last password change, in milliseconds since the Unix epoch, or 0.
     pub password_ms: u64,
     /// The phase of its move from the old server; `null` if its domain is live.
     pub migration: Option<crate::MigrationPhase>,
+}
+
+/// The forwards, members, Bcc recipients, redirects and notifications of an account that get no mail,
+/// because the account was disabled or taken back. The mail stays in its mailbox.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PausedForwards {
+    /// The start of the pause, in milliseconds since the Unix epoch.
+    pub since_ms: u64,
+    /// The addresses, in lower case and sorted.
+    pub destinations: Vec<String>,
+    /// Whether a Sieve script may compute further addresses from variables. Those are paused too.
+    pub computed: bool,
 }
 
 named_enum! {

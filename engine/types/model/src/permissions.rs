@@ -37,6 +37,8 @@ pub struct Permissions {
     pub change_filter: bool,
     /// Give a disposable alias a name that does not contain the owner's.
     pub choose_alias_names: bool,
+    /// Share mail, calendars and address books with other accounts.
+    pub share: bool,
     /// The number of aliases that the owner may create.
     pub aliases: u32,
     /// Read mail with IMAP.
@@ -64,6 +66,7 @@ impl Default for Permissions {
             switch_services: true,
             change_filter: true,
             choose_alias_names: false,
+            share: true,
             aliases: 10,
             imap: true,
             pop3: true,
@@ -108,4 +111,61 @@ named_enum! {
         /// passwords and sign-in links. A token has this area only if it lists it.
         Billing = (12, "billing"),
     }
+}
+
+named_enum! {
+    /// A kind of setting that leads mail to somebody, or lets somebody in.
+    pub enum StaffSettingKind {
+        /// The present password of an account. Revoking it leaves the account without one.
+        Password = (0, "password"),
+        /// The same for a password that was chosen through an invitation, which its author could have used.
+        InvitedPassword = (1, "invited-password"),
+        /// An unused invitation.
+        Invitation = (2, "invitation"),
+        /// An unused sign-in link.
+        SignInLink = (3, "sign-in-link"),
+        /// The recipient of an invitation that has become the recovery address.
+        RecoveryAddress = (4, "recovery-address"),
+        /// The binding of an account to an identity provider.
+        OpenIdBinding = (5, "oidc-binding"),
+        /// A destination of the forward.
+        Forward = (6, "forward"),
+        /// A member of a group.
+        Member = (7, "member"),
+        /// A Bcc recipient.
+        Bcc = (8, "bcc"),
+        /// The recipient who gets the mail while an auto-reply is active.
+        AutoReply = (9, "auto-reply"),
+        /// An address in a rule or a Sieve script. Revoking it deactivates a hand-written script.
+        Redirect = (10, "redirect"),
+        /// A hand-written Sieve script that may forward. Revoking it deactivates the script.
+        Script = (11, "script"),
+        /// A destination of an alias. Revoking the last one deletes the alias.
+        Alias = (12, "alias"),
+        /// The catch-all of a domain.
+        CatchAll = (13, "catch-all"),
+        /// A grant to send as other addresses.
+        SendAs = (14, "send-as"),
+        /// A grant on mail, a calendar or an address book.
+        Grant = (15, "grant"),
+        /// The role of a domain administrator.
+        Administrator = (16, "administrator"),
+        /// The appointment of a delegate.
+        Delegate = (17, "delegate"),
+    }
+}
+
+/// Something that a delegate or a reseller has set, and that has outlasted its rights.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FormerStaffSetting {
+    /// Identifies the setting in a revocation.
+    pub id: String,
+    /// The username of the delegate or the reseller; `null` if its account has been purged.
+    pub author: Option<String>,
+    /// The address of the account or the alias that has the setting.
+    pub address: String,
+    /// The kind of setting.
+    pub kind: StaffSettingKind,
+    /// The destination, the grantee, the sender, the script or the domain, if the kind has one.
+    pub value: Option<String>,
 }

@@ -67,6 +67,10 @@ named_enum! {
         Switching = (12, "switching"),
         /// The sender may not write to this alias or group.
         Restricted = (13, "restricted"),
+        /// It is not passed on until an administrator confirms the destination.
+        Paused = (14, "paused"),
+        /// It is not passed on, because the permission or the feature `forward-outside` is missing.
+        NotPermitted = (15, "not-permitted"),
     }
 }
 

@@ -8,7 +8,9 @@ use axum::Json;
 use axum::extract::State;
 use estafette_api_types::operations as op;
 use estafette_api_types::{self as wire, GrantKind};
-use estafette_directory::{Account, AclChange, Change, Grantee, OwnerChange, Right, Shared};
+use estafette_directory::{
+    Account, AclChange, Change, Denial, Directory, Grantee, OwnerChange, Right, Shared,
+};
 use estafette_mailbox::{MailboxName, Refusal};
 use estafette_types::{AccountId, Rights, RightsEdit};
 use std::collections::BTreeMap;
@@ -110,7 +112,7 @@ fn parse_rights(text: &str) -> Result<RightsEdit, ApiError> {
     edit.map_err(|reason| ApiError::invalid("rights", "invalid-rights", reason))
 }
 
-fn kind_of(on: &Shared) -> GrantKind {
+pub(super) fn kind_of(on: &Shared) -> GrantKind {
     match on {
         Shared::Mail => GrantKind::Mail,
         Shared::Mailbox(_) => GrantKind::Folder,
@@ -149,6 +151,31 @@ fn find(objects: &Objects, kind: GrantKind, name: &str) -> Result<Shared, ApiErr
     })
 }
 
+/// Whoever manages an account knows all its names, even where the directory is off.
+fn find_grantee(directory: &Directory, caller: Caller, owner: AccountId, name: &str) -> Option<Grantee> {
+    directory.grantee_named(owner, name).or_else(|| {
+        let id = caller.managed_account(directory, name).ok()?;
+        let is_colleague = directory.customer_of_account(id) == directory.customer_of_account(owner);
+        is_colleague.then_some(Grantee::Account(id))
+    })
+}
+
+fn obstacle(
+    directory: &Directory,
+    owner: AccountId,
+    on: &Shared,
+    to: Grantee,
+) -> Option<wire::GrantObstacle> {
+    match directory.may_share_with(owner, to) {
+        Err(estafette_directory::Refusal::Denied(Denial::NoDirectory)) => {
+            Some(wire::GrantObstacle::NoDirectory)
+        }
+        Err(_) => Some(wire::GrantObstacle::NotPermitted),
+        Ok(()) => matches!(to, Grantee::Account(user) if directory.has_declined(user, owner, on))
+            .then_some(wire::GrantObstacle::Declined),
+    }
+}
+
 /// Changes the rights on one object, or with `None` on all that the grantee has rights on.
 async fn set(
     api: &Api,
@@ -159,7 +186,7 @@ async fn set(
     edit: RightsEdit,
 ) -> Result<wire::Page<wire::MailboxGrant>, ApiError> {
     let account = owner.account;
-    let grantee = api.directory().grantee_named(account, identifier);
+    let grantee = find_grantee(&api.directory(), caller, account, identifier);
     let grantee = grantee.filter(|grantee| *grantee != Grantee::Account(account)).ok_or_else(|| {
         let reason = format!("'{identifier}' is neither another account of the same customer nor 'anyone'");
         ApiError::invalid("grantee", "unknown-grantee", reason)
@@ -188,8 +215,9 @@ fn grants(api: &Api, account: AccountId, objects: &Objects) -> wire::Page<wire::
     let directory = api.directory();
     let shown = directory.grants_of(account).filter_map(|(on, grantee, rights)| {
         let mailbox = objects.get(on)?.clone();
+        let inactive = obstacle(&directory, account, on, grantee);
         let grantee = directory.grantee_name(grantee)?;
-        Some(wire::MailboxGrant { kind: kind_of(on), mailbox, grantee, rights: rights.to_string() })
+        Some(wire::MailboxGrant { kind: kind_of(on), mailbox, grantee, rights: rights.to_string(), inactive })
     });
     let mut items: Vec<_> = shown.collect();
     drop(directory);

@@ -12,6 +12,7 @@ pub(crate) mod own_account;
 pub(crate) mod purge;
 pub(crate) mod send_as;
 pub(crate) mod services;
+pub(crate) mod shares;
 pub(crate) mod user_rules;
 
 use crate::http::caller::Caller;

@@ -22,6 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
         op::SetForward => set_forward,
         op::RemoveForward => remove_forward,
         op::ChangeMembers => change_members,
+        op::ConfirmForwards => confirm_forwards,
     ]
 }
 
@@ -102,6 +103,18 @@ async fn remove_forward(
 ) -> Result<Json<wire::AccountDetails>, ApiError> {
     let change = Change::SetForwarding { account, forwarding: None };
     api.change_forwards(caller, change).await?;
+    accounts::details(&api, account).await.map(Json)
+}
+
+/// Handles [`op::ConfirmForwards`].
+async fn confirm_forwards(
+    State(api): State<Api>,
+    caller: Caller,
+    Authorized(account): Authorized<AccountId>,
+    JsonBody(input): JsonBody<wire::ForwardConfirmation>,
+) -> Result<Json<wire::AccountDetails>, ApiError> {
+    let change = PermissionsChange::ConfirmForwards { account, addresses: input.destinations };
+    api.peers.change(caller.actor, caller.origin, Change::Permissions(change)).await?;
     accounts::details(&api, account).await.map(Json)
 }
 

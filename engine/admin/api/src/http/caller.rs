@@ -197,6 +197,7 @@ impl Caller {
         if !self.manages(directory, AccountId(info.id)) {
             info.forward_to = Vec::new();
             info.members = Vec::new();
+            info.paused_forwards = None;
             info.addresses.iter_mut().for_each(|address| address.bcc.clear());
         }
     }

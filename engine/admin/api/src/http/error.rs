@@ -322,7 +322,8 @@ fn store_status(error: &StoreError) -> (StatusCode, &'static str) {
 
 fn refusal_status(refusal: &Refusal) -> StatusCode {
     match refusal {
-        Refusal::NotAllowed | Refusal::Denied(Denial::Closed | Denial::Imposed | Denial::NotPermitted(_)) => {
+        Refusal::NotAllowed
+        | Refusal::Denied(Denial::Closed | Denial::Imposed | Denial::NotPermitted(_) | Denial::NoDirectory) => {
             StatusCode::FORBIDDEN
         }
         Refusal::Feature(_) => StatusCode::FORBIDDEN,

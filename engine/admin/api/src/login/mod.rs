@@ -2,6 +2,7 @@
 
 pub(crate) mod blocks;
 pub(crate) mod credentials;
+pub(crate) mod former_staff;
 pub(crate) mod ldap;
 pub(crate) mod names;
 pub(crate) mod openid;

@@ -252,11 +252,14 @@ impl Evaluation<'_> {
             .filter(|_| !is_at_home && !directory.may_send_as(account, written_to))
     }
 
-    /// Resolves a destination. A remote address has empty targets, and one that is invalid or
+    /// Resolves a destination. A remote address has empty targets, and one that is invalid, paused or
     /// forbidden to the account yields `None`.
     fn resolved(&self, by: AccountId, to: &Destination) -> Option<(Address, Targets)> {
         let directory = self.acceptor.directory().read();
-        directory.account(by).filter(|account| directory.may_forward_to(account, to))?;
+        let account = directory.account(by)?;
+        if !directory.may_forward_to(account, to) || directory.is_paused(account, to) {
+            return None;
+        }
         let address = directory.destination_address(to)?;
         match directory.for_poster(directory.resolve_redirect(&address), self.poster) {
             Resolution::Deliver(targets) => Some((address, targets)),
@@ -421,6 +424,10 @@ impl Evaluation<'_> {
         header: Option<&Arc<[u8]>>,
         plan: &mut Plan,
     ) -> bool {
+        if self.acceptor.directory().read().is_redirect_paused(by, to) {
+            plan.paused.extend(owners.iter().map(|owner| (*owner, by)));
+            return false;
+        }
         let known_accounts = plan.sieve_pending.len();
         let known_addresses = plan.outside.len();
         let bound = self.acceptor.directory().read().redirect_destination(by, to.clone());
@@ -503,6 +510,9 @@ impl Evaluation<'_> {
             return None;
         }
         let spelled = Address::parse(&asked.to).ok()?;
+        if self.acceptor.directory().read().is_redirect_paused(account, &spelled) {
+            return None;
+        }
         let bound = self.acceptor.directory().read().redirect_destination(account, spelled)?;
         let (to, _) = self.resolved(account, &bound)?;
         let address = self.written_to(owner, account)?;

@@ -66,7 +66,10 @@ impl Guard<'_> {
                 special_use.map_or(Ok(()), |_| for_role(Rights::CREATE))?;
             }
             Edit::UpdateMailbox { subscribed: Some(_), .. } => {
-                return Err(Error::new("forbidden", "a shared mailbox is always subscribed"));
+                return Err(Error::new(
+                    "forbidden",
+                    "unsubscribe from a shared mailbox in an update of its own",
+                ));
             }
             Edit::UpdateMailbox { id, parent, name, special_use, sort_order, .. } => {
                 if parent.is_some() || name.is_some() || sort_order.is_some() {

@@ -66,6 +66,23 @@ fn is_offered(method: &str, rights: &MailRights) -> bool {
     }
 }
 
+/// Whether a call does nothing but unsubscribe from mailboxes. That declines them, and changes nothing
+/// in their account.
+fn only_declines(method: &str, arguments: &Object) -> bool {
+    let is_absent = |name: &str| match arguments.get(name) {
+        None | Some(Value::Null) => true,
+        Some(Value::Array(items)) => items.is_empty(),
+        Some(Value::Object(members)) => members.is_empty(),
+        Some(_) => false,
+    };
+    let Some(Value::Object(updates)) = arguments.get("update") else { return false };
+    let unsubscribe = serde_json::json!({"isSubscribed": false});
+    method == "Mailbox/set"
+        && is_absent("create")
+        && is_absent("destroy")
+        && updates.values().all(|patch| *patch == unsubscribe)
+}
+
 /// Admits the call of a guest, and removes the [suffix](state_suffix) from the states in its arguments.
 /// Returns the arguments, and the suffix for the response. The calls of the owner pass unchanged.
 pub(crate) fn enter(
@@ -81,14 +98,14 @@ pub(crate) fn enter(
             format!("the account does not share {method}"),
         ));
     }
-    if is_change && is_read_only(rights) {
+    let mut arguments = arguments.rest();
+    if is_change && is_read_only(rights) && !only_declines(method, &arguments) {
         return Err(Error::new("accountReadOnly", "the account is shared only for reading"));
     }
     // A copy passes its states on to other calls.
     if method.ends_with("/copy") {
-        return Ok((arguments, None));
+        return Ok((Fields::arguments(arguments), None));
     }
-    let mut arguments = arguments.rest();
     let suffix = state_suffix(rights);
     for name in ["sinceState", "sinceQueryState", "ifInState"] {
         let Some(Value::String(state)) = arguments.get_mut(name) else { continue };

@@ -8,12 +8,16 @@
 //! - A grant is in force only between [colleagues](Directory::are_colleagues). The grants of a deleted
 //!   account or mailbox therefore need no timely removal.
 //! - An account that leaves its customer loses the grants that it has made and those that it holds.
+//! - A grant that could not be [made now](Directory::may_share_with), or that its recipient has
+//!   [declined](Directory::has_declined), stays stored and gives no right.
 
-use crate::AccountHome;
 use crate::model::Account;
+use crate::policy::permissions::{Denial, Permission};
+use crate::refusal::Refusal;
 use crate::store::references::{IdMap, References};
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
+use crate::{AccountHome, FORMAT_V0_2};
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, DomainId, MailRights, MailboxId, Rights, RightsEdit};
 use std::collections::{BTreeMap, BTreeSet};
@@ -160,7 +164,7 @@ impl Directory {
         let Some((record, grantees)) = self.grants_for(owner, user) else { return Rights::NONE };
         let whole = matches!(on, Shared::Mailbox(_)).then_some(&Shared::Mail);
         let mut rights = Rights::NONE;
-        for on in whole.into_iter().chain([on]) {
+        for on in whole.into_iter().chain([on]).filter(|on| !self.has_declined(user, owner, on)) {
             for grantee in grantees {
                 rights = rights | record.grants.get(&(on.clone(), grantee)).copied().unwrap_or_default();
             }
@@ -176,6 +180,7 @@ impl Directory {
         } else if let Some((record, grantees)) = self.grants_for(owner, user) {
             for ((on, _), rights) in record.grants.iter().filter(|((_, to), _)| grantees.contains(to)) {
                 match on {
+                    _ if self.has_declined(user, owner, on) => {}
                     Shared::Mail => all.add(None, *rights),
                     Shared::Mailbox(id) => all.add(Some(*id), *rights),
                     Shared::Collection(_) => {}
@@ -189,11 +194,45 @@ impl Directory {
     fn grants_for(&self, owner: AccountId, user: AccountId) -> Option<(&AclRecord, [Grantee; 2])> {
         let record = self.acls.get(&owner).filter(|_| self.are_colleagues(owner, user))?;
         let own = Grantee::Account(user);
-        let is_in_domain = self.account(user)?.domain == Some(record.domain);
-        Some((record, [own, if is_in_domain { Grantee::Anyone } else { own }]))
+        self.may_share_with(owner, own).ok()?;
+        let is_anyone = self.account(user)?.domain == Some(record.domain) && self.knows_anyone(record.domain);
+        Some((record, [own, if is_anyone { Grantee::Anyone } else { own }]))
     }
 
-    /// The other accounts whose grants to `user` are in force, in the order of their IDs.
+    /// Whether grants to [`Grantee::Anyone`] work in a domain. Version 0.1 does not ask for the
+    /// directory, and all replicas must agree.
+    fn knows_anyone(&self, domain: DomainId) -> bool {
+        self.has_address_book(domain) || self.format() < FORMAT_V0_2
+    }
+
+    /// Checks that the grants of `owner` to a grantee can be made, and are in force. Whoever makes a
+    /// grant, the permission is that of the owner.
+    ///
+    /// # Errors
+    /// [`Denial::NotPermitted`] without the permission, and [`Denial::NoDirectory`] for `anyone` in a
+    /// domain whose directory is off.
+    pub fn may_share_with(&self, owner: AccountId, grantee: Grantee) -> Result<(), Refusal> {
+        self.permit(owner, Permission::Share)?;
+        let domain = self.account(owner).and_then(|account| account.domain);
+        if grantee == Grantee::Anyone && !domain.is_some_and(|domain| self.knows_anyone(domain)) {
+            return Err(Denial::NoDirectory.into());
+        }
+        Ok(())
+    }
+
+    /// The objects that `owner` shares with `user`, with the rights on each, including the declined ones.
+    pub fn offered(&self, owner: AccountId, user: AccountId) -> BTreeMap<Shared, Rights> {
+        let mut all: BTreeMap<Shared, Rights> = BTreeMap::new();
+        if let Some((record, grantees)) = self.grants_for(owner, user).filter(|_| owner != user) {
+            for ((on, _), rights) in record.grants.iter().filter(|((_, to), _)| grantees.contains(to)) {
+                let held = all.entry(on.clone()).or_default();
+                *held = *held | *rights;
+            }
+        }
+        all
+    }
+
+    /// The colleagues that have made grants to `user`, in the order of their IDs.
     pub fn sharing_with(&self, user: AccountId) -> Vec<&Arc<Account>> {
         let owners = self.grantors_of(user).into_iter().filter(|owner| self.are_colleagues(*owner, user));
         owners.filter_map(|owner| self.account(owner)).collect()
@@ -266,13 +305,24 @@ impl Directory {
     }
 
     /// Looks up `anyone`, or a login name at the customer of `owner`. Accounts of other customers are
-    /// not found.
+    /// not found. Where a directory is off, only the primary address is, because the list of grants
+    /// would turn any other name into that address.
     pub fn grantee_named(&self, owner: AccountId, identifier: &str) -> Option<Grantee> {
         if identifier.eq_ignore_ascii_case(ANYONE) {
             return Some(Grantee::Anyone);
         }
-        let id = self.login(identifier)?.account.id;
-        self.have_one_customer(owner, id).then_some(Grantee::Account(id))
+        let account = self.login(identifier)?.account;
+        let is_listed = |id: AccountId| {
+            self.account(id).and_then(|one| one.domain).is_some_and(|domain| self.has_address_book(domain))
+        };
+        let is_primary = || {
+            let typed = Address::parse(identifier.trim()).ok()?;
+            let holder = self.account_at(&typed)?;
+            Some(holder.addresses.first()?.local.folded() == typed.local.folded())
+        };
+        let is_known =
+            account.id == owner || (is_listed(owner) && is_listed(account.id)) || is_primary() == Some(true);
+        (is_known && self.have_one_customer(owner, account.id)).then_some(Grantee::Account(account.id))
     }
 
     /// `anyone`, or the primary address of an account; `None` if the account is deleted.

@@ -6,7 +6,7 @@
 //!   alias rejects mail exactly when the record is disabled or expired, so routing needs no clock.
 //! - An account has an active forward or a paused one, never both.
 
-use crate::account::acl::AclChange;
+use crate::account::acl::{AclChange, Shared};
 use crate::account::scripts::ScriptChange;
 use crate::model::{Alias, AliasId, Forwarding};
 use crate::store::tables::Directory;
@@ -129,6 +129,15 @@ pub enum OwnerChange {
     #[n(9)] ChangeWebmail(#[n(0)] WebmailPreferences),
     /// Sets the separator and prefix of mailbox names in IMAP and Sieve.
     #[n(10)] SetFolderNaming(#[n(0)] FolderNaming),
+    /// Declines what another account shares with this one, or takes that back.
+    #[n(11)] AnswerShare {
+        /// The account that shares.
+        #[n(0)] owner: AccountId,
+        /// The object; `None` for all that the owner shares.
+        #[n(1)] on: Option<Shared>,
+        /// False declines.
+        #[n(2)] accepted: bool,
+    },
 }
 
 impl OwnerChange {
@@ -144,6 +153,8 @@ impl OwnerChange {
             OwnerChange::ReplaceSieve { .. } | OwnerChange::Script(_) => "account.rules",
             OwnerChange::Acl(AclChange::Edit { .. }) => "account.acl",
             OwnerChange::Acl(_) => "account.acl.follow",
+            OwnerChange::AnswerShare { accepted: true, .. } => "account.share.accept",
+            OwnerChange::AnswerShare { .. } => "account.share.decline",
         }
     }
 }
@@ -215,6 +226,18 @@ pub enum OwnerRefusal {
         /// A name that would be allowed.
         #[n(0)] example: String,
     },
+    /// An address that is to be confirmed is not paused.
+    #[error("{address} is not among the paused destinations of the account")]
+    #[n(12)] NotPaused {
+        /// The address.
+        #[n(0)] address: String,
+    },
+    /// The other account does not share this object with the account.
+    #[error("this is not shared with the account")]
+    #[n(13)] UnknownShare,
+    /// A folder cannot be declined by itself, because the account uses the whole mailbox.
+    #[error("the whole mailbox is shared; decline that instead of one of its folders")]
+    #[n(14)] WholeMailboxShared,
 }
 
 impl OwnerRefusal {
@@ -232,6 +255,9 @@ impl OwnerRefusal {
             OwnerRefusal::InvalidScriptName => "invalid-script-name",
             OwnerRefusal::ScriptLimit { .. } => "script-limit",
             OwnerRefusal::ScriptQuota { .. } => "script-quota",
+            OwnerRefusal::NotPaused { .. } => "not-paused",
+            OwnerRefusal::UnknownShare => "unknown-share",
+            OwnerRefusal::WholeMailboxShared => "whole-mailbox-shared",
         }
     }
 }

@@ -348,6 +348,8 @@ impl Directory {
         draft.check_owner_limits(command)?;
         draft.track_delegates(command);
         draft.revoke_delegated();
+        draft.pause_forwards(&command.change);
+        draft.track_authors(command);
         draft.track_administrators(command);
         draft.delete_obsolete_verifiers();
         draft.end_sign_ins(command);

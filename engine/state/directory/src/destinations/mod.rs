@@ -18,6 +18,7 @@ use crate::command::Actor;
 use crate::model::{AccountAddress, Destination, HostedDomain, Role};
 use crate::refusal::Refusal;
 use crate::resolve::Node;
+use crate::store::indexes::Referrer;
 use crate::store::tables::Directory;
 use estafette_record::{Decode, Encode};
 use estafette_types::{AccountId, Address, CustomerId, LocalPart, Username};
@@ -76,13 +77,26 @@ impl Directory {
         account.map(|account| Destination::Account(account.id)).ok_or_else(unknown)
     }
 
-    /// Whether an actor belongs to, or has a right at, the customer of an account.
+    /// Whether an actor has a right at the customer of an account, or may know its username as a
+    /// colleague. Usernames are a counter, so a colleague needs the directory of the account's domain.
     fn knows(&self, actor: Actor, id: AccountId) -> bool {
         let Actor::Account(actor) = actor else { return true };
         let customer = self.customer_of_account(id);
+        let is_shown = || {
+            let domain = self.account(id).and_then(|account| account.domain);
+            actor == id || domain.is_some_and(|domain| self.has_address_book(domain)) || self.lists(actor, id)
+        };
         self.account(actor).is_some_and(|account| account.role == Role::Operator)
-            || (customer.is_some() && self.customer_of_account(actor) == customer)
+            || (customer.is_some() && self.customer_of_account(actor) == customer && is_shown())
             || self.domains_with(actor, None).into_iter().any(|id| self.customer_of_domain(id) == customer)
+    }
+
+    /// Whether the settings of `holder` show the username of an account, and may be saved with it again.
+    fn lists(&self, holder: AccountId, id: AccountId) -> bool {
+        let switched_off = self.paused_forwarding(holder).map(|forward| forward.to).unwrap_or_default();
+        let own = [Referrer::Account(holder), Referrer::UserRules(holder)];
+        let listed = own.into_iter().flat_map(|referrer| self.listed_by(referrer));
+        listed.chain(&switched_off).any(|to| *to == Destination::Account(id))
     }
 
     /// The address that a destination has now; `None` if its account or alias is gone.

@@ -26,7 +26,7 @@ pub(crate) fn translate(redirects: &mut Redirects, ids: &dyn IdMap) -> bool {
 }
 
 /// The literal addresses of redirects and notifications, outside of comment lines.
-fn addresses(script: &str) -> Vec<Address> {
+pub(crate) fn addresses(script: &str) -> Vec<Address> {
     let code: String = script.lines().filter(|line| !line.trim_start().starts_with('#')).collect();
     let code = code.replace(r"\\", "").replace(r#"\""#, "");
     let pairs = code.split('"').zip(code.split('"').skip(1));

@@ -8,6 +8,7 @@
 use super::tombstone::Review;
 use crate::account::acl::{AclRecord, Grantee};
 use crate::account::owner::Disposable;
+use crate::account::pause::ForwardPause;
 use crate::account::scripts::{RULES_SCRIPT, ScriptLibrary};
 use crate::account::send_as::{Grant, Grants, SenderPattern};
 use crate::account::user_rules::{SieveScript, UserRules};
@@ -263,6 +264,17 @@ pub(crate) fn user_rules(&of: &AccountId, slot: &mut Option<UserRules>, review: 
     } else if rules.rules.as_ref().is_some_and(|script| !review.held(("script", script.text()), true)) {
         let note = "its Sieve script was changed or removed after the backup, but returns; review it";
         review.notes.push(note.to_owned());
+    }
+}
+
+/// A pause that began after the backup covers all destinations that return.
+pub(crate) fn forward_pause(&id: &AccountId, slot: &mut Option<ForwardPause>, review: &mut Review<'_>) {
+    let directory = review.directory;
+    let own = slot.as_ref().map(|pause| pause.since_ms);
+    let later = review.latest("forward pause", own).filter(|since_ms| Some(*since_ms) != own);
+    if let Some(pause) = later.and_then(|since_ms| directory.pause_of_all(directory.account(id)?, since_ms)) {
+        review.notes.push("its forwards to the outside were paused after the backup, and stay so".to_owned());
+        *slot = Some(pause);
     }
 }
 

@@ -243,6 +243,8 @@ pub enum CredentialEdit {
     #[n(32)] CreateSignInLink(#[n(0)] Digest),
     /// Deletes a sign-in link, or is refused if the account does not have it.
     #[n(33)] UseSignInLink(#[n(0)] Digest),
+    /// Ends the unused sign-in link.
+    #[n(34)] RevokeSignInLink,
 }
 
 impl CredentialChange {
@@ -294,6 +296,7 @@ impl CredentialChange {
             CredentialEdit::RequestReset(..) => "account.password.forgotten",
             CredentialEdit::Invite(..) => "account.invitation.create",
             CredentialEdit::RevokeInvitation => "account.invitation.revoke",
+            CredentialEdit::RevokeSignInLink => "account.sign-in-link.revoke",
             CredentialEdit::UsePasswordLink { .. } => "account.password.link",
             CredentialEdit::ProposeRecoveryAddress(..) => "account.recovery-address.propose",
             CredentialEdit::ConfirmRecoveryAddress(_) => "account.recovery-address.confirm",
@@ -492,7 +495,7 @@ impl Directory {
                         own || manages
                     }
                     RemovePasskey(_) => own || manages,
-                    CreateSignInLink(_) => manages,
+                    CreateSignInLink(_) | RevokeSignInLink => manages,
                     // An invitation to oneself would replace the password without the current one.
                     RequirePasswordChange(_) | Invite(..) | TakeBack(_) => manages,
                     ReplacePassword(_) => return self.allowed(actor, &set_password),

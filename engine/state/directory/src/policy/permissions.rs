@@ -64,11 +64,13 @@ pub enum Permission {
     #[n(11)] Dav,
     /// [`crate::Feature::ManageSieve`].
     #[n(12)] ManageSieve,
+    /// Sharing mail, calendars and address books with other accounts.
+    #[n(13)] Share,
 }
 
 impl Permission {
     /// All permissions.
-    pub const ALL: [Permission; 13] = [
+    pub const ALL: [Permission; 14] = [
         Permission::Manager,
         Permission::ChangePassword,
         Permission::ForwardOutside,
@@ -82,6 +84,7 @@ impl Permission {
         Permission::Jmap,
         Permission::Dav,
         Permission::ManageSieve,
+        Permission::Share,
     ];
 
     /// The name in the API and the audit log.
@@ -100,6 +103,7 @@ impl Permission {
             Permission::Jmap => "jmap",
             Permission::Dav => "dav",
             Permission::ManageSieve => "managesieve",
+            Permission::Share => "share",
         }
     }
 }
@@ -159,6 +163,13 @@ pub enum PermissionsChange {
     },
     /// Only writes an audit entry, for something that an administrator did outside the directory.
     #[n(3)] Note(#[n(0)] Activity),
+    /// Resumes outside destinations that have been paused since their account was disabled or taken back.
+    #[n(4)] ConfirmForwards {
+        /// The account.
+        #[n(0)] account: AccountId,
+        /// The addresses; `None` for all, including those that a script computes.
+        #[n(1)] addresses: Option<Vec<String>>,
+    },
 }
 
 /// An administrator's activity that does not change the directory.
@@ -187,6 +198,7 @@ impl PermissionsChange {
                 "domain.permissions"
             }
             PermissionsChange::ChangePermissions { .. } => "account.permissions",
+            PermissionsChange::ConfirmForwards { .. } => "account.forward.confirm",
             PermissionsChange::Note(Activity::Opened(..)) => "account.open",
             PermissionsChange::Note(Activity::Changed(..)) => "account.contents",
             PermissionsChange::Note(Activity::Operated(..)) => "cluster.operation",
@@ -212,12 +224,16 @@ pub enum Denial {
     /// The change would lift or evade a restriction that an operator has imposed.
     #[error("an operator has imposed a restriction here, which only an operator can lift")]
     #[n(3)] Imposed,
+    /// A grant names `anyone`, but the accounts of the domain are not meant to see each other.
+    #[error("sharing with anyone needs the directory of the domain, which is switched off; name an address")]
+    #[n(4)] NoDirectory,
 }
 
 impl Denial {
     pub(crate) fn code(&self) -> &'static str {
         match self {
             Denial::Imposed => "imposed",
+            Denial::NoDirectory => "no-directory",
             Denial::Closed => "closed-account",
             Denial::NotPermitted(_) => "not-permitted",
             Denial::ForwardOutside(_) => "forward-outside",
@@ -544,6 +560,7 @@ impl Permission {
             Permission::Jmap => &mut of.jmap,
             Permission::Dav => &mut of.dav,
             Permission::ManageSieve => &mut of.managesieve,
+            Permission::Share => &mut of.share,
         }
     }
 

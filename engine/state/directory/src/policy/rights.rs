@@ -167,6 +167,10 @@ impl Directory {
         if change.is_webmail_preference() {
             return Ok(());
         }
+        // Whoever can be shown a share can decline it.
+        if matches!(change, Change::Owner { change: OwnerChange::AnswerShare { .. }, .. }) {
+            return Ok(());
+        }
         // The webmail, too, offers the choice of the language and the theme.
         if matches!(change, Change::Owner { change: OwnerChange::SetPreferences(_), .. })
             && permit(Permission::Webmail).is_ok()
@@ -316,6 +320,7 @@ pub(crate) fn account_of(change: &Change) -> Option<AccountId> {
         | Change::ConfirmMailing { account, .. }
         | Change::Permissions(
             PermissionsChange::ChangePermissions { scope: PermissionScope::Account(account), .. }
+            | PermissionsChange::ConfirmForwards { account, .. }
             | PermissionsChange::Note(Activity::Opened(account, _) | Activity::Changed(account, _)),
         )
         | Change::ReleaseSending { account }

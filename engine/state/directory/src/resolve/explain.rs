@@ -90,8 +90,9 @@ impl Directory {
         };
         walk.address(None, RouteReason::Tested, address, find(&walk.overlay));
         while let Some((step, id, local)) = walk.copied.pop() {
+            let Some(account) = self.account(id) else { continue };
             for to in self.user_rules(id).and_then(|rules| rules.bcc.get(&local)).into_iter().flatten() {
-                walk.destination(step, RouteReason::Bcc, to);
+                walk.pass_on(step, RouteReason::Bcc, account, to);
             }
         }
         if let Some(id) = self.last_resort(address, &resolution).and_then(|targets| targets.sole())
@@ -132,6 +133,28 @@ impl<'a> Explanation<'a> {
     fn update(&mut self, step: usize, update: impl FnOnce(&mut RouteStep)) {
         if let Some(step) = self.steps.get_mut(step) {
             update(step);
+        }
+    }
+
+    /// Follows a destination of an account, unless delivery would skip it. Returns whether it has.
+    fn pass_on(&mut self, parent: usize, reason: RouteReason, from: &Account, to: &'a Destination) -> bool {
+        let directory = self.overlay.directory;
+        if !directory.may_forward_to(from, to) {
+            self.skip(parent, reason, to, RouteOutcome::NotPermitted);
+            return false;
+        }
+        if directory.is_paused(from, to) {
+            self.skip(parent, reason, to, RouteOutcome::Paused);
+            return false;
+        }
+        self.destination(parent, reason, to);
+        true
+    }
+
+    /// Adds a step for a destination that gets no mail.
+    fn skip(&mut self, parent: usize, reason: RouteReason, to: &Destination, outcome: RouteOutcome) {
+        if let Some(step) = self.push(Some(parent), reason, self.overlay.directory.destination_name(to)) {
+            self.update(step, |step| step.outcome = outcome);
         }
     }
 
@@ -247,7 +270,11 @@ impl<'a> Explanation<'a> {
             return RouteOutcome::Passed;
         }
         for to in &alias.destinations {
-            self.destination(step, RouteReason::Alias, to);
+            if self.overlay.directory.alias_may_reach(alias.domain, to) {
+                self.destination(step, RouteReason::Alias, to);
+            } else {
+                self.skip(step, RouteReason::Alias, to, RouteOutcome::NotPermitted);
+            }
         }
         if alias.options.deliver_locally
             && let Some(id) = self.overlay.holder(alias.domain, &alias.local.folded()).account
@@ -281,12 +308,11 @@ impl<'a> Explanation<'a> {
         }
         let mut passed = false;
         for (to, pass) in account.passes_to() {
-            passed = true;
             let reason = match pass {
                 Pass::Group => RouteReason::Group,
                 Pass::Forwarding => RouteReason::Forward,
             };
-            self.destination(step, reason, to);
+            passed |= self.pass_on(step, reason, account, to);
         }
         let keeps = account.keeps() || self.stored.contains(&account.id);
         if account.services.forward && (passed || keeps) {

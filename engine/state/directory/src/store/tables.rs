@@ -7,11 +7,14 @@
 //!   after the tables that its index needs.
 
 use crate::account::acl::AclRecord;
+use crate::account::declines::{self, Declines};
 use crate::account::imap_import::ImapImport;
 use crate::account::owner::{Disposable, OwnerSettings};
+use crate::account::pause::ForwardPause;
 use crate::account::scripts::ScriptLibrary;
 use crate::account::send_as::{Grants, translate_grants};
 use crate::account::user_rules::UserRules;
+use crate::authorship::Authors;
 use crate::budget::CustomerBudgets;
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::customer::Customer;
@@ -470,6 +473,21 @@ tables! {
         143 LdapPassword(AccountId => LdapPassword) in ldap_passwords: BTreeMap<AccountId, LdapPassword> {
             owner: account, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: Some(only_secrets), review: None,
+        }
+        145 ForwardPause(AccountId => ForwardPause) in forward_pauses: BTreeMap<AccountId, ForwardPause> {
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: None, index: None, secrets: None, review: Some(review::forward_pause),
+        }
+        /// The shares that an account has declined, by their owners.
+        146 Declines(AccountId => Declines) in declines: BTreeMap<AccountId, Declines> {
+            owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
+            references: Some(declines::translate), index: None, secrets: None, review: None,
+        }
+        /// The delegates and resellers who have made settings. Their IDs mean nothing on another server.
+        147 Authors(Node => Authors) in authors: BTreeMap<Node, Authors> {
+            owner: list, lifetime: SetAside, restore: WithServer,
+            cost: |_, _, authors| Some(authors.owner),
+            references: None, index: None, secrets: None, review: None,
         }
     }
 }

@@ -12,6 +12,7 @@ mod customers;
 mod cut_offs;
 mod erasure;
 mod ldap;
+mod leavers;
 mod lists;
 mod migration;
 mod openid;
@@ -406,6 +407,7 @@ fn all_records() -> Vec<Record> {
         migration::records(),
         ldap::records(),
         claims::records(),
+        leavers::records(),
         webhooks::records(),
         lists::records(),
         openid::records(),

@@ -236,7 +236,8 @@ operations! {
 
     /// Shares the whole mailbox, a folder, a calendar or an address book with another account of
     /// the same customer, or with all accounts of the domain. A delegate, a token or an app
-    /// password may only take rights away.
+    /// password may only take rights away. The account needs the permission `share`. `anyone` needs the
+    /// directory of its domain, and so does every name but a primary address.
     GrantMailboxRights(
         account: String,
         /// The username or an address of an account, or `anyone`.
@@ -272,6 +273,39 @@ operations! {
         token: Area(Mail),
         open_to: [DomainToken, AppPassword],
         recent_sign_in: Always,
+        audit: Directory,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Lists what other accounts share with an account, including what it has declined.
+    ListReceivedShares(account: String) {
+        route: GET "/accounts/{account}/shares",
+        query: none,
+        request: none,
+        response: 200 page(ReceivedShare),
+        subject: Account,
+        who: OwnerOrWebmail,
+        token: Area(Mail),
+        open_to: [DomainToken, AppPassword],
+        recent_sign_in: Never,
+        audit: Opens("mail"),
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Declines a share, or takes that back. While an account has declined anything of an owner, all that
+    /// this owner shares later arrives declined.
+    AnswerShare(account: String) {
+        route: POST "/accounts/{account}/shares/answer",
+        query: none,
+        request: json(ShareAnswer),
+        response: 200 json(Empty),
+        subject: Account,
+        who: OwnerOrWebmail,
+        token: Area(Mail),
+        open_to: [DomainToken, AppPassword],
+        recent_sign_in: ForOthers,
         audit: Directory,
         duration: Short,
         served: AfterBarrier,

@@ -35,6 +35,7 @@ mod customers;
 mod deleted;
 mod domains;
 mod filter;
+mod leavers;
 mod mailboxes;
 mod message_log;
 mod monitoring;
@@ -70,6 +71,6 @@ macro_rules! export {
 
 export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
-    customers, deleted, domains, filter, mailboxes, message_log, monitoring, operators, plans,
+    customers, deleted, domains, filter, leavers, mailboxes, message_log, monitoring, operators, plans,
     quarantine, queue, reports, sending, sessions, sign_in, signing, support, user_rules, webhooks,
 }

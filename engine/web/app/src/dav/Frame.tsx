@@ -136,17 +136,25 @@ export function CollectionMenu(props: {
   const [isSharing, setSharing] = useState(false);
   const { kind, collection } = props;
   const [name, isOwn] = [nameOf(collection), Dav.isOwn(collection)];
-  const question = collection.subscription
+  const ownQuestion = collection.subscription
     ? {
         title: t('dav-unsubscribe-title', { name }),
         body: t('dav-unsubscribe-body'),
         action: t('dav-unsubscribe'),
       }
     : { title: t('dav-delete-title', { name }), body: t('dav-delete-body'), action: t('delete') };
+  // Deleting a shared collection only declines it.
+  const question = collection.owner
+    ? {
+        title: t('dav-decline-title', { name }),
+        body: t('dav-decline-body'),
+        action: t('dav-decline'),
+      }
+    : ownQuestion;
   const remove = async () => {
     if (!(await confirm({ ...question, danger: true }))) return;
     await Dav.changing(() => Dav.request('DELETE', collection.href));
-    toast(t('deleted'));
+    toast(t(collection.owner ? 'saved' : 'deleted'));
   };
   const items = [
     // The name and the colour of a shared collection are the user's own.
@@ -167,7 +175,7 @@ export function CollectionMenu(props: {
       label: question.action,
       icon: Trash2,
       danger: true,
-      hidden: isBuiltIn(collection) || Boolean(collection.owner),
+      hidden: isBuiltIn(collection) && !collection.owner,
       onAction: remove,
     },
   ];

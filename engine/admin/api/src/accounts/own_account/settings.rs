@@ -141,9 +141,15 @@ async fn show_delivery(
     let groups = directory.groups_of(account.id).into_iter().filter(|group| group.services.group);
     let (arriving, arriving_truncated) = directory.arriving_addresses(&account);
     let mut forwarded = account.forwarding.as_deref().map(|forward| forward.to.clone()).unwrap_or_default();
-    forwarded.retain(|to| account.services.forward && directory.may_forward_to(&account, to));
-    let redirected = directory.forwards_of(&account).into_iter().filter(|(kind, _, is_on)| {
+    forwarded.retain(|to| {
+        account.services.forward
+            && directory.may_forward_to(&account, to)
+            && !directory.is_paused(&account, to)
+    });
+    let paused = directory.paused_forwards(&account).map(|pause| pause.destinations).unwrap_or_default();
+    let redirected = directory.forwards_of(&account).into_iter().filter(|(kind, to, is_on)| {
         *is_on
+            && paused.binary_search(&to.to_lowercase()).is_err()
             && account.services.forward
             && matches!(kind, wire::ForwardKind::Rule | wire::ForwardKind::AutoReply)
     });

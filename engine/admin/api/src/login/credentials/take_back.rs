@@ -145,13 +145,18 @@ fn add_remaining_access(directory: &Directory, caller: Caller, id: AccountId, re
 }
 
 fn in_effect(kind: wire::ForwardKind, to: String) -> wire::ReviewedForward {
-    wire::ReviewedForward { kind, to, enabled: true }
+    wire::ReviewedForward { kind, to, enabled: true, paused: false }
 }
 
 fn add_settings(directory: &Directory, id: AccountId, result: &mut wire::TakenBack) {
     let forwards = directory.account(id).into_iter().flat_map(|account| directory.forwards_of(account));
-    result.forwards =
-        forwards.map(|(kind, to, enabled)| wire::ReviewedForward { kind, to, enabled }).collect();
+    let pause = directory.account(id).and_then(|account| directory.paused_forwards(account));
+    let paused = pause.map(|pause| pause.destinations).unwrap_or_default();
+    let reviewed = forwards.map(|(kind, to, enabled)| {
+        let paused = paused.binary_search(&to.to_lowercase()).is_ok();
+        wire::ReviewedForward { kind, to, enabled, paused }
+    });
+    result.forwards = reviewed.collect();
     let grantees: BTreeSet<_> = directory.grants_of(id).map(|(_, grantee, _)| grantee).collect();
     let readers = grantees.into_iter().filter_map(|grantee| directory.grantee_name(grantee));
     result.forwards.extend(readers.map(|to| in_effect(wire::ForwardKind::SharedFolder, to)));

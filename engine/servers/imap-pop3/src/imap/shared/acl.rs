@@ -1,22 +1,31 @@
 //! The ACL commands (RFC 4314 §3). The grants are in the directory, which every node has.
 //!
 //! A grant on the whole mailbox shows in the list of each folder, and cannot be reduced there.
+//! A user without the right `a` declines a folder by removing its own entry.
 
 use super::Router;
 use estafette_directory::{
-    AclChange, Actor, Change, Directory, Grantee, Origin, OwnerChange, Refusal, Shared,
+    AclChange, Actor, Change, Directory, Grantee, Origin, OwnerChange, OwnerRefusal, Refusal, Shared,
 };
 use estafette_imap::codec::acl::AclAction;
 use estafette_imap::codec::command::Mailbox;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Response, Share};
-use estafette_types::{Rights, RightsEdit};
+use estafette_types::{AccountId, Rights, RightsEdit};
 use std::collections::BTreeMap;
 
 impl Router<'_> {
     pub(super) async fn acl(&mut self, name: &Mailbox, action: AclAction) -> Result<Response, Failure> {
         if action == AclAction::MyRights {
             return Ok(Response::Rights(self.look_up(name, Rights::NONE).await?.rights));
+        }
+        if self.removes_user(&action) {
+            let share = self.look_up(name, Rights::NONE).await?;
+            if !share.rights.has(Rights::ADMINISTER) {
+                let on = Some(Shared::Mailbox(share.mailbox));
+                let change = OwnerChange::AnswerShare { owner: share.owner, on, accepted: false };
+                return self.commit(self.user, change).await;
+            }
         }
         let share = self.look_up(name, Rights::ADMINISTER).await?;
         self.mail.peers().directory_barrier().await.map_err(|_| Failure::Unavailable)?;
@@ -43,6 +52,16 @@ impl Router<'_> {
         }
     }
 
+    /// Whether a command takes all rights from the user who sends it.
+    fn removes_user(&self, action: &AclAction) -> bool {
+        let identifier = match action {
+            AclAction::Delete(identifier) => identifier,
+            AclAction::Set(identifier, edit) if *edit == RightsEdit::Replace(Rights::NONE) => identifier,
+            _ => return false,
+        };
+        self.mail.directory().read().login(identifier).is_some_and(|login| login.account.id == self.user)
+    }
+
     async fn edit(
         &mut self,
         name: &Mailbox,
@@ -55,13 +74,19 @@ impl Router<'_> {
             self.mail.prune_grants(at).await;
         }
         let on = vec![Shared::Mailbox(share.mailbox)];
-        let change = OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit });
+        self.commit(share.owner, OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit })).await
+    }
+
+    async fn commit(&mut self, account: AccountId, change: OwnerChange) -> Result<Response, Failure> {
         let actor = Actor::Account(self.user);
         let origin = Origin::Client(self.client.to_canonical());
-        match self.mail.peers().change(actor, origin, Change::Owner { account: share.owner, change }).await {
+        match self.mail.peers().change(actor, origin, Change::Owner { account, change }).await {
             Ok(_) => Ok(Response::Done),
             Err(estafette_node::Error::Refused(Refusal::TooMany { .. })) => Err(Failure::Limit),
             Err(estafette_node::Error::Refused(Refusal::Budget(_))) => Err(Failure::DirectoryBudget),
+            Err(estafette_node::Error::Refused(Refusal::Owner(OwnerRefusal::WholeMailboxShared))) => {
+                Err(Failure::WholeMailboxRights)
+            }
             Err(estafette_node::Error::Refused(_)) => Err(Failure::NoPermission),
             Err(error) => {
                 tracing::warn!(%error, "cannot change an access control list");

@@ -30,6 +30,9 @@ impl Draft<'_> {
         match change {
             AclChange::Edit { on, name, grantee, edit } => {
                 self.check_grantee(owner, *grantee)?;
+                if change.may_grant() {
+                    directory.may_share_with(owner, *grantee)?;
+                }
                 if !on.iter().all(Shared::is_grantable) {
                     return Err(Refusal::InvalidText { field: "collection".to_owned() });
                 }
@@ -49,6 +52,7 @@ impl Draft<'_> {
                 grants.retain(|_, rights| *rights != Rights::NONE);
             }
             AclChange::Inherit { parent, children } => {
+                self.inherit_answers(owner, *parent, children);
                 let inherited = grants.iter().filter(|((on, _), _)| *on == Shared::Mailbox(*parent));
                 let inherited: Vec<_> = inherited.map(|((_, to), rights)| (*to, *rights)).collect();
                 for (child, (to, rights)) in

@@ -82,6 +82,9 @@ impl Draft<'_> {
             }
             OwnerChange::Script(change) => self.change_script(id, change),
             OwnerChange::Acl(change) => self.change_acl(id, change),
+            OwnerChange::AnswerShare { owner, on, accepted } => {
+                self.answer_share(id, *owner, on.as_ref(), *accepted)
+            }
         }
     }
 

@@ -177,7 +177,10 @@ impl Draft<'_> {
         if bcc.is_some() && account.addresses.first().is_some_and(|primary| primary.local == *local) {
             return vec![Destination::Address(new.clone())];
         }
-        let allowed = bcc.into_iter().flatten().filter(|to| self.directory.may_forward_to(account, to));
+        let directory = self.directory;
+        let is_in_effect =
+            |to: &&Destination| directory.may_forward_to(account, to) && !directory.is_paused(account, to);
+        let allowed = bcc.into_iter().flatten().filter(is_in_effect);
         [Destination::Account(account.id)].into_iter().chain(allowed.cloned()).collect()
     }
 

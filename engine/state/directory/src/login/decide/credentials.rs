@@ -135,6 +135,7 @@ impl Draft<'_> {
             CredentialEdit::RevokeInvitation => {
                 all.links.retain(|link| link.purpose != LinkPurpose::Invitation)
             }
+            CredentialEdit::RevokeSignInLink => all.links.retain(|link| link.purpose != LinkPurpose::SignIn),
             CredentialEdit::UsePasswordLink { digest, password_hash, keep_address } => {
                 self.use_password_link(account, &mut all, digest, password_hash, *keep_address)?;
             }

@@ -32,6 +32,9 @@ impl Draft<'_> {
             PermissionsChange::ChangePermissions { scope, switches, aliases } => {
                 self.change_permissions(*scope, switches, *aliases)?;
             }
+            PermissionsChange::ConfirmForwards { account, addresses } => {
+                return self.confirm_forwards(*account, addresses.as_deref());
+            }
             PermissionsChange::Note(Activity::Opened(account, area) | Activity::Changed(account, area)) => {
                 self.directory.need_account(*account)?;
                 check_text("area", area, false)?;
@@ -106,6 +109,10 @@ impl Draft<'_> {
         switches: &[(Permission, Option<bool>)],
         aliases: Option<Option<u32>>,
     ) -> Result<(), Refusal> {
+        let names_share = switches.iter().any(|(permission, _)| *permission == Permission::Share);
+        if names_share && self.directory.format() < crate::FORMAT_V0_2 {
+            return Err(Refusal::FormatNotActive { format: crate::FORMAT_V0_2 });
+        }
         let mut choices = self.directory.permission_choices(scope).cloned().unwrap_or_default();
         for (permission, after) in switches {
             let before = match after {

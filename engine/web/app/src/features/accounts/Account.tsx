@@ -3,6 +3,7 @@ import { administers, path, useAccess, useAccount, useNavigate } from '@/app';
 import { Limits } from '@/features/domains/Limits';
 import { SizeMeter, useDomainDetails, useWarnings } from '@/features/domains/shared';
 import { MoveCard } from '@/features/import/cards';
+import { PausedForwards } from '@/features/owner/PausedForwards';
 import PermissionsPanel from '@/features/roles/PermissionsPanel';
 import { useFormat, useT } from '@/i18n';
 import {
@@ -43,6 +44,7 @@ export default function Administration() {
   const query = useGet('/accounts/{account}', ofAccount(useAccount()));
   return (
     <Page title={t('accounts-administration')} help={t('accounts-account-help')}>
+      <PausedForwards />
       <Loaded query={query}>
         {(account) =>
           account.domain ? (

@@ -20,7 +20,7 @@ accounts-state-full = Full
 accounts-enabled = Sign-in allowed
 accounts-disabled = Sign-in disabled
 accounts-disabled-short = Disabled
-accounts-disabled-help = Ends all sessions. Mail is still accepted.
+accounts-disabled-help = Ends all sessions, and pauses forwarding to the outside. Mail is still accepted.
 accounts-imposed = Set by an operator. Only an operator can change this.
 accounts-own-left-out = Your own account is left out.
 accounts-locked = Locked
@@ -61,6 +61,7 @@ accounts-delete-body = This removes { $count ->
 } ({ $size }) and all settings. Mail and sign-ins are refused at once.
 accounts-delete-uncounted = This removes all messages, which cannot be counted just now, and all settings.
 accounts-dead-destination = Dead destination
+accounts-paused-forwards = Forwarding paused
 accounts-references = Mail also arrives through:
 accounts-more = and { $count } more
 accounts-reference-alias = the alias { $name }

@@ -20,7 +20,7 @@ accounts-state-full = Plein
 accounts-enabled = Connexion autorisée
 accounts-disabled = Connexion désactivée
 accounts-disabled-short = Désactivé
-accounts-disabled-help = Met fin à toutes les sessions. Le courrier reste accepté.
+accounts-disabled-help = Met fin à toutes les sessions et met en pause les transferts vers l’extérieur. Le courrier reste accepté.
 accounts-imposed = Imposé par un opérateur. Seul un opérateur peut le modifier.
 accounts-own-left-out = Votre propre compte est exclu de cette action.
 accounts-locked = Verrouillé
@@ -61,6 +61,7 @@ accounts-delete-body = Cela supprime { $count ->
 } ({ $size }) et tous les réglages. Le courrier et les connexions sont aussitôt refusés.
 accounts-delete-uncounted = Cela supprime tous les messages, impossibles à compter pour l’instant, et tous les réglages.
 accounts-dead-destination = Destination injoignable
+accounts-paused-forwards = Transfert en pause
 accounts-references = Du courrier arrive aussi par :
 accounts-more = et { $count } de plus
 accounts-reference-alias = l’alias { $name }

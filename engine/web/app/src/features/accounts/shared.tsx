@@ -109,6 +109,7 @@ export function statesOf(account: Account, warnings?: Warnings) {
     !account.has_password && !account.ldap && 'accounts-no-password',
     !account.services.mailbox && 'accounts-no-mailbox',
     account.dead_destinations.length > 0 && 'accounts-dead-destination',
+    account.paused_forwards && 'accounts-paused-forwards',
   ].filter((state) => typeof state === 'string');
   return states.length > 0 ? states : ['accounts-active'];
 }
@@ -118,6 +119,7 @@ const WARNING_STATES = [
   'accounts-disabled-short',
   'accounts-state-full',
   'accounts-dead-destination',
+  'accounts-paused-forwards',
 ];
 
 export function State({ account, warnings }: { account: Account; warnings?: Warnings }) {

@@ -33,9 +33,9 @@ function Outcome({ result }: { result: Result }) {
       )}
       <p>{t(forwards.length > 0 || script ? 'take-back-review' : 'take-back-no-forwards')}</p>
       <ul>
-        {forwards.map(({ kind, to, enabled }) => (
+        {forwards.map(({ kind, to, enabled, paused }) => (
           <li key={`${kind} ${to}`}>
-            {t(`take-back-kind-${kind}`, { to })} {!enabled && <Muted>{t('take-back-off')}</Muted>}
+            {t(`take-back-kind-${kind}`, { to })} {(paused || !enabled) && <Muted>{t(paused ? 'take-back-paused' : 'take-back-off')}</Muted>}
           </li>
         ))}
         {script && <li>{t('take-back-script', { name: script })}</li>}

@@ -3,6 +3,7 @@ import { administersCustomer, path, sells, useAccess, useNavigate, useParams } f
 import { CreateDomain } from '@/features/domains/CreateDomain';
 import { CustomerLimits } from '@/features/domains/CustomerLimits';
 import { CountMeter, SizeMeter } from '@/features/domains/shared';
+import { FormerStaff } from '@/features/roles/FormerStaff';
 import { useFormat, useT } from '@/i18n';
 import { Alert, Button, Card, Details, Grid, Link, Loaded, Page, Row, Stack, confirm } from '@/ui';
 import { Plus } from 'lucide-react';
@@ -63,6 +64,7 @@ export default function CustomerScreen() {
               </>
             )}
             {access.operator && <ResellerChoice customer={customer} />}
+            {sells(access) && <FormerStaff domains={customer.domain_names} />}
             {sells(access) && <Removal customer={customer} />}
           </Stack>
         )}

@@ -20,6 +20,7 @@ import {
 } from '@/ui';
 import { MessageSquareReply, Pencil, Plus, Power, PowerOff, Trash2 } from 'lucide-react';
 import { useState } from 'react';
+import { PausedForwards } from './PausedForwards';
 import { ReplyForm, saveReply, type Reply } from './ReplyForm';
 import { ServiceOff, useParamsOfAccount, VACATION } from './shared';
 
@@ -31,6 +32,7 @@ export default function AutoReplies() {
   return (
     <Page title={t('own-replies')} help={t('own-replies-help')}>
       <ServiceOff service="auto_reply" />
+      <PausedForwards />
       <Loaded query={replies}>
         {({ items }) => {
           const vacation = items.find(({ name }) => name === VACATION);

@@ -2,6 +2,7 @@ import { api, batch, call, useGet, type Schemas } from '@/api';
 import { GroupPolicy } from '@/features/aliases/Policy';
 import { useT } from '@/i18n';
 import { Alert, Card, Checkbox, Form, ListField, Loaded, Page, Switch, useForm } from '@/ui';
+import { PausedForwards } from './PausedForwards';
 import {
   DeadDestinations,
   ServiceOff,
@@ -32,6 +33,7 @@ export default function Forwarding() {
     <Page title={t('own-forwarding')} help={t('own-forwarding-help')}>
       <ServiceOff service="forward" />
       <DeadDestinations />
+      <PausedForwards />
       {!may.forwardOutside && <Alert>{t('own-forward-inside-only')}</Alert>}
       <Loaded query={details}>
         {(account) => (

@@ -28,6 +28,7 @@ import {
 import { useState, type ReactNode } from 'react';
 import { lastDayOf } from './days';
 import './owner.css';
+import { PausedForwards } from './PausedForwards';
 import {
   emptyMail,
   setServices,
@@ -74,6 +75,7 @@ function Overview({ data }: { data: Account }) {
   const answering = pending?.filter((reply) => (reply.from_ms ?? 0) <= now);
   return (
     <>
+      <PausedForwards />
       <Card title={t('own-addresses')} description={t('own-arriving-help')}>
         <Loaded query={delivery}>{(found) => <Arriving data={data} delivery={found} />}</Loaded>
         <Link to={path`/accounts/${account}/addresses`}>{t('own-disposables')}</Link>
@@ -225,9 +227,11 @@ function Passing({ data, delivery }: { data: Account; delivery: Delivery }) {
   const [t, f] = [useT(), useFormat()];
   const { forwarded_to: to, group } = delivery;
   const copied = data.addresses.filter(({ enabled }) => enabled && data.services.forward);
-  const copies = [...new Set(copied.flatMap(({ bcc }) => bcc))];
+  const isActive = (name: string) =>
+    !data.paused_forwards?.destinations.includes(name.toLowerCase());
+  const copies = [...new Set(copied.flatMap(({ bcc }) => bcc))].filter(isActive);
   const byRules = [...new Set(delivery.redirected_to)];
-  const isKept = data.forward_keeps_copy && data.services.mailbox;
+  const isKept = (data.forward_keeps_copy && data.services.mailbox) || !data.forward_to.every(isActive);
   const forwards = [
     ...(to.length > 0
       ? [t(isKept ? 'own-now-forward-copy' : 'own-now-forward', { to: f.list(to) })]
@@ -235,7 +239,7 @@ function Passing({ data, delivery }: { data: Account; delivery: Delivery }) {
     ...(byRules.length > 0 ? [t('own-now-redirects', { to: f.list(byRules) })] : []),
     ...(copies.length > 0 ? [t('own-now-copies', { to: f.list(copies) })] : []),
   ];
-  const count = group.enabled ? group.to.length : 0;
+  const count = group.enabled ? group.to.filter(isActive).length : 0;
   const members = count > 0 ? [t('own-now-group', { count })] : [];
   return (
     <>

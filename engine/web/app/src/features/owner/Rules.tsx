@@ -36,6 +36,7 @@ import { useState } from 'react';
 import { RuleDialog } from './RuleDialog';
 import { RuleRunDialog } from './RuleRun';
 import { OtherScripts, RulesUnused } from './Scripts';
+import { PausedForwards } from './PausedForwards';
 import { DeadDestinations, folderName, useParamsOfAccount } from './shared';
 
 type Rule = Schemas['Rule'];
@@ -49,6 +50,7 @@ export default function Rules() {
   return (
     <Page title={t('own-rules')} help={t('own-rules-help')}>
       <DeadDestinations />
+      <PausedForwards />
       {rules.data && <RulesUnused stored={rules.data} />}
       <Loaded query={rules}>
         {(stored) => (

@@ -311,6 +311,7 @@ phrase-queued-old-server = queued for the old server
 phrase-old-server-kept = kept in the quarantine, without a notice to the sender
 phrase-queued-mailbox = queued until the mailbox is available
 phrase-dead-destination = not passed on to { $name }, which accepts no mail
+phrase-forward-paused = not passed on to the outside until an administrator confirms the destination
 phrase-moved = moved to Junk or quarantine
 phrase-released = released to the inbox
 phrase-held-account = held: account hold

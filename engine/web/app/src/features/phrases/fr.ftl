@@ -308,6 +308,7 @@ phrase-queued-old-server = en attente d’envoi à l’ancien serveur
 phrase-old-server-kept = conservé en quarantaine, sans avis à l’expéditeur
 phrase-queued-mailbox = en attente jusqu’à ce que la boîte soit disponible
 phrase-dead-destination = non transmis à { $name }, qui n’accepte pas de courrier
+phrase-forward-paused = non transmis à l’extérieur tant qu’un administrateur n’a pas confirmé la destination
 phrase-moved = déplacé dans les indésirables ou en quarantaine
 phrase-released = libéré vers la boîte de réception
 phrase-held-account = retenu : les envois du compte sont suspendus

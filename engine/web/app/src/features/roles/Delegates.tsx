@@ -20,6 +20,7 @@ import {
 } from '@/ui';
 import { Pencil, Plus, Trash2, UserCog } from 'lucide-react';
 import { useState } from 'react';
+import { FormerStaff } from './FormerStaff';
 
 type Delegate = Schemas['Delegate'];
 const RIGHTS: Schemas['Right'][] = [
@@ -184,6 +185,7 @@ export default function Delegates() {
           }
         />
       </Card>
+      <FormerStaff domains={[domain]} />
       <Card title={t('delegates-limits')}>
         <p>{t('delegates-limits-text')}</p>
         <Muted>{t('delegates-limits-lock')}</Muted>

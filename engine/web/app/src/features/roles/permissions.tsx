@@ -12,6 +12,7 @@ const SETTINGS = [
   'switch_services',
   'change_filter',
   'choose_alias_names',
+  'share',
 ] as const;
 const SWITCHES = [...PROTOCOLS, ...SETTINGS];
 const ALIASES_MAX = 1000;

@@ -2,7 +2,7 @@
 
 import { useGet } from '@/api';
 import { useT } from '@/i18n';
-import { AddressField, Form, RadioGroup, useForm, type FieldProps } from '@/ui';
+import { AddressField, Alert, Form, RadioGroup, useForm, type FieldProps } from '@/ui';
 import type { ReactNode } from 'react';
 import { ANYONE, grant, useGranteeName } from './grants';
 import { LEVELS, levelsOf, type Level, type Subject } from './rights';
@@ -38,6 +38,10 @@ export function GrantForm({ account, subject, onDone, actions, children }: Props
       grant(account, subject, who === ANYONE ? who : grantee.trim(), LEVELS[offered(level)]),
     onDone,
   });
+  const access = useGet('/accounts/{account}/access', { params: { path: { account } } }).data;
+  if (access?.permissions.share === false) {
+    return <Alert action={actions}>{t('share-not-permitted')}</Alert>;
+  }
   return (
     <Form form={form} submit={t('share-submit')} actions={actions}>
       {children}

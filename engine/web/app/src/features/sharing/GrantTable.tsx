@@ -1,7 +1,7 @@
 // A list of grants, each with its level and the button that revokes it.
 
 import { useFormat, useT } from '@/i18n';
-import { IconButton, Select, Table, toast, type Column } from '@/ui';
+import { Badge, IconButton, Row, Select, Table, toast, type Column } from '@/ui';
 import { BookUser, CalendarDays, Folder, Mails, X } from 'lucide-react';
 import { grant, keyOf, revoke, subjectOf, useGranteeName, type Grant } from './grants';
 import { lettersOf, levelOf, LEVELS, levelsOf, type Subject } from './rights';
@@ -44,7 +44,7 @@ function Access(props: { account: string; row: Grant; name: string; mayGrant: bo
     <Select
       label={t('share-access-of', { name })}
       hideLabel
-      disabled={!props.mayGrant}
+      disabled={!props.mayGrant || Boolean(row.inactive && row.inactive !== 'declined')}
       value={level ? LEVELS[level] : custom.value}
       options={level ? options : [custom, ...options]}
       onChange={choose}
@@ -81,7 +81,16 @@ export function GrantTable({ account, rows, mayGrant, nameOf }: Props) {
       rowKey={(row) => `${row.grantee} ${keyOf(subjectOf(row))}`}
       columns={[
         ...(nameOf ? [what] : []),
-        { id: 'grantee', header: t('share-who'), cell: (row) => granteeName(row.grantee) },
+        {
+          id: 'grantee',
+          header: t('share-who'),
+          cell: (row) => (
+            <Row>
+              {granteeName(row.grantee)}
+              {row.inactive && <Badge tone="warning">{t(`share-inactive-${row.inactive}`)}</Badge>}
+            </Row>
+          ),
+        },
         {
           id: 'rights',
           header: t('share-access'),

@@ -31,6 +31,20 @@ share-about-mail = All folders are shared, including future ones. Calendars and 
 share-about-folder = Existing subfolders are not included. Everybody sees the same flags and unread marks.
 share-about-calendar = Others see only the times of events that are marked as private.
 share-about-address-book = Others see all contacts and groups in this address book.
+share-not-permitted = This account does not have the permission to share. Its shares have no effect until an administrator gives it.
+share-inactive-not-permitted = Sharing not allowed
+share-inactive-no-directory = Directory off
+share-inactive-declined = Declined
+share-received = Shared with this account
+share-received-help = A declined share disappears from the webmail and from all apps. Whatever the same person shares later arrives declined.
+share-received-from = From
+share-decline = Decline
+share-decline-all = Decline everything from this person
+share-accept = Accept
+share-accept-all = Accept everything from this person
+error-no-directory = Sharing with everyone needs the directory of the domain, which is switched off. Enter an address.
+error-unknown-share = This is no longer shared with the account.
+error-whole-mailbox-shared = The whole mailbox is shared. Decline that instead of one of its folders.
 
 ## Levels
 

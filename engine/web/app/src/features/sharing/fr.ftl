@@ -31,6 +31,20 @@ share-about-mail = Tous les dossiers sont partagés, y compris les futurs, mais 
 share-about-folder = Les sous-dossiers existants ne sont pas inclus. Tout le monde voit les mêmes drapeaux et les mêmes messages non lus.
 share-about-calendar = Les autres ne voient que les horaires des événements marqués comme privés.
 share-about-address-book = Les autres voient tous les contacts et les groupes de ce carnet d’adresses.
+share-not-permitted = Ce compte n’a pas l’autorisation de partager. Ses partages restent sans effet tant qu’un administrateur ne la lui accorde pas.
+share-inactive-not-permitted = Partage non autorisé
+share-inactive-no-directory = Annuaire désactivé
+share-inactive-declined = Refusé
+share-received = Partagé avec ce compte
+share-received-help = Un partage refusé disparaît du webmail et de toutes les applications. Ce que la même personne partage ensuite arrive refusé.
+share-received-from = De
+share-decline = Refuser
+share-decline-all = Tout refuser de cette personne
+share-accept = Accepter
+share-accept-all = Tout accepter de cette personne
+error-no-directory = Le partage avec tout le monde exige l’annuaire du domaine, qui est désactivé. Saisissez une adresse.
+error-unknown-share = Cet élément n’est plus partagé avec le compte.
+error-whole-mailbox-shared = Toute la boîte est partagée. Refusez-la plutôt qu’un de ses dossiers.
 
 ## Levels
 

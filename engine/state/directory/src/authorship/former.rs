@@ -1,0 +1,163 @@
+//! Lists what the former delegates and resellers of a domain have set.
+//!
+//! The list follows from the present rights of each author. It therefore covers every way in which a role
+//! ends: a removal, fewer rights, another reseller, and an account that is disabled, moved or deleted.
+
+use super::{Setting, digest};
+use crate::account::acl::Grantee;
+use crate::account::scripts::RULES_SCRIPT;
+use crate::login::credentials::LinkPurpose;
+use crate::model::Role;
+use crate::policy::permissions::Right;
+use crate::resolve::Node;
+use crate::store::tables::Directory;
+use estafette_model::{FormerStaffSetting, ForwardKind, StaffSettingKind};
+use estafette_types::{AccountId, DomainId};
+
+/// Something that an author has left in a holder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Item {
+    Password { by_invitation: bool },
+    Link(LinkPurpose),
+    Setting(Setting),
+}
+
+/// A setting, a password or a link whose author no longer has the right to make it.
+#[derive(Clone, Debug)]
+pub struct LeftSetting {
+    /// Its description for the API.
+    pub info: FormerStaffSetting,
+    pub(super) holder: Node,
+    pub(super) item: Item,
+}
+
+impl LeftSetting {
+    /// The account that has the setting; `None` for an alias.
+    pub fn account(&self) -> Option<AccountId> {
+        if let Node::Account(id) = self.holder { Some(id) } else { None }
+    }
+}
+
+impl Directory {
+    /// What former delegates and resellers have left in a domain and its subdomains. `now_ms` is in
+    /// milliseconds since the Unix epoch. It examines all accounts and aliases there.
+    pub fn settings_of_former_staff(&self, domain: DomainId, now_ms: u64) -> Vec<LeftSetting> {
+        let mut all = Vec::new();
+        for entry in self.family(domain) {
+            let accounts = entry.accounts.iter().copied().map(Node::Account);
+            for holder in accounts.chain(entry.aliases.iter().copied().map(Node::Alias)) {
+                all.extend(self.left_in(holder, entry.record.id, now_ms));
+            }
+        }
+        all
+    }
+
+    /// Whether a setting, a password or a link is still the one that was listed.
+    pub(super) fn is_still_left(&self, left: &LeftSetting, now_ms: u64) -> bool {
+        let home = self.home_of(left.holder);
+        let mut present = home.into_iter().flat_map(|home| self.left_in(left.holder, home, now_ms));
+        present.any(|one| one.info.id == left.info.id)
+    }
+
+    /// Whether an account has lost a right in a domain, or can no longer use it. An operator never counts,
+    /// because the provider's own work stays valid when one of its staff leaves.
+    fn has_lost(&self, author: AccountId, (domain, right): (DomainId, Right)) -> bool {
+        if self.kept_account(author).is_some_and(|account| account.role == Role::Operator) {
+            return false;
+        }
+        let works = self.account(author).is_some_and(|account| !account.disabled && !self.has_left(account));
+        !works || !self.has_right(author, domain, right)
+    }
+
+    fn left_in(&self, holder: Node, home: DomainId, now_ms: u64) -> Vec<LeftSetting> {
+        let mut found = Vec::new();
+        if let Node::Account(id) = holder {
+            let password = self.issued_passwords.get(&id);
+            found.extend(
+                password.map(|one| (one.issuer.account, Item::Password { by_invitation: one.by_invitation })),
+            );
+            for purpose in [LinkPurpose::Invitation, LinkPurpose::SignIn] {
+                let issuers = self.valid_links(id, purpose, now_ms).filter_map(|link| link.issuer);
+                found.extend(issuers.map(|issuer| (issuer.account, Item::Link(purpose))));
+            }
+            found.retain(|(author, _)| *author != id && self.has_lost(*author, (home, Right::Accounts)));
+        }
+        let authors = self.authors.get(&holder).into_iter().flat_map(|authors| &authors.of);
+        let mut lost = authors.filter(|(setting, id)| self.has_lost(**id, setting.needs(home))).peekable();
+        if lost.peek().is_some() {
+            let present = self.settings_of(holder);
+            let lost = lost.map(|(setting, author)| (*author, self.present_form(home, setting.clone())));
+            let existing = lost.filter(|(_, setting)| present.contains(setting));
+            found.extend(existing.map(|(author, setting)| (author, Item::Setting(setting))));
+        }
+        found.into_iter().filter_map(|(author, item)| self.describe_left(holder, author, item)).collect()
+    }
+
+    fn describe_left(&self, holder: Node, author: AccountId, item: Item) -> Option<LeftSetting> {
+        let (kind, value) = match &item {
+            Item::Password { by_invitation: true } => (StaffSettingKind::InvitedPassword, None),
+            Item::Password { by_invitation: false } => (StaffSettingKind::Password, None),
+            Item::Link(LinkPurpose::SignIn) => (StaffSettingKind::SignInLink, None),
+            Item::Link(_) => (StaffSettingKind::Invitation, None),
+            Item::Setting(setting) => self.describe_setting(holder, setting)?,
+        };
+        let address = match holder {
+            Node::Account(id) => self.primary_address(self.account(id)?)?.to_string(),
+            Node::Alias(id) => self.alias_address(self.alias(id)?),
+        };
+        let setting = if let Item::Setting(setting) = &item { Some(setting) } else { None };
+        let info = FormerStaffSetting {
+            id: format!("{:016x}", digest(&(holder, author, kind, setting))),
+            author: self.kept_account(author).map(|account| account.username.to_string()),
+            address,
+            kind,
+            value,
+        };
+        Some(LeftSetting { info, holder, item })
+    }
+
+    /// The kind and the value of a setting; `None` if it says nothing that the others do not.
+    fn describe_setting(
+        &self,
+        holder: Node,
+        setting: &Setting,
+    ) -> Option<(StaffSettingKind, Option<String>)> {
+        let domain_name = |id: &DomainId| self.domain(*id).map(|domain| domain.name.to_string());
+        Some(match setting {
+            Setting::Destination(kind, to) => {
+                let kind = match kind {
+                    ForwardKind::Group => StaffSettingKind::Member,
+                    ForwardKind::Bcc => StaffSettingKind::Bcc,
+                    ForwardKind::AutoReply => StaffSettingKind::AutoReply,
+                    _ => StaffSettingKind::Forward,
+                };
+                (kind, Some(self.destination_name(to)))
+            }
+            Setting::AliasDestination(to) => (StaffSettingKind::Alias, Some(self.destination_name(to))),
+            Setting::Redirect(to) => (StaffSettingKind::Redirect, Some(to.to_string())),
+            Setting::Script(_) => {
+                let Node::Account(id) = holder else { return None };
+                // A list of rules spells out all its addresses.
+                if self.active_rules(id).is_some() {
+                    return None;
+                }
+                (StaffSettingKind::Script, self.sieve_scripts(id).active_name().map(str::to_owned))
+            }
+            Setting::SendAs(pattern) => (StaffSettingKind::SendAs, Some(pattern.to_string())),
+            Setting::Grant(_, Grantee::Account(id)) if self.account(*id).is_none() => return None,
+            Setting::Grant(_, to) => (StaffSettingKind::Grant, self.grantee_name(*to)),
+            Setting::RecoveryAddress(to) => (StaffSettingKind::RecoveryAddress, Some(to.to_string())),
+            Setting::OpenIdBinding(_) => (StaffSettingKind::OpenIdBinding, None),
+            Setting::Administrator => (StaffSettingKind::Administrator, None),
+            Setting::Delegate(domain) => (StaffSettingKind::Delegate, domain_name(domain)),
+            Setting::CatchAll(domain) => (StaffSettingKind::CatchAll, domain_name(domain)),
+        })
+    }
+
+    /// The list of rules of an account, if that is its active script.
+    pub(super) fn active_rules(&self, id: AccountId) -> Option<Vec<estafette_sieve::rules::Rule>> {
+        let scripts = self.sieve_scripts(id);
+        let script = scripts.get(RULES_SCRIPT).filter(|_| scripts.active_name() == Some(RULES_SCRIPT))?;
+        estafette_sieve::rules::read(script.text())
+    }
+}
