@@ -294,6 +294,7 @@ fn peers_status(error: &PeersError) -> (StatusCode, &'static str) {
         PeersError::Refused(refusal) => (refusal_status(refusal), refusal.code()),
         PeersError::Raft(error) => raft_status(error),
         PeersError::TooManyChanges => (StatusCode::TOO_MANY_REQUESTS, "too-many-changes"),
+        PeersError::Listen { .. } => (StatusCode::CONFLICT, "cannot-listen"),
         _ => INTERNAL,
     }
 }
