@@ -72,7 +72,8 @@ impl Directory {
     fn left_in(&self, holder: Node, home: DomainId, now_ms: u64) -> Vec<LeftSetting> {
         let mut found = Vec::new();
         if let Node::Account(id) = holder {
-            let password = self.issued_passwords.get(&id);
+            // A password that the account has chosen since is not the author's to lose.
+            let password = self.issued_passwords.get(&id).filter(|one| !one.is_replaced);
             found.extend(
                 password.map(|one| (one.issuer.account, Item::Password { by_invitation: one.by_invitation })),
             );

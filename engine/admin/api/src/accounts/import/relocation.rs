@@ -28,7 +28,7 @@ async fn rename(
     let domain = hosted.id;
     let name = domains::domain_name(&input.name)?;
     // The directory lets no token rename a domain that is not live, whatever the name.
-    let is_token = matches!(caller.origin, Origin::Token(_) | Origin::DomainToken(_));
+    let is_token = matches!(caller.origin, Origin::Token(..) | Origin::DomainToken(..));
     if hosted.state == DomainState::Live || !is_token {
         domains::claims::check_further_name(&api, caller, &hosted, &name, input.waive_proof).await?;
     }
