@@ -45,7 +45,7 @@ fn is_exempt(command: &Command) -> bool {
         | Change::ChangeDomainSending { .. } | Change::ChangeCustomerLimits { .. }
         | Change::SetCustomerPool(..) | Change::Permissions(_) | Change::Role(_) | Change::Customer(_)
         | Change::ChangeDomain { .. } | Change::ChangeAccount { .. } | Change::SetServices { .. }
-        | Change::EnableAddress { .. } | Change::SetCatchAll { .. }
+        | Change::EnableAddress { .. } | Change::SetCatchAll { .. } | Change::Claim(_)
         // Deletions, their undo, and restores.
         | Change::Hosting(_) | Change::Erasure(..) | Change::DeleteDomain { .. }
         | Change::DeleteAccount { .. } | Change::DeleteAlias { .. } | Change::RemoveAddress { .. }
@@ -63,6 +63,8 @@ fn is_exempt_for_owner(change: &OwnerChange) -> bool {
     match change {
         OwnerChange::Acl(change @ AclChange::Edit { .. }) => !change.may_grant(),
         OwnerChange::SetPreferences(_)
+        | OwnerChange::ChangeWebmail(_)
+        | OwnerChange::AnswerShare { .. }
         | OwnerChange::PauseForwarding(_)
         | OwnerChange::DeleteDisposable { .. }
         | OwnerChange::ReplaceSieve { script: None, .. }
