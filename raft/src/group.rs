@@ -274,8 +274,9 @@ impl Group {
         // The callers of a group wait for each other's requests. Each is therefore a task, which goes on
         // while its caller waits for a processor.
         let own = self.clone();
-        let mut request = tokio::task::JoinSet::new();
-        request.spawn(async move { own.0.read_index.get(|| own.read_index_from_leader(until)).await });
+        let mut request = crate::threads::spawn_scoped(async move {
+            own.0.read_index.get(|| own.read_index_from_leader(until)).await
+        });
         let index = match tokio::time::timeout(within, request.join_next()).await {
             Ok(Some(Ok(response))) => response?,
             _ => return Err(Error::Unavailable { group }),

@@ -8,7 +8,7 @@ use std::future::poll_fn;
 use std::sync::OnceLock;
 
 use tokio::runtime::Handle;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 
 use crate::types::{Entry, Payload};
 
@@ -41,15 +41,33 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    let threads = THREADS.get();
+    runtime().spawn(marked(future))
+}
+
+/// Like [`spawn`], for a task that ends when the returned set is dropped.
+pub(crate) fn spawn_scoped<F>(future: F) -> JoinSet<F::Output>
+where
+    F: Future + Send + 'static,
+    F::Output: Send + 'static,
+{
+    let mut task = JoinSet::new();
+    task.spawn_on(marked(future), &runtime());
+    task
+}
+
+fn runtime() -> Handle {
+    THREADS.get().map_or_else(Handle::current, |threads| threads.runtime.clone())
+}
+
+/// Makes `future` call [`Threads::on_poll`].
+fn marked<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let mut future = Box::pin(future);
-    let task = poll_fn(move |context| {
-        if let Some(threads) = threads {
+    poll_fn(move |context| {
+        if let Some(threads) = THREADS.get() {
             (threads.on_poll)();
         }
         future.as_mut().poll(context)
-    });
-    threads.map_or_else(Handle::current, |threads| threads.runtime.clone()).spawn(task)
+    })
 }
 
 /// Whether encoding these entries is long work.
