@@ -112,6 +112,7 @@ impl WebSession {
 #[rustfmt::skip]
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 #[cbor(flat)]
+#[allow(clippy::large_enum_variant, reason = "a command lives only until it is encoded or applied")]
 pub(super) enum Command {
     /// Stores a session. The response is `[1]`, or empty if the session to replace has ended.
     #[n(0)] Open {
