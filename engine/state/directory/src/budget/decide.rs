@@ -64,7 +64,6 @@ fn is_exempt_for_owner(change: &OwnerChange) -> bool {
         OwnerChange::Acl(change @ AclChange::Edit { .. }) => !change.may_grant(),
         OwnerChange::SetPreferences(_)
         | OwnerChange::ChangeWebmail(_)
-        | OwnerChange::AnswerShare { .. }
         | OwnerChange::PauseForwarding(_)
         | OwnerChange::DeleteDisposable { .. }
         | OwnerChange::ReplaceSieve { script: None, .. }
