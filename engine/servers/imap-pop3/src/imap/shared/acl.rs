@@ -24,7 +24,7 @@ impl Router<'_> {
             if !share.rights.has(Rights::ADMINISTER) {
                 let on = Some(Shared::Mailbox(share.mailbox));
                 let change = OwnerChange::AnswerShare { owner: share.owner, on, accepted: false };
-                return self.commit(self.user, change).await;
+                return self.change_sharing(self.user, change).await;
             }
         }
         let share = self.look_up(name, Rights::ADMINISTER).await?;
@@ -74,10 +74,10 @@ impl Router<'_> {
             self.mail.prune_grants(at).await;
         }
         let on = vec![Shared::Mailbox(share.mailbox)];
-        self.commit(share.owner, OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit })).await
+        self.change_sharing(share.owner, OwnerChange::Acl(AclChange::Edit { on, name, grantee, edit })).await
     }
 
-    async fn commit(&mut self, account: AccountId, change: OwnerChange) -> Result<Response, Failure> {
+    async fn change_sharing(&mut self, account: AccountId, change: OwnerChange) -> Result<Response, Failure> {
         let actor = Actor::Account(self.user);
         let origin = Origin::Client(self.client.to_canonical());
         match self.mail.peers().change(actor, origin, Change::Owner { account, change }).await {
