@@ -189,7 +189,7 @@ def test_sorting_claims_memory(server, talk):
     talk.append("INBOX", SMALL)
     talk.select("INBOX")
     talk.ok("SORT (SUBJECT) UTF-8 ALL")
-    assert api.metrics(server.nodes[0])['estafette_admission_used_ratio{pool="sort-memory"}'] == 0
+    assert api.metrics(server)['estafette_admission_used_ratio{pool="sort-memory"}'] == 0
 
 
 def test_the_largest_appends(server, talk):
@@ -232,8 +232,6 @@ def test_a_compressed_literal_that_is_discarded(server, talk):
 
 def test_many_sessions_get_the_share_of_one_customer(new_server):
     server = new_server(accounts=1, config="[node]\nthreads = 1\n")
-    if len(server.nodes) > 1:
-        pytest.skip("the test concerns the threads of one process")
     count = 3000
     busy = Tenant(server)
     with contextlib.ExitStack() as stack:
@@ -245,7 +243,7 @@ def test_many_sessions_get_the_share_of_one_customer(new_server):
         for talk in talks:
             talk.send(b"flood FETCH 1 (UID)\r\n" * count)
         talks[-1].ok("CAPABILITY")
-        done = api.metrics(server.nodes[0])['estafette_commands_total{listener="imaps",command="fetch"}']
+        done = api.metrics(server)['estafette_commands_total{listener="imaps",command="fetch"}']
     # With a share for each session, all of them would be nearly finished by now.
     assert done < 16 * count
 

@@ -21,7 +21,7 @@ mod uring;
 
 pub(crate) use socket::{Listening, Socket};
 pub(crate) use sockets::BULK_BYTES;
-pub(crate) use tasks::poll_once;
+pub(crate) use tasks::{poll_once, yield_now};
 pub use turns::Party;
 
 use crate::Error;
@@ -231,7 +231,7 @@ impl Core {
     /// slice. Every loop that a client can keep from waiting calls this.
     pub(crate) async fn yield_if_due(&self) {
         if self.is_slice_used() {
-            tasks::yield_now().await;
+            yield_now().await;
         }
     }
 

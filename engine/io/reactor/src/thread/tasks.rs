@@ -169,7 +169,7 @@ impl Tasks {
 }
 
 /// Lets the thread run its other tasks and its I/O for one round.
-pub(super) async fn yield_now() {
+pub(crate) async fn yield_now() {
     let mut has_yielded = false;
     std::future::poll_fn(|context| {
         if std::mem::replace(&mut has_yielded, true) {

@@ -5,7 +5,7 @@ use estafette_machine::SessionMachine;
 
 #[test]
 fn ordinary_commands_take_one_step() {
-    let world = world();
+    let world = world(&[]);
     world.borrow_mut().deliver("INBOX", b"Subject: small\r\n\r\ntext\r\n");
     let mut client = Client::selected(&world, "INBOX");
     for command in ["NOOP", "LIST \"\" *", "FETCH 1 (FLAGS ENVELOPE BODY[])", "SEARCH ALL", "STORE 1 FLAGS a"]
@@ -17,7 +17,7 @@ fn ordinary_commands_take_one_step() {
 
 #[test]
 fn pipelined_commands_yield() {
-    let mut client = Client::new(&world());
+    let mut client = Client::new(&world(&[]));
     client.take();
     client.send("t NOOP\r\n".repeat(1000).as_bytes());
     assert_eq!(client.text().matches("t OK ").count(), 1000);
@@ -27,7 +27,7 @@ fn pipelined_commands_yield() {
 
 #[test]
 fn the_items_of_a_costly_response_are_printed_by_workers() {
-    let world = world();
+    let world = world(&[]);
     let body = "0123456789=\r\n".repeat(20_000);
     let message = format!("Content-Transfer-Encoding: quoted-printable\r\n\r\n{body}");
     world.borrow_mut().deliver("INBOX", message.as_bytes());
@@ -41,7 +41,7 @@ fn the_items_of_a_costly_response_are_printed_by_workers() {
 
 #[test]
 fn only_commands_that_can_be_dropped_are_probed() {
-    let world = world();
+    let world = world(&[]);
     world.borrow_mut().deliver("INBOX", b"Subject: small\r\n\r\ntext\r\n");
     for (command, is_probed) in [("SEARCH ALL", true), ("LIST \"\" *", true), ("COPY 1 INBOX", false)] {
         let mut client = Client::selected(&world, "INBOX");
