@@ -123,6 +123,7 @@ fn label(outcome: &Outcome) -> &'static str {
         Outcome::NotAuthorized => "not authorized",
         Outcome::RateLimited => "rate limited",
         Outcome::NotMoved => "not moved",
+        Outcome::TooManySessions(_) => "too many sessions",
         Outcome::Unavailable => "unavailable",
     }
 }
