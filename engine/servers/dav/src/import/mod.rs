@@ -145,9 +145,7 @@ impl Dav {
                 }
                 Ok(run.result)
             };
-            let ended = worker.run(work).await;
-            drop(present);
-            ended.map_err(|_| Error::http(500, "internal error"))?
+            worker.run(work).await.map_err(|_| Error::http(500, "internal error"))?
         })
     }
 }
