@@ -195,7 +195,7 @@ def test_access_tokens_from_before_are_refused(server, providers, revocation):
     identity = f"7:{name}"
 
     def signed(**times):
-        return issuer.sign("7", email=name, email_verified=True, **times)
+        return issuer.sign(identity, email=name, email_verified=True, **times)
 
     assert Visitor(server).sign_in(issuer, identity, username=name)[0] == 200
     old = [issuer.tokens(identity, form)["access_token"] for form in ("urn:jwt", "urn:opaque")]
@@ -282,6 +282,7 @@ def test_a_revoked_token_loses_its_links_and_shows_its_passwords(server):
     leaked.assert_ended(cli(server, "token", "passwords", leaked.id))
     assert call(server, leaked.tenant.admin, "GET", f"/api-tokens/{leaked.id}/passwords")[0] == 404
     other.assert_valid()
+    other.passwords |= leaked.passwords
     other.assert_ended(console(server, "POST", f"{home(holder)}/take-back")["passwords"])
 
 
@@ -299,7 +300,8 @@ def test_neither_an_undo_nor_a_restore_lowers_a_cut_off(providers, start, reposi
     console(node, "POST", f"/deleted/accounts/{number}/restore")
     assert not logs_in(node, name, old)
     node.command("account", "delete", bob["username"], "--confirm", bob["username"], "--purge")
-    repository(node, "restore", "--account", name)
+    restored = node.command("backup", "restore", "--account", name, *repository.options, check=False)
+    assert "it has no password" in restored.stdout + restored.stderr
     assert not logs_in(node, name, old)
     assert logs_in(node, name, company.issuer.sign("7", email=name, email_verified=True, iat=int(time.time()) + 10))
 
