@@ -22,7 +22,7 @@ PROXY = "127.0.0.9"
 LOGIN = "[login]\nargon2_memory = '64KiB'\nargon2_passes = 1\n[filter]\ngreylist = false\n"
 HTTP_CONNECTIONS = 256
 HTTP_ACCOUNT_SHARE = 96
-HTTP_CUSTOMER_SHARE = 128
+HTTP_CUSTOMER_SHARE = 160
 
 
 @pytest.fixture

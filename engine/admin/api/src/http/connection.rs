@@ -23,8 +23,9 @@ use std::task::{Context, Poll};
 
 /// One in this many connections of a listener is left to requests without a login.
 const ANONYMOUS_DIVISOR: usize = 8;
-/// A customer may have one in this many connections of a listener.
-const CUSTOMER_DIVISOR: usize = 2;
+/// A customer may have this many eighths of the connections of a listener. That is more than its limits
+/// on event streams and on DAV requests, which therefore apply first.
+const CUSTOMER_EIGHTHS: usize = 5;
 /// An account may have one in this many connections of a listener.
 const ACCOUNT_DIVISOR: usize = 8;
 /// The least share of an account. Its limits on JMAP and DAV requests add up to about this number.
@@ -34,7 +35,7 @@ const ACCOUNT_MIN: usize = 96;
 pub(crate) fn login_pool(name: &str, connections: usize) -> Pool {
     let total = connections - connections / ANONYMOUS_DIVISOR;
     let account = (connections / ACCOUNT_DIVISOR).max(ACCOUNT_MIN);
-    Pool::new(name, Shares::new(total, connections.div_ceil(CUSTOMER_DIVISOR)).per_account(account))
+    Pool::new(name, Shares::new(total, connections.div_ceil(8) * CUSTOMER_EIGHTHS).per_account(account))
 }
 
 /// A connection from the network. Its requests carry it as an extension.

@@ -66,6 +66,13 @@ pub struct PublicServer {
     forwarded_from: Arc<Networks>,
 }
 
+/// The places of a connection among the web connections and among all sessions.
+struct Admitted {
+    permits: [ConnectionPermit; 2],
+    /// Raised when the connection must give way.
+    signal: Arc<RevocationSignal>,
+}
+
 impl PublicServer {
     /// Prepares the routers and limits that all these listeners share. Connections from
     /// `proxy_from` must begin with a PROXY protocol header, and those from `forwarded_from` may name
@@ -111,10 +118,13 @@ impl PublicServer {
                 match accepted {
                     Ok((stream, peer)) => {
                         let proxied = server.proxy_from.contain(peer.ip().to_canonical());
-                        if let Some(permits) = server.admit((!proxied).then_some(peer)) {
-                            let serving = Arc::clone(&server).connection(stream, peer, proxied, tls, permits);
+                        if let Some(admitted) = server.admit((!proxied).then_some(peer)) {
+                            let serving =
+                                Arc::clone(&server).connection(stream, peer, proxied, tls, admitted);
                             connections.spawn(estafette_watchdog::watch("https", serving));
                         }
+                        // During a flood, the connections that have given way need a turn to close.
+                        tokio::task::yield_now().await;
                     }
                     Err(error) => {
                         tracing::warn!(%error, "cannot accept an HTTP connection");
@@ -127,15 +137,19 @@ impl PublicServer {
 
     /// Counts a connection, against the limits per address too if its client is known. A reverse proxy
     /// carries the requests of many clients.
-    fn admit(&self, client: Option<SocketAddr>) -> Option<[ConnectionPermit; 2]> {
+    fn admit(&self, client: Option<SocketAddr>) -> Option<Admitted> {
         let client = client.filter(|client| !self.forwarded_from.contain(client.ip()));
         let address = client.map(|client| client.ip());
         let acquire = |limiter: &ConnectionLimiter| limiter.acquire_as(ConnectionClass::Client, address).ok();
         let permits = acquire(&self.connections).and_then(|own| Some([own, acquire(&self.sessions)?]));
-        if permits.is_none() {
+        let Some(permits) = permits else {
             metrics::counter!("estafette_http_connections_refused_total").increment(1);
-        }
-        permits
+            return None;
+        };
+        // This cannot wait for the connection's task, which may start only after a whole burst.
+        let signal = Arc::<RevocationSignal>::default();
+        permits.iter().for_each(|permit| permit.give_way_by(&signal));
+        Some(Admitted { permits, signal })
     }
 
     /// Serves a connection until it ends or gives way to a new one.
@@ -145,12 +159,11 @@ impl PublicServer {
         client: SocketAddr,
         proxied: bool,
         tls: bool,
-        permits: [ConnectionPermit; 2],
+        admitted: Admitted,
     ) {
-        let signal = Arc::<RevocationSignal>::default();
-        permits.iter().for_each(|permit| permit.give_way_by(&signal));
+        let signal = Arc::clone(&admitted.signal);
         tokio::select! {
-            () = self.converse(stream, client, proxied, tls, permits, Arc::clone(&signal)) => {}
+            () = self.converse(stream, client, proxied, tls, admitted) => {}
             () = signal.raised() => {}
         }
     }
@@ -161,8 +174,7 @@ impl PublicServer {
         mut client: SocketAddr,
         proxied: bool,
         tls: bool,
-        mut permits: [ConnectionPermit; 2],
-        signal: Arc<RevocationSignal>,
+        Admitted { mut permits, signal }: Admitted,
     ) {
         if proxied {
             let header = timeout(self.handshake_timeout, read_proxy_header(&mut stream)).await;
