@@ -72,6 +72,26 @@ test('a token is created across an ended session, works, and is revoked', async 
   expect(await status('aliases')).toBe(401);
 });
 
+test('revoking a token shows the passwords that it has set', async () => {
+  const owner = await site.createAccount(`buyer@${site.domain}`);
+  const login = await site.createAccount(`shop@${site.domain}`, { role: 'operator' });
+  const body = { name: 'Shop', account: login.username, areas: ['billing'] };
+  const { secret } = (await site.api('POST', '/api-tokens', body)) as { secret: string };
+  const page = await site.signIn(login, '/api-tokens');
+  const headers = { authorization: `Bearer ${secret}` };
+  const reset = await page.request.put(`/api/v1/accounts/${owner.username}/password`, {
+    headers,
+    data: {},
+  });
+  expect(reset.status()).toBe(200);
+  await choose(page, /^Actions for Shop/, 'Revoke');
+  await press(page, 'Revoke');
+  const dialog = page.getByRole('dialog', { name: 'Passwords to review' });
+  await dialog.getByText(`buyer@${site.domain}`).waitFor();
+  await axe(page);
+  await screenshot(page, 'token-passwords');
+});
+
 test('an owner gives a JMAP token to another site, which cannot use the cookie', async () => {
   const login = await site.createAccount(`reader@${site.domain}`);
   const page = await site.signIn(login, `/accounts/${login.username}/security?tab=tokens`);

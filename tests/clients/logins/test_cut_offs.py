@@ -87,6 +87,12 @@ class Intruder:
         assert self.ways_in() == set()
 
 
+def delete_and_undo(server, login):
+    account = console(server, "GET", home(login))
+    server.command("account", "delete", account["username"], "--confirm", account["username"])
+    console(server, "POST", f"/deleted/accounts/{account['id']}/restore")
+
+
 def ldap_user(server, slapd):
     company = LdapCompany(server, slapd, "cat", "dan")
     company.sync()
@@ -108,6 +114,7 @@ def test_a_sync_sees_a_new_ldap_password(server, slapd):
     assert company.sync("--dry-run")["listed"] == {("new-password", "cat")} and intruder.ways_in()
     assert company.sync()["listed"] == {("new-password", "cat")}
     intruder.assert_locked_out()
+    assert slapd.values(company.dn("cat"), "pwdFailureTime") == [], "a revoked app password must not lock the entry"
     assert accepted(server, cat) == set(), "no node may answer from its cache"
     assert_open(colleague)
 
@@ -143,6 +150,7 @@ def test_an_ldap_account_is_taken_back_and_needs_a_new_password(server, slapd):
     new = set_at_ldap(company, cat, PHRASE)
     assert accepted(server, new) == EVERYWHERE and Browser(server, new).state == "active"
     set_at_ldap(company, cat, cat["password"])
+    delete_and_undo(server, cat)
     assert accepted(server, cat) == set(), "the intruder still knows this password"
 
 
@@ -279,6 +287,8 @@ def test_a_revoked_token_loses_its_links_and_shows_its_passwords(server):
     leaked.assert_valid()
     told = server.command("token", "revoke", leaked.id).stdout
     assert all(f"review: the password of {address}" in told for address in leaked.passwords), told
+    for account in (leaked.reset, leaked.tenant.bob):
+        delete_and_undo(server, account)
     leaked.assert_ended(cli(server, "token", "passwords", leaked.id))
     assert call(server, leaked.tenant.admin, "GET", f"/api-tokens/{leaked.id}/passwords")[0] == 404
     other.assert_valid()
@@ -293,11 +303,9 @@ def test_neither_an_undo_nor_a_restore_lowers_a_cut_off(providers, start, reposi
     name = bob["address"]
     old = company.issuer.sign("7", email=name, email_verified=True, iat=int(time.time()))
     assert logs_in(node, name, old)
-    number = console(node, "GET", home(bob))["id"]
     repository(node, "create")
     console(node, "POST", f"{home(bob)}/take-back")
-    node.command("account", "delete", bob["username"], "--confirm", bob["username"])
-    console(node, "POST", f"/deleted/accounts/{number}/restore")
+    delete_and_undo(node, bob)
     assert not logs_in(node, name, old)
     node.command("account", "delete", bob["username"], "--confirm", bob["username"], "--purge")
     restored = node.command("backup", "restore", "--account", name, *repository.options, check=False)

@@ -69,6 +69,11 @@ def test_users_nested_and_primary_groups_and_leavers(world):
     samba.replace(samba.dn("Domain Users"), mail=[])
     assert sync(node, own.name)["listed"] == {("return", "eve"), ("remove-alias", "all")}
     assert accepted(node, eve) == EVERYWHERE
+    phone = app_password(node, cat)
+    new = cat | {"password": password_of("another")}
+    samba.replace(samba.dn("kate"), unicodePwd=f'"{new["password"]}"'.encode("utf-16-le"))
+    assert sync(node, own.name)["listed"] == {("new-password", "cat")}
+    assert [accepted(node, login) for login in (phone, cat, new)] == [set(), set(), EVERYWHERE]
 
 
 def test_a_large_group_is_read_in_ranges(world):

@@ -53,6 +53,13 @@ pub fn app_password() -> Result<Generated, HashError> {
     generate::<APP_PASSWORD_CHARS>(GROUP_CHARS)
 }
 
+/// Whether a text has exactly the form in which [`app_password`] shows one.
+pub(crate) fn has_app_password_form(text: &str) -> bool {
+    let is_group =
+        |group: &str| group.len() == GROUP_CHARS && group.bytes().all(|one| ALPHABET.contains(&one));
+    text.split('-').count() == APP_PASSWORD_CHARS / GROUP_CHARS && text.split('-').all(is_group)
+}
+
 /// Generates a set of recovery codes of 80 bits each, and returns the codes and their digests.
 ///
 /// # Errors

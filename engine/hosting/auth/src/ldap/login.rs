@@ -248,6 +248,10 @@ impl Authenticator {
         if password.is_empty() || password.len() > PASSWORD_MAX_BYTES {
             return Checked::Wrong;
         }
+        // After a cut-off, every device presents a revoked app password. Together they would lock the entry.
+        if crate::secrets::has_app_password_form(password) {
+            return Checked::Wrong;
+        }
         if binds
             .paused
             .get(&target.customer)
