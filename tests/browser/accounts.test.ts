@@ -38,6 +38,7 @@ test('the operator creates a plan and a domain', async () => {
   await page.getByRole('link', { name: 'Domains', exact: true }).first().click();
   await press(page, 'New domain');
   await field(page, 'Domain name').fill(DOMAIN);
+  await page.getByRole('dialog').getByText('Waive the proof').click();
   await field(page, 'Plan').selectOption('<b>Studio</b>');
   await typePassword(page);
   await screenshot(page, 'accounts-new-domain');

@@ -20,6 +20,7 @@ test('the operator gives a customer two domains, and suspends both', async () =>
   for (const domain of ['acme.test', 'shop.test']) {
     await press(page, 'New domain');
     await field(page, 'Domain name').fill(domain);
+    await page.getByRole('dialog').getByText('Waive the proof').click();
     await press(page, 'Create');
     await page.getByRole('dialog').getByText('acme0001').first().waitFor();
     await press(page, 'Close');
@@ -36,6 +37,21 @@ test('the operator gives a customer two domains, and suspends both', async () =>
     domain: { suspended: true, customer: 'Acme Ltd' },
     mailboxes: { used: 0, allowed: 12 },
   });
+});
+
+test('the operator lowers a budget, and sees which account uses most of it', async () => {
+  const page = await site.signIn('operator', '/customers/Acme Ltd');
+  await page.getByLabel('Messages per account').fill('5000');
+  await press(page, 'Set the budgets');
+  await expect
+    .poll(() => site.api('GET', '/customers/Acme Ltd'))
+    .toMatchObject({ budgets: { directory_bytes: null, account_messages: 5000 } });
+  await site.api('PUT', '/customers/Acme Ltd/budgets', { directory_bytes: 10240 });
+  await page.reload();
+  await page.getByRole('link', { name: /The largest account is acme0001/ }).waitFor();
+  await axe(page);
+  await screenshot(page, 'customers-budgets');
+  await site.api('PUT', '/customers/Acme Ltd/budgets', {});
 });
 
 test('a domain of a suspended customer is resumed only with the customer', async () => {

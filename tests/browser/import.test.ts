@@ -83,6 +83,7 @@ test('the operator moves an account and renames its new domain', async () => {
   await page.goto('/domains/first.test/settings');
   await page.getByLabel('New name').fill('second.test');
   await press(page, 'Rename');
+  await press(page, 'Waive the proof');
   await page.waitForURL(/second\.test/);
   expect(await site.api('GET', '/accounts/zoe@second.test')).toMatchObject({ username });
 });

@@ -30,6 +30,7 @@ test('the operator prepares a domain and tests its old server', async () => {
   await field(page, 'name').fill('moving.test');
   await field(page, 'plan').selectOption('large');
   await page.getByText('Yes, prepare a migration').click();
+  await page.getByRole('dialog').getByText('Waive the proof').click();
   await page.getByText('Generate a password').click();
   await inspect(page, 'new-domain');
   await answer(page, 'Create');

@@ -120,7 +120,7 @@ def test_an_administrator_stays_within_its_plan_and_its_names(server):
     assert claim(tenant, "two.test") == "plan-limit"
     # The other administrator of the customer remains one.
     assert call(server, tenant.ann, "DELETE", "/domains/typo.test?confirm=typo.test")[0] == 200
-    assert claim(tenant, "two.test")["name"] == "two.test"
+    assert call(server, tenant.ann, "POST", "/domains", {"name": "two.test", "customer": tenant.name})[0] == 201
     assert ask(tenant, "DELETE", f"/domains/{tenant.name}?confirm={tenant.name}") == "not-allowed"
 
 

@@ -64,7 +64,7 @@ def test_one_plan_covers_several_domains(server, tenant):
     run(server, "plan", "create", "duo", "--domains", "2", "--mailboxes", "2")
     run(server, "customer", "create", "Acme Ltd", "--plan", "duo")
     admin = run(server, "domain", "create", "acme.test", "--customer", "Acme Ltd")["administrator"]
-    assert outcome(server, admin, "POST", "/domains", {"name": "shop.test", "plan": "large"}) == "not-allowed"
+    assert outcome(server, admin, "POST", "/domains", {"name": "shop.test", "plan": "duo"}) == "not-allowed"
     assert run(server, "domain", "create", "shop.test", "--customer", "acme ltd")["accounts"] == 0
     assert "allows 2 domains" in server.command("domain", "create", "third.test", "--customer", "Acme Ltd", check=False).stderr
     assert [create(server, admin, to) for to in ("a@acme.test", "a@shop.test", "b@shop.test")] == [201, 201, "plan-limit"]

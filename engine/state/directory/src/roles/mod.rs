@@ -179,11 +179,12 @@ impl Directory {
         // A deleted domain returns under the identity provider or LDAP server that was set meanwhile.
         let deleted = self.deleted_domains().map(|one| &one.domain);
         let mut deleted = deleted.filter(|one| one.customer == customer && one.parent.is_none());
+        let has_withdrawn = |one: &crate::HostedDomain| self.is_claim(one) && self.is_assigned(actor, one.id);
         self.account(actor).is_some_and(|account| account.role == Role::Operator)
             || self.reseller_of(customer) == Some(actor)
             || (domains.peek().is_some()
                 && domains.all(|domain| self.administers(actor, domain))
-                && deleted.all(|one| one.administrator == actor))
+                && deleted.all(|one| one.administrator == actor || has_withdrawn(one)))
     }
 
     /// Whether an account is in a domain of a customer, and has no power beyond that customer.
