@@ -80,9 +80,9 @@ def test_the_largest_files_of_aliases_and_accounts(server, tenant):
 
 
 def test_a_large_import_its_export_and_a_search_of_the_log(server, tenant):
-    def transfer(method, path, body=None):
+    def transfer(method, path, body=None, media_type="application/octet-stream"):
         connection = http.client.HTTPSConnection(*server.address("https"), context=server.tls(), timeout=120)
-        connection.request(method, f"/api/v1{home(tenant.ann)}/messages{path}", body, basic(tenant.ann))
+        connection.request(method, f"/api/v1{home(tenant.ann)}/messages{path}", body, basic(tenant.ann) | {"content-type": media_type})
         response = connection.getresponse()
         content = response.read()
         assert response.status in (200, 201), content
@@ -92,7 +92,7 @@ def test_a_large_import_its_export_and_a_search_of_the_log(server, tenant):
     file = b"".join(b"From a@x.test Mon Jan  1 00:00:00 2024\n" + text(number) + b"\n" for number in range(2000))
     deliver(server, tenant.ann, *(text(f"{number} " + "x" * 900) for number in range(200)))
     with no_stall(server):
-        transfer("POST", "?mailbox=INBOX", large)
+        transfer("POST", f"?id={'0a' * 16}", large, "message/rfc822")
         transfer("POST", "/file?mailbox=INBOX", file)
         assert len(transfer("GET", "/export")) > len(large)
         status, page = call(server, tenant.admin, "GET", "/traces?limit=1000&search=" + "x" * 100)

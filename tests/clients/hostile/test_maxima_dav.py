@@ -8,11 +8,11 @@ import pytest
 
 import mail
 from api import metrics
-from clustered import CONFIG, Senders, nothing_lost_or_doubled
+from clustered import CONFIG, RECONCILE_SECONDS_MAX, Senders, nothing_lost_or_doubled
 from dav import NAMESPACES, Dav, calendar, card, component, event
 from nodes import Cluster, Server
 from stalls import no_stall
-from tenants import Tenant, call, console, home
+from tenants import Tenant, console, home
 from test_scheduling import alias, copy, meeting, post
 
 pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
@@ -114,8 +114,8 @@ def test_the_most_properties_of_many_imported_objects(server, tenant, ann):
     values = "".join(f"<p{number} xmlns='urn:test'>{'x' * 100}</p{number}>" for number in range(200))
     file = calendar(*(line for number in range(2000) for line in component(f"e{number}", "DESCRIPTION:" + "x" * 2000)))
     with no_stall(server):
-        path = f"{home(tenant.ann)}/dav-import/file?kind=calendars"
-        assert call(server, tenant.ann, "POST", path, file.encode())[0] == 200
+        path = f"/api/v1{home(tenant.ann)}/dav-import/file?kind=calendars"
+        assert ann("POST", path, file, content_type="application/octet-stream").status == 200
         assert ann.xml("PROPPATCH", ann.calendar, "D:propertyupdate", f"<D:set><D:prop>{values}</D:prop></D:set>").status == 207
         assert len(ann.find(ann.calendar, names)) == 2001
         assert ann("GET", ann.calendar).text.count("BEGIN:VEVENT") == 2000
@@ -143,6 +143,21 @@ def test_a_long_report_stops_when_its_user(server, tenant, ann, end):
         assert connection.getresponse().status == 401
 
 
+@pytest.fixture
+def cluster(tmp_path):
+    """A cluster whose shards have their preferred leaders, so that only a fault can change them."""
+    def is_balanced():
+        shards = [group for group in made.status()["groups"] if group["group"].startswith("shard-")]
+        return all(group["leader"] == int(group["group"].removeprefix("shard-")) % 3 + 1 for group in shards)
+
+    made = Cluster(tmp_path, nodes=3, accounts=1, shards=1, config=CONFIG).start()
+    try:
+        mail.wait_for(is_balanced, "the preferred leaders", RECONCILE_SECONDS_MAX)
+        yield made.settle()
+    finally:
+        made.stop()
+
+
 @pytest.mark.tier("full", "cluster")
 def test_large_invitations_change_no_leader(cluster):
     def terms():
@@ -163,11 +178,3 @@ def test_large_invitations_change_no_leader(cluster):
     assert terms() == before and all(before)
     assert not senders.doubtful
     nothing_lost_or_doubled(cluster, bystander, senders)
-
-
-@pytest.fixture
-def cluster(tmp_path):
-    """A cluster whose leaders are spread already, so that only a fault can change them."""
-    made = Cluster(tmp_path, nodes=3, accounts=1, shards=3, config=CONFIG).start()
-    yield made
-    made.stop()
