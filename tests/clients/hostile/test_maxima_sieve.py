@@ -12,6 +12,8 @@ from test_user_rules import auto_reply, folder, rules
 pytestmark = pytest.mark.tier("full", "any_driver")
 
 SCRIPT_BYTES_MAX = 64 * 1024
+# As many of the regular expression below as a script may have.
+PATTERNS_MAX = 900
 REQUIRE = 'require ["body", "editheader", "fileinto", "foreverypart", "include", "mime", "regex", "variables"];\n'
 LONG_SUBJECT = b"Subject: " + b"\r\n ".join([b"a" * 900] * 16) + b"\r\n"
 PARTS = b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" + (
@@ -28,7 +30,8 @@ def node(tmp_path_factory):
 
 def longest(rule):
     """Returns the longest script that repeats `rule`."""
-    return REQUIRE + rule * ((SCRIPT_BYTES_MAX - len(REQUIRE)) // len(rule))
+    count = (SCRIPT_BYTES_MAX - len(REQUIRE)) // len(rule)
+    return REQUIRE + rule * (min(count, PATTERNS_MAX) if ":regex" in rule else count)
 
 
 def owners(node, count, script):

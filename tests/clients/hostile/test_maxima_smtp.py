@@ -11,6 +11,7 @@ from nodes import Server
 from stalls import no_stall
 from tenants import console
 from test_filter import await_directory
+from test_relay import Relay, settings
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
@@ -101,6 +102,21 @@ def test_recipients_and_members_do_not_multiply(node):
         assert client.data(SMALL)[0] == 250
 
 
+def test_the_largest_header_is_signed_and_bounced_for_the_most_domains(new_server):
+    recipients = [f"user@d{number}.test" for number in range(RECIPIENTS_MAX)]
+    refusal = "\r\n".join(["550-5.1.1 " + "no " * 150] * 3 + ["550 5.1.1 no"])
+    with contextlib.closing(Relay({address: [refusal] for address in recipients[5:]})) as relay:
+        server = new_server(config=settings(relay.port))
+        account = server.accounts[1]
+        with no_stall(server):
+            with connect(server, "submission", account) as client:
+                client.sendmail(account["address"], recipients, full_header(account["address"], b"To: a@b\r\n"))
+            reader = mail.imap(server, account)
+            mail.wait_for(lambda: len(relay.rcpt_lines) == RECIPIENTS_MAX and mail.bodies(reader), "a DSN", SECONDS_MAX)
+        assert relay.messages[0][2].startswith(b"DKIM-Signature:")
+
+
+@pytest.mark.tier("full", "any_driver", "three_nodes")
 def test_commands_on_a_whole_folder_leave_the_threads_of_raft(node):
     client = mail.imap(node, node.accounts[41])
     client.sock.settimeout(SECONDS_MAX)

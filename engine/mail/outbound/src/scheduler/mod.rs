@@ -186,6 +186,10 @@ impl Scheduler {
             self.sites.publish_metrics();
             self.leases.flush();
             self.recorder.flush();
+            if has_more {
+                // An event that is ready would end the wait below without a yield.
+                yield_now().await;
+            }
             let next = self.next_alarm(now);
             if next != alarm.deadline() {
                 alarm.as_mut().reset(next);

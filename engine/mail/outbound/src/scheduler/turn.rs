@@ -21,6 +21,9 @@ use tokio::time::Instant;
 const TRANSACTION_RECIPIENTS: usize = 100;
 /// The number of turns between two looks at the scheduler's events.
 const TURNS_MAX: usize = 256;
+/// The time after which no further turn begins. Each reads an entry, which may have a thousand
+/// recipients and as many lanes.
+const TURNS_TIME_MAX: Duration = Duration::from_millis(3);
 /// The index that a job of the local lane claims besides its recipients. It stands for the DSNs.
 const DSNS: u32 = u32::MAX;
 /// The interval at which an entry that another node has leased is looked at again.
@@ -101,7 +104,8 @@ impl Scheduler {
     /// Starts the jobs for which there is room. Returns true if it stopped before it was done.
     pub(super) fn dispatch(&mut self, now: Instant) -> bool {
         let now_ms = now_ms();
-        for _ in 0..TURNS_MAX {
+        let began = std::time::Instant::now();
+        for _ in (0..TURNS_MAX).take_while(|turn| *turn == 0 || began.elapsed() < TURNS_TIME_MAX) {
             let woken = self.lanes.woken(now_ms);
             let was_woken = woken.is_some();
             self.line_up(woken);
