@@ -73,7 +73,8 @@ def test_users_nested_and_primary_groups_and_leavers(world):
     new = cat | {"password": password_of("another")}
     samba.replace(samba.dn("kate"), unicodePwd=f'"{new["password"]}"'.encode("utf-16-le"))
     assert sync(node, own.name)["listed"] == {("new-password", "cat")}
-    assert [accepted(node, login) for login in (phone, cat, new)] == [set(), set(), EVERYWHERE]
+    # Samba still accepts the previous password. It must not displace the new one.
+    assert [accepted(node, login) for login in (phone, new, cat, new)] == [set(), EVERYWHERE, set(), EVERYWHERE]
 
 
 def test_a_large_group_is_read_in_ranges(world):

@@ -87,6 +87,8 @@ pub enum AccountCommand {
     #[command(flatten)]
     Credential(CredentialCommand),
     /// Reject logins, end the account's sessions and pause its forwards to the outside; mail is still accepted
+    ///
+    /// Its app passwords, API tokens and unused links are revoked, and do not return when it is enabled.
     Disable(AccountArgument),
     /// Allow logins again
     Enable(AccountArgument),

@@ -43,7 +43,7 @@ impl Authenticator {
                 LdapVerdict::Refused => {
                     tracing::info!(
                         account = id.0,
-                        "the LDAP server still accepts a password from before a take-back"
+                        "the LDAP server accepts a password that was replaced, or used before a take-back"
                     );
                     return Checked::Wrong;
                 }

@@ -36,6 +36,8 @@ pub(crate) struct LdapPassword {
     #[n(2)] pub(crate) is_outdated: bool,
     /// The passwords that were in use at a take-back, oldest first.
     #[n(3)] pub(crate) refused: Vec<PasswordTag>,
+    /// The password of the last login before the change at `changed_ms`.
+    #[n(4)] pub(crate) previous: Option<PasswordTag>,
 }
 
 /// A password that the server has accepted. Times are by the server's clock, in milliseconds since the
@@ -64,7 +66,7 @@ pub enum LdapVerdict {
     #[n(1)] First,
     /// The password has changed, so the account must be cut off before the login counts.
     #[n(2)] Changed,
-    /// An intruder may know the password.
+    /// The password has been replaced, or an intruder may know it.
     #[n(3)] Refused,
 }
 
@@ -75,7 +77,7 @@ impl Directory {
         self.ldap_passwords.get(&account.id).cloned().unwrap_or_else(|| {
             let since_ms = self.cluster_credentials.cut_offs_since_ms.unwrap_or(0);
             let changed_ms = since_ms.max(account.created_ms).max(account.password_ms);
-            LdapPassword { changed_ms, last: None, is_outdated: false, refused: Vec::new() }
+            LdapPassword { changed_ms, last: None, is_outdated: false, refused: Vec::new(), previous: None }
         })
     }
 
@@ -111,6 +113,11 @@ impl Directory {
         match known.last.filter(|_| !known.is_outdated) {
             None => LdapVerdict::First,
             Some(last) if last == login.tag => LdapVerdict::Known,
+            // Active Directory accepts the previous password for a while. Once another one has been used, it
+            // is certain that the change did not just set the same one again.
+            Some(_) if known.previous == Some(login.tag) && login.changed_ms.is_some() => {
+                LdapVerdict::Refused
+            }
             Some(_) => LdapVerdict::Changed,
         }
     }
@@ -137,7 +144,9 @@ impl Draft<'_> {
         let shown_ms = login.changed_ms.unwrap_or(self.time_ms.saturating_sub(1_000));
         let has_record = directory.ldap_passwords.contains_key(&id);
         let changed_ms = if has_record { shown_ms.max(known.changed_ms) } else { shown_ms };
-        let seen = LdapPassword { changed_ms, last: Some(login.tag), is_outdated: false, ..known };
+        let shows_change = login.changed_ms.is_some_and(|time_ms| time_ms > known.changed_ms);
+        let previous = if shows_change { known.last } else { known.previous };
+        let seen = LdapPassword { changed_ms, last: Some(login.tag), is_outdated: false, previous, ..known };
         self.put(Record::LdapPassword(id, seen));
         if verdict == LdapVerdict::Changed {
             self.end_ldap_password(&account);
@@ -151,7 +160,8 @@ impl Draft<'_> {
         if !self.directory.has_new_ldap_password(&account, changed_ms) {
             return Err(LdapRefusal::Outdated.into());
         }
-        let seen = LdapPassword { changed_ms, is_outdated: true, ..self.directory.ldap_password(&account) };
+        let known = self.directory.ldap_password(&account);
+        let seen = LdapPassword { changed_ms, is_outdated: true, previous: known.last, ..known };
         self.put(Record::LdapPassword(id, seen));
         self.end_ldap_password(&account);
         Ok(())
