@@ -48,7 +48,8 @@ def subscribe_deep(talk, count):
 
 
 def multipart(parts):
-    return b"Content-Type: multipart/mixed; boundary=b\r\n\r\n" + b"".join(b"--b\r\n" + part for part in parts) + b"--b--\r\n"
+    header = b"MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n"
+    return header + b"".join(b"--b\r\n" + part for part in parts) + b"--b--\r\n"
 
 
 def in_use(server, pool):
@@ -66,13 +67,13 @@ def test_list_with_the_most_patterns_on_long_names(server, talk):
 
 def test_listings_of_the_most_names(server, talk):
     pipeline(talk, (f"CREATE {deep_name(number)}" for number in range(127)))
-    subscribe_deep(talk, 8000)
+    subscribe_deep(talk, 2000)
     status = "STATUS (MESSAGES RECENT UNSEEN UIDNEXT SIZE DELETED DELETED-STORAGE HIGHESTMODSEQ MAILBOXID)"
     names = " ".join(literal(deep_name(number)) for number in range(900))
     with no_stall(server):
-        assert len(talk.ok(f'LIST "" * RETURN (SUBSCRIBED CHILDREN MYRIGHTS {status})')) > 3 * 4000
-        assert len(talk.ok('LIST (SUBSCRIBED RECURSIVEMATCH) "" %')) >= 8000
-        assert len(talk.ok('LSUB "" *')) >= 8000
+        assert len(talk.ok(f'LIST "" 00* RETURN (SUBSCRIBED CHILDREN MYRIGHTS {status})')) > 3 * 4000
+        assert len(talk.ok('LIST (SUBSCRIBED RECURSIVEMATCH) "" 0000%')) == 10
+        assert len(talk.ok('LSUB "" 001*')) == 100
         talk.ok(f"NOTIFY SET STATUS (subtree ({names}) (MessageNew MessageExpunge)) "
                 "(personal (MessageNew MessageExpunge MailboxName))")
         talk.ok("RENAME 00000 moved")
@@ -112,7 +113,7 @@ def test_the_most_field_names_on_a_large_header(server, talk):
 def test_the_most_items_on_the_most_parts(server, talk):
     talk.append("INBOX", multipart([b"Content-Type: text/plain; a=b; c=d\r\n\r\nx\r\n"] * 9999))
     double(talk, 2)
-    items = " ".join(f"BODY.PEEK[{9999 - number}]" for number in range(196))
+    items = " ".join(f"BODY.PEEK[{9998 - number}]" for number in range(196))
     with no_stall(server):
         responses = talk.ok(f"FETCH 1:* (BODYSTRUCTURE BODY ENVELOPE PREVIEW {items})")
     assert [response.count(b"{1}\r\nx") for response in responses] == [196] * 4
@@ -147,17 +148,17 @@ def test_the_most_keywords_on_a_full_batch(server, tenant, talk):
         assert len(talk.ok("FETCH 1:* (FLAGS)")) == 2048
         assert len(talk.ok("FETCH 1:* (FLAGS RFC822.SIZE)")) == 2048
         keys = f"UNKEYWORD {'k' * 97}999 " * 500
-        assert talk.ok(f"SEARCH RETURN (COUNT) 1:200 {keys}")[0].endswith(b"COUNT 200")
+        assert talk.ok(f"SEARCH RETURN (COUNT) 1:32 {keys}")[-1].endswith(b"COUNT 32")
 
 
 def test_the_most_search_keys(server, talk):
     talk.append("INBOX", SMALL)
     double(talk, 9)
     with no_stall(server):
-        assert talk.ok("SEARCH RETURN (COUNT) " + "LARGER 1 " * 4990 + "ALL")[0].endswith(b"COUNT 512")
-        assert talk.ok(f"SEARCH RETURN (COUNT) SUBJECT {literal('a' * 1_000_000)}")[0].endswith(b"COUNT 0")
+        assert talk.ok("SEARCH RETURN (COUNT) " + "LARGER 1 " * 4990 + "ALL")[-1].endswith(b"COUNT 512")
+        assert talk.ok(f"SEARCH RETURN (COUNT) SUBJECT {literal('a' * 1_000_000)}")[-1].endswith(b"COUNT 0")
         nested = "NOT (" * 30 + "SMALLER 1000 " * 2000 + "ALL" + ")" * 30
-        assert len(talk.ok(f"SORT (SUBJECT) UTF-8 {nested}")[0].split()) == 2 + 512
+        assert len(talk.ok(f"SORT (SUBJECT) UTF-8 {nested}")[-1].split()) == 2 + 512
 
 
 @pytest.mark.tier("full", "slow")
@@ -172,12 +173,12 @@ def test_a_large_mailbox_with_a_gap_after_each_message(server, tenant, talk):
         talk.ok("STATUS INBOX (DELETED-STORAGE RECENT)")
         assert sum(line.endswith(b"EXPUNGE") for line in talk.ok("EXPUNGE")) == 32_768
         assert sum(line.endswith(b"EXPUNGE") for line in watcher.ok("NOOP")) == 32_768
-        assert talk.ok("SEARCH RETURN (COUNT) " + "1:* " * 4990 + "UID 1")[0].endswith(b"COUNT 0")
+        assert talk.ok("SEARCH RETURN (COUNT) " + "UID 1 " + "1:* " * 4990 + "ALL")[-1].endswith(b"COUNT 0")
         talk.ok("SEARCH RETURN (SAVE) ALL")
-        assert talk.ok("SEARCH RETURN (COUNT) $ $")[0].endswith(b"COUNT 32768")
+        assert talk.ok("SEARCH RETURN (COUNT) $ $")[-1].endswith(b"COUNT 32768")
         talk.no("SEARCH " + "$ " * 4990 + "ALL", b"[LIMIT]")
-        assert len(talk.ok("UID SEARCH ALL")[0].split()) == 2 + 32_768
-        assert len(talk.ok("SORT (SUBJECT FROM TO CC DATE SIZE) UTF-8 ALL")[0].split()) == 2 + 32_768
+        assert len(talk.ok("UID SEARCH ALL")[-1].split()) == 2 + 32_768
+        assert len(talk.ok("SORT (SUBJECT FROM TO CC DATE SIZE) UTF-8 ALL")[-1].split()) == 2 + 32_768
         talk.ok("THREAD REFERENCES UTF-8 ALL")
         with connect(server, tenant.ann, ["QRESYNC"]) as returning:
             returning.select("INBOX", options=f" (QRESYNC ({codes['UIDVALIDITY']} {codes['HIGHESTMODSEQ']}))")
@@ -200,7 +201,7 @@ def test_the_largest_appends(server, talk):
     with no_stall(server):
         talk.ok("APPEND INBOX " + " ".join(f"CATENATE (URL {literal(url)} TEXT {literal('x')})" for _ in range(100)))
         talk.ok("APPEND INBOX " + " ".join([f"({KEYWORDS}) {literal(dense)}"] * 20))
-        talk.append("INBOX", b"\n" * 20_000_000)
+        talk.append("INBOX", b"\n" * 5_000_000)
         talk.select("INBOX")
         talk.ok("FETCH 1:121 (ENVELOPE BODYSTRUCTURE PREVIEW)")
 

@@ -14,6 +14,8 @@ use estafette_types::{MailboxId, ModSeq, Uid, UidSet, UidValidity};
 const BATCH_INLINE_BYTES_MAX: usize = 1 << 20;
 /// The most memory for the MIME structures of a batch's spooled messages and for its keywords.
 const BATCH_METADATA_BYTES_MAX: usize = 8 << 20;
+/// The most bytes of a batch that are parsed on the calling thread. They may all be header fields.
+const PARSED_BYTES_MAX: usize = 64 << 10;
 
 /// The messages that [`AccountSession::stage`] has prepared. Dropping it leaves nothing behind.
 #[derive(Debug, Default)]
@@ -117,7 +119,8 @@ impl AccountSession {
         line_endings: LineEndings,
     ) -> Result<(), Error> {
         self.require_disk_space()?;
-        let is_large = pieces.iter().map(Bytes::len).sum::<usize>() as u64 > INLINE_BYTES_MAX;
+        let bytes = pieces.iter().map(Bytes::len).sum::<usize>();
+        let is_large = bytes as u64 > INLINE_BYTES_MAX;
         // Conversion can double the size, and so exceed what a log entry should carry.
         let may_grow = is_large && line_endings.may_change(&pieces);
         let spool = match spool {
@@ -132,7 +135,10 @@ impl AccountSession {
                 blocking(move || describe(spool.push(&pieces).and_then(|()| spool.finish())?)).await?
             }
             None if is_large => self.compute(true, move || describe(NewBlob::of(pieces))).await?,
-            None => describe(NewBlob::of(line_endings.apply(pieces)))?,
+            None => {
+                let heavy = batch.inline_bytes + bytes > PARSED_BYTES_MAX;
+                self.compute(heavy, move || describe(NewBlob::of(line_endings.apply(pieces)))).await?
+            }
         };
         self.add_staged(batch, message, blob)
     }

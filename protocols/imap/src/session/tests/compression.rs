@@ -71,18 +71,25 @@ fn updates_during_idle_are_flushed() {
 
 #[test]
 fn inflating_waits_for_a_client_that_does_not_read() {
-    use estafette_machine::{Now, SessionMachine};
+    use estafette_machine::{Action, Now, SessionMachine};
     let mut client = Compressing::new(Client::new(&world(&[])));
     let mut input = client.packed(&"a CAPABILITY\r\n".repeat(5000)).as_slice().into();
     let mut out = Vec::new();
     let mut rounds = 0;
     let mut answered = 0;
     while answered < 5000 {
-        client.client.session.received(Now::default(), &mut input, &mut out);
-        client.client.session.drained(Now::default(), &mut out);
+        let session = &mut client.client.session;
+        session.received(Now::default(), &mut input, &mut out);
+        while out.pop_if(|action| matches!(action, Action::Yield)).is_some() {
+            session.resumed(Now::default(), &mut out);
+        }
+        session.drained(Now::default(), &mut out);
+        while out.pop_if(|action| matches!(action, Action::Yield)).is_some() {
+            session.resumed(Now::default(), &mut out);
+        }
         assert!(!out.is_empty(), "stalled after {answered} commands");
         for action in out.drain(..) {
-            if let estafette_machine::Action::Send(wire) = action {
+            if let Action::Send(wire) = action {
                 answered += client.unpacked(&wire).matches("a OK ").count();
             }
         }

@@ -29,7 +29,7 @@ fn pipelined_commands_yield() {
 fn the_items_of_a_costly_response_are_printed_by_workers() {
     let world = world(&[]);
     let body = "0123456789=\r\n".repeat(20_000);
-    let message = format!("Content-Transfer-Encoding: quoted-printable\r\n\r\n{body}");
+    let message = format!("MIME-Version: 1.0\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n{body}");
     world.borrow_mut().deliver("INBOX", message.as_bytes());
     let mut client = Client::selected(&world, "INBOX");
     let items: Vec<String> = (0..20).map(|at| format!("BINARY.PEEK[1]<{at}.1>")).collect();
