@@ -55,7 +55,7 @@ export default function Overview() {
                 )}
               </Alert>
             )}
-            <Warnings domain={domain} may={may} />
+            {!data.domain.proof.claimed_name && <Warnings domain={domain} may={may} />}
             <Grid>
               <Usage details={data} />
               <Facts domain={data.domain} />
