@@ -50,7 +50,7 @@ test('a calendar is shared for reading, hides private events, and has the name t
   await page.getByRole('dialog').getByText(name, { exact: true }).waitFor();
   expect(await dialogButtons(page)).toEqual([]);
   await page.keyboard.press('Escape');
-  expect(await menuOf(page, name)).toEqual(['Edit', 'Export as iCalendar']);
+  expect(await menuOf(page, name)).toEqual(['Edit', 'Export as iCalendar', 'Decline']);
   await press(page, `Actions for ${name}`);
   await choose(page, 'Edit');
   await field(page, 'Name').fill('Boss');

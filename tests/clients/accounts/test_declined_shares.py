@@ -141,4 +141,4 @@ def test_an_owner_cannot_force_a_declined_share(server):
     with Talk(server, bob) as guest:
         guest.no(f'DELETEACL "Other Users/{ann["address"]}/INBOX" {bob["address"]}', b"[CANNOT]")
     assert answer(server, bob, ann, True, id="mail") is None and folders(server, bob) == set()
-    assert answer(server, bob, tenant.admin, True) == answer(server, bob, {"address": "no@no.test"}, True) == "unknown-share"
+    assert answer(server, bob, tenant.create("cat"), True) == answer(server, bob, {"address": "no@no.test"}, True) == "unknown-share"

@@ -18,9 +18,9 @@ pytestmark = pytest.mark.tier("default", "any_driver", "slow")
 RIGHTS = ("accounts", "aliases", "filter", "quarantine", "log", "tickets")
 UNPREFIXED = ("/health/", "/metrics", "/release/")
 PLACEHOLDER = re.compile(r"\{(=?[\w.@-]+)\}")
-CREDENTIALS = re.compile("password|passkey|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in")
-CONTENT = re.compile(r"/(mailboxes|messages|files|storage|mail-history|dav-import|quarantine/\{)")
-MAIL = re.compile("/(mailboxes|messages|files|storage|dav-import|mail-history/restore|rules/preview|rules/apply)")
+CREDENTIALS = re.compile("password|passkey|take-back|credential|second-factor|recovery|invitation|welcome|token|link|sign-in-|shared-sign-in|former-staff")
+CONTENT = re.compile(r"/(mailboxes|shares|messages|files|storage|mail-history|dav-import|quarantine/\{)")
+MAIL = re.compile("/(mailboxes|shares|messages|files|storage|dav-import|mail-history/restore|rules/preview|rules/apply)")
 # An answer with one of these codes says nothing about the caller's rights.
 MALFORMED = {"invalid-json", "invalid-query", "invalid-path", "no-such-path", "method-not-allowed"}
 NUMBERS = itertools.count()

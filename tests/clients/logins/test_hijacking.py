@@ -227,7 +227,8 @@ def test_an_administrator_takes_an_account_back_but_lifts_no_hold(server, tenant
     assert (browser.user(), ask("GET", "/me")) == (None, 401)
     assert [done[name] for name in ("complete", "queued", "scheduled", "held")] == [True, 1, 1, True]
     left = {"rule": THIEF, "shared-folder": "anyone", "identity-bcc": THIEF, "identity-replies": THIEF}
-    assert done["forwards"] == [{"kind": kind, "to": to, "enabled": True} for kind, to in left.items()]
+    paused = {"rule": {"paused": True}}
+    assert done["forwards"] == [{"kind": kind, "to": to, "enabled": True} | paused.get(kind, {}) for kind, to in left.items()]
     assert [entry["action"] for entry in done["recent_changes"]] == ["account.acl", "account.rules"]
     assert console(server, "GET", path_of(ann, "/credentials"))["recovery_address"] is None
     Browser(server).sign_in(ann | {"password": done["password"]}, "must-change-password")

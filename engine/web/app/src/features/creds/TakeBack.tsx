@@ -35,7 +35,10 @@ function Outcome({ result }: { result: Result }) {
       <ul>
         {forwards.map(({ kind, to, enabled, paused }) => (
           <li key={`${kind} ${to}`}>
-            {t(`take-back-kind-${kind}`, { to })} {(paused || !enabled) && <Muted>{t(paused ? 'take-back-paused' : 'take-back-off')}</Muted>}
+            {t(`take-back-kind-${kind}`, { to })}{' '}
+            {(paused || !enabled) && (
+              <Muted>{t(paused ? 'take-back-paused' : 'take-back-off')}</Muted>
+            )}
           </li>
         ))}
         {script && <li>{t('take-back-script', { name: script })}</li>}

@@ -69,6 +69,9 @@ function Forward({ stored, hasMailbox }: { stored: List; hasMailbox: boolean }) 
     fields: LIST_ERRORS,
   });
   const { enabled, to, keep_copy } = form.values;
+  const paused = useDetails().data?.paused_forwards?.destinations ?? [];
+  // The mailbox takes the place of a paused destination.
+  const keepsMail = keep_copy || to.some((address) => paused.includes(address.toLowerCase()));
   const setTo = (list: string[]) => {
     // Someone who enters a first address expects mail to go there.
     if (to.length === 0 && stored.to.length === 0) form.set('enabled', true);
@@ -95,7 +98,7 @@ function Forward({ stored, hasMailbox }: { stored: List; hasMailbox: boolean }) 
           label={t('own-keep-copy')}
           help={t(hasMailbox ? 'own-keep-copy-help' : 'own-keep-copy-off')}
         />
-        {enabled && !keep_copy && hasMailbox && (
+        {enabled && !keepsMail && hasMailbox && (
           <Alert tone="warning">{t('own-forward-no-copy')}</Alert>
         )}
       </Form>

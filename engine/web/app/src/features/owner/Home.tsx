@@ -231,7 +231,8 @@ function Passing({ data, delivery }: { data: Account; delivery: Delivery }) {
     !data.paused_forwards?.destinations.includes(name.toLowerCase());
   const copies = [...new Set(copied.flatMap(({ bcc }) => bcc))].filter(isActive);
   const byRules = [...new Set(delivery.redirected_to)];
-  const isKept = (data.forward_keeps_copy && data.services.mailbox) || !data.forward_to.every(isActive);
+  const isKept =
+    (data.forward_keeps_copy && data.services.mailbox) || !data.forward_to.every(isActive);
   const forwards = [
     ...(to.length > 0
       ? [t(isKept ? 'own-now-forward-copy' : 'own-now-forward', { to: f.list(to) })]
@@ -389,6 +390,7 @@ function Permissions() {
               [t('own-may-forward'), answer(permissions.forward_outside)],
               [t('own-may-services'), answer(permissions.switch_services)],
               [t('own-may-filter'), answer(permissions.change_filter)],
+              [t('permission-share'), answer(permissions.share)],
               [
                 t('own-disposables'),
                 permissions.aliases > 0

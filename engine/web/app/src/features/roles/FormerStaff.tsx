@@ -35,7 +35,9 @@ async function revoke(settings: Setting[]) {
           params: { path: { domain } },
           body: { ids: ids.slice(start, start + IDS_MAX) },
         };
-        const part = await call(api.POST('/domains/{domain}/former-staff/settings/revoke', request));
+        const part = await call(
+          api.POST('/domains/{domain}/former-staff/settings/revoke', request),
+        );
         total.revoked.push(...part.revoked);
         total.refused.push(...part.refused);
       }
