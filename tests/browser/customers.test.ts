@@ -40,18 +40,18 @@ test('the operator gives a customer two domains, and suspends both', async () =>
 });
 
 test('the operator lowers a budget, and sees which account uses most of it', async () => {
-  const page = await site.signIn('operator', '/customers/Acme Ltd');
+  const page = await site.signIn('operator', '/customers/Acme%20Ltd');
   await page.getByLabel('Messages per account').fill('5000');
   await press(page, 'Set the budgets');
   await expect
-    .poll(() => site.api('GET', '/customers/Acme Ltd'))
+    .poll(() => site.api('GET', '/customers/Acme%20Ltd'))
     .toMatchObject({ budgets: { directory_bytes: null, account_messages: 5000 } });
-  await site.api('PUT', '/customers/Acme Ltd/budgets', { directory_bytes: 10240 });
+  await site.api('PUT', '/customers/Acme%20Ltd/budgets', { directory_bytes: 2048 });
   await page.reload();
   await page.getByRole('link', { name: /The largest account is acme0001/ }).waitFor();
   await axe(page);
   await screenshot(page, 'customers-budgets');
-  await site.api('PUT', '/customers/Acme Ltd/budgets', {});
+  await site.api('PUT', '/customers/Acme%20Ltd/budgets', {});
 });
 
 test('a domain of a suspended customer is resumed only with the customer', async () => {

@@ -1,6 +1,8 @@
 """Tests a customer's budget of bytes in the directory, the limit on messages, and the cost of a change."""
 
+import contextlib
 import json
+import os
 import smtplib
 
 import pytest
@@ -9,7 +11,7 @@ from sievelib.managesieve import Client
 import mail
 from api import metrics
 from jmap import Jmap
-from nodes import Server
+from nodes import PROGRAM, Node, Server
 from stalls import no_stall
 from tenants import Tenant, call, console, home
 
@@ -78,8 +80,8 @@ def test_a_customer_over_its_budget_loses_nothing_and_only_cannot_add(server, te
 
     status, kept = call(server, ann, "PATCH", policy, {"threshold": 7, "unlist": addresses(1)})
     assert status == 200 and kept["deny"] == addresses(99, first=1)
-    server.command("account", "take-back", ann["username"])
-    assert code(server, tenant.admin, "DELETE", home(tenant.bob)) == 200
+    server.command("account", "take-back", ann["username"], "--yes")
+    assert code(server, tenant.admin, "DELETE", f"{home(tenant.bob)}?confirm={tenant.bob['username']}") == 200
     server.command("customer", "budgets", tenant.name, "--directory", "default")
     server.command("account", "create", f"new@{tenant.name}")
 
@@ -131,10 +133,10 @@ def test_a_change_of_a_filter_policy_writes_only_what_it_changes(server, tenant,
 
 def test_a_change_of_an_inactive_script_does_not_rewrite_the_active_one(server, tenant):
     scripts = home(tenant.ann) + "/sieve-scripts"
-    console(server, "PUT", home(tenant.ann) + "/sieve", {"script": "# a comment\r\n" * 15_000 + "keep;"})
+    console(server, "PUT", home(tenant.ann) + "/sieve", b"# a comment\r\n" * 4_500 + b"keep;")
     before = written_bytes(server)
-    console(server, "PUT", f"{scripts}/small", {"script": "keep;"})
-    assert written_bytes(server) - before < 100_000
+    console(server, "PUT", f"{scripts}/small", b"keep;")
+    assert written_bytes(server) - before < 50_000
 
 
 @pytest.mark.tier("full", "any_driver")
@@ -143,5 +145,37 @@ def test_the_largest_group_stalls_no_thread(server, tenant):
     for first in range(0, 4_990, 499):
         console(server, "PATCH", members, {"add": [f"{number:060}@{number:030}.example" for number in range(first, first + 499)]})
     with no_stall(server):
-        console(server, "PATCH", members, {"add": ["one@more.example"]})
+        console(server, "PATCH", members, {"add": ["one@more.example"], "enable": True})
         console(server, "PATCH", home(tenant.bob), {"real_name": "Everybody"})
+
+
+@contextlib.contextmanager
+def running(node):
+    node.start()
+    try:
+        yield
+    finally:
+        node.stop()
+
+
+@pytest.mark.tier("full", "any_driver")
+def test_lists_of_the_previous_format_survive_the_upgrade(tmp_path):
+    """This program plays the older one, unless ESTAFETTE_PREVIOUS_PROGRAM names it."""
+    held_back = "[cluster]\nmax_format = 3\n"
+    node = Node(tmp_path, accounts=1, shards=1, config=held_back)
+    node.program = os.environ.get("ESTAFETTE_PREVIOUS_PROGRAM", PROGRAM)
+    with running(node):
+        tenant = Tenant(node)
+        policy = home(tenant.ann) + "/filter"
+        console(node, "PATCH", policy, {"deny": addresses(1_000)})
+    node.program = PROGRAM
+    node.config_file.write_text(node.config_file.read_text().replace("max_format = 3", "max_format = 0"))
+    with running(node):
+        mail.wait_for(lambda: customer(node, tenant.name)["directory_bytes"]["allowed"], "the new format")
+        node.command("customer", "budgets", tenant.name, "--directory", "10K")
+        assert code(node, tenant.ann, "PATCH", policy, {"deny": ["one@more.example"]}) == "directory-budget"
+        assert code(node, tenant.ann, "PATCH", policy, {"unlist": addresses(1)}) == 200
+        used = customer(node, tenant.name)["directory_bytes"]["used"]
+    with running(node):
+        assert console(node, "GET", policy)["deny"] == addresses(999, first=1)
+        assert customer(node, tenant.name)["directory_bytes"]["used"] == used

@@ -35,6 +35,8 @@ TRANSIENT |= {"directory/LdapSource", "directory/LdapLink", "directory/LdapAlias
 # These rows need a disabled account, a further one, or a delegate's work. test_leavers.py and
 # test_declined_shares.py undelete them, and test_restore_directory.py restores a pause and a decline.
 TRANSIENT |= {"directory/ForwardPause", "directory/Declines", "directory/Authors"}
+# No image chooses the budgets of its customer; see test_customer_budgets.py.
+TRANSIENT |= {"directory/Budgets"}
 # No image has the issuer of a password, nor the tag of an LDAP password. test_cut_offs.py undeletes them.
 TRANSIENT |= {"directory/IssuedPassword", "directory/LdapPassword"}
 # Backups and images hold the bytes of old mail in place of these rows. test_cold_tier.py covers them.

@@ -49,7 +49,8 @@ fn the_bytes_of_an_account_follow_its_move_deletion_undo_and_purge() {
     bench.done(Change::Hosting(HostingChange::DeleteDomain(two)));
     assert!(bench.used(two) > 25_000);
     bench.done(Change::Hosting(HostingChange::RestoreDomain { domain: two, plan: None }));
-    assert_eq!(bench.used(two), before);
+    // The deletion has ended the sessions of both accounts, which leaves a small row for each.
+    assert!((before..before + 200).contains(&bench.used(two)));
     bench.done(Change::Hosting(HostingChange::DeleteAccount(ann)));
     assert!(bench.used(two) > 25_000);
     bench.done(Change::Hosting(HostingChange::PurgeAccount(ann)));

@@ -428,9 +428,9 @@ fn a_purge_leaves_nothing_in_any_table_of_a_domain_or_an_account() {
     for changes in [vec![Change::DeleteDomain { domain }], undoable.map(Change::Hosting).into()] {
         let mut bench = Bench { directory: Directory::load(&rows).unwrap(), rows: rows.clone(), now_ms: 0 };
         changes.into_iter().for_each(|change| bench.done(change));
-        // Tombstones, provenances and the records of erasures are meant to outlast their owners.
+        // Disputed names, tombstones, provenances and the records of erasures are meant to outlast their owners.
         let owned = RecordName::Domain(DomainId(0)).key()..crate::store::rows::record_range().end;
-        assert_eq!(bench.rows.0.range(owned).find(|(key, _)| ![122, 124, 126].contains(&key[1])), None);
+        assert_eq!(bench.rows.0.range(owned).find(|(key, _)| ![71, 122, 124, 126].contains(&key[1])), None);
         assert_eq!(bench.reloaded(), bench.directory);
     }
 }

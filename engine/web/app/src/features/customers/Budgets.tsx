@@ -56,6 +56,7 @@ function BudgetsForm({ customer }: { customer: Customer }) {
         <SizeField
           {...form.field('directory_bytes')}
           label={t('customers-directory-budget')}
+          small
           placeholder={t('customers-budget-default')}
         />
         <NumberField
