@@ -393,8 +393,8 @@ tests:
             exp_annotations:
               summary: A session thread on a has stalled.
               runbook_url: docs/guides/monitoring.md#estafettethreadstalled
-      - alertname: EstafetteThreadStalled
-        eval_time: 25m
+      - eval_time: 25m
+        alertname: EstafetteThreadStalled
         exp_alerts: []
 
   - interval: 1m
