@@ -50,6 +50,7 @@ error-format-not-active = This becomes available once all nodes have been upgrad
 error-starting = The server is starting. Try again in a moment.
 error-invalid-node-address = Enter a host and a port, such as mx2.example.org:7400.
 error-invalid-advertise-address = Other nodes cannot reach this node’s address. Correct it in the settings file.
+error-cannot-listen = This node cannot open its port for other nodes. Check the address in the settings file.
 error-out-of-range = Enter a number from { $min } to { $max }.
 error-incomplete-body = The upload was interrupted. Try again.
 error-too-large = This is larger than the server allows. Send something smaller.

@@ -50,6 +50,7 @@ error-format-not-active = Cette fonction sera disponible une fois tous les nœud
 error-starting = Le serveur démarre. Réessayez dans un instant.
 error-invalid-node-address = Saisissez un hôte et un port, par exemple mx2.example.org:7400.
 error-invalid-advertise-address = Les autres nœuds ne peuvent pas joindre l’adresse de ce nœud. Corrigez-la dans le fichier de configuration.
+error-cannot-listen = Ce nœud ne peut pas ouvrir son port aux autres nœuds. Vérifiez l’adresse dans le fichier de configuration.
 error-out-of-range = Saisissez un nombre compris entre { $min } et { $max }.
 error-incomplete-body = L’envoi a été interrompu. Réessayez.
 error-too-large = La taille dépasse ce que le serveur autorise. Envoyez un contenu plus petit.
