@@ -145,7 +145,9 @@ async fn resolve(session: &mut AccountSession, url: &MessageUrl) -> Result<Optio
         Some(Excerpt::Range(range)) => Some(Fragment::Stored(hash, range)),
         Some(Excerpt::Fields(range, filter)) if range.end - range.start <= HEADER_MAX_BYTES => {
             let header = session.read_stored(hash, range).await?.concat();
-            Some(Fragment::Pieces(vec![filter.apply(&header)]))
+            // One command can name thousands of such sections.
+            let fields = session.compute(true, move || Ok(filter.apply(&header))).await?;
+            Some(Fragment::Pieces(vec![fields]))
         }
         _ => None,
     })

@@ -267,7 +267,9 @@ impl Router<'_> {
             Excerpt::Range(range) => self.push_stored(message, from, key, range).await,
             Excerpt::Fields(range, filter) => {
                 let header = self.read(from, key, range).await?;
-                self.push(message, vec![filter.apply(&header)]).await
+                let fields = self.session.compute(true, move || Ok(filter.apply(&header))).await;
+                let fields = fields.map_err(|error| self.failure(error))?;
+                self.push(message, vec![fields]).await
             }
         }
     }
