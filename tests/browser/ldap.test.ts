@@ -107,3 +107,16 @@ test('the pages of an LDAP account offer no password', async () => {
     .click();
   await page.getByText(/The LDAP server checks this account/).waitFor({ state: 'detached' });
 });
+
+test('taking an LDAP account back names the step that is left', async () => {
+  const { settings, bind_password } = slapd;
+  await site.api('PUT', PAGE, { settings, bind_password });
+  await site.api('POST', `${PAGE}/sync`, {});
+  const login = await site.createAccount(`guard@${DOMAIN}`, { role: 'domain-administrator' });
+  const page = await site.signIn(login, `/accounts/bob@${DOMAIN}/security`);
+  await button(page, 'Take the account back').click();
+  await page.getByText('The owner needs a new one from the LDAP server.').waitFor();
+  await page.getByRole('dialog').getByRole('button', { name: 'Take the account back' }).click();
+  await page.getByText('Set a new password at the LDAP server.').waitFor();
+  await inspect(page, 'taken-back');
+});

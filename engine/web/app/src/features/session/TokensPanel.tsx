@@ -1,6 +1,18 @@
 import { api, call, useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
-import { Badge, Button, Card, DataTable, Dialog, Empty, Loaded, Row, Time, confirm, toast } from '@/ui';
+import {
+  Badge,
+  Button,
+  Card,
+  DataTable,
+  Dialog,
+  Empty,
+  Loaded,
+  Row,
+  Time,
+  confirm,
+  toast,
+} from '@/ui';
 import { KeySquare, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { IssuedPasswords, type IssuedPassword } from './IssuedPasswords';
