@@ -15,6 +15,7 @@ from tenants import Tenant, call, console, home
 from test_billing import Billing
 from test_filter import await_directory
 from test_sign_in import NEW_PASSWORD, Browser
+from test_web import fetch
 
 pytestmark = pytest.mark.tier("full", "three_nodes", "any_driver")
 
@@ -193,6 +194,17 @@ def test_an_mx_record_that_may_be_somebody_elses_proves_nothing(internet, server
         assert billing.do("PATCH", f"/domains/{one}", {"state": "live"})["domain"]["proof"]["method"] == "txt"
 
 
+def test_an_administrator_gains_nothing_from_an_mx_record(internet, server, billing, name):
+    squatter = Tenant(server)
+    internet.set(f"early.{name}", "MX", f"10 {HOST}.")
+    assert claim(squatter, f"early.{name}")["proof"]["method"] is None
+    claim(squatter, f"late.{name}")
+    internet.set(f"late.{name}", "MX", f"10 {HOST}.")
+    assert check(squatter, f"late.{name}")["proof"]["method"] is None
+    assert ask(squatter, "PATCH", f"/domains/late.{name}", {"state": "live"}) == "mx-elsewhere"
+    assert billing.do("POST", f"/domains/late.{name}/proof/check")["domain"]["proof"]["method"] == "mx"
+
+
 def test_an_alias_and_an_undone_deletion_displace_a_claim(internet, server, billing, name):
     squatter, owner = Tenant(server), Tenant(server)
     claim(squatter, name)
@@ -240,6 +252,39 @@ def test_a_claim_changes_nothing_for_other_customers_and_opens_no_way_out(server
     assert ask(squatter, "PATCH", f"/domains/{name}", {"imap_host": f"imap.{name}"}) == "unproven-name"
     console(server, "PATCH", f"/domains/{squatter.name}/permissions", {"forward_outside": False})
     assert call(server, squatter.ann, "PUT", f"{home(squatter.ann)}/forward", {"to": [f"ann@{name}"]})[1]["code"] == "forward-outside"
+
+
+def test_a_claim_forms_no_loop_with_the_forward_of_another_customer(server, name):
+    squatter, other = Tenant(server), Tenant(server)
+    claim(squatter, name)
+
+    def add_alias(local, to):
+        return call(server, squatter.admin, "POST", "/aliases", {"address": f"{local}@{name}", "destinations": [to]})
+
+    def forward(account, local):
+        return call(server, account, "PUT", f"{home(account)}/forward", {"to": [f"{local}@{name}"]})
+
+    assert add_alias("ann", other.ann["address"])[0] == 201
+    assert forward(other.ann, "ann")[0] == 200
+    # A refusal would tell the claimant where Bob forwards his mail.
+    assert forward(other.bob, "bob")[0] == 200
+    assert add_alias("bob", other.bob["address"])[0] == 201
+    assert add_alias("one", f"two@{name}")[0] == 201
+    assert add_alias("two", f"one@{name}")[1]["code"] == "alias-loop"
+
+
+def test_a_claim_has_no_policy_and_no_client_settings(server, name):
+    claim(Tenant(server), name)
+
+    def statuses():
+        await_directory(server)
+        policy = fetch(server, "/.well-known/mta-sts.txt", f"mta-sts.{name}")
+        settings = fetch(server, "/mail/config-v1.1.xml", f"autoconfig.{name}")
+        return [policy.status, settings.status]
+
+    assert statuses() == [404, 404]
+    server.command("domain", "proof", name, "--waive")
+    assert statuses() == [200, 200]
 
 
 def finding(node):

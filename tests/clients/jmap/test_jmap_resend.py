@@ -139,6 +139,15 @@ def test_a_redirection_cannot_forge_an_author(node, tenant, key, ann):
     assert ann.redirect(ann.store(ann.text(ann.address)), bob.address) is None
 
 
+def test_a_claim_to_the_authors_domain_stops_no_redirection(node, tenant, key, ann):
+    squatter = Tenant(node)
+    console(node, "POST", "/domains", {"name": "good.test", "customer": squatter.name, "waive_proof": False})
+    try:
+        assert ann.redirect(ann.receive(signed(ann.text(), key)), tenant.bob["address"]) is None
+    finally:
+        console(node, "DELETE", "/domains/good.test?confirm=good.test&purge=true")
+
+
 def test_other_mail_is_redirected_from_the_own_address(node, tenant, relay, ann):
     id = ann.store(ann.text(fields=f"Sender: <boss@{tenant.name}>\r\nBcc: <hidden@good.test>\r\n"))
     assert ann.redirect(id, "own@else.test", "replaceFrom") is None

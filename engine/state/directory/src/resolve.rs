@@ -457,7 +457,8 @@ impl<'a> Walk<'a> {
         let directory = self.overlay.directory;
         let is_foreign =
             self.within.is_some() && self.within != directory.customer_of_destination(destination);
-        let found = if is_foreign { Found::NotLocal } else { self.overlay.locate(destination) };
+        let is_outside = is_foreign || self.overlay.names_strangers_claim(destination, via);
+        let found = if is_outside { Found::NotLocal } else { self.overlay.locate(destination) };
         match found {
             // An address of the old server forms no loop through the catch-all.
             Found::Node(_, Name { local: None, .. })

@@ -130,6 +130,23 @@ fn inherits_waiver(directory: &Directory, caller: Caller, parent: &HostedDomain)
         && directory.has_resellers_waiver(parent.customer)
 }
 
+/// Looks for a proof that counts for the caller. An MX record names no customer, so it counts only for
+/// operators and resellers. Any administrator could otherwise claim a name, and repeat the check until its
+/// real owner publishes that record.
+async fn find_proof(
+    api: &Api,
+    caller: Caller,
+    name: &Domain,
+    customer: Option<CustomerId>,
+    parent: Option<&HostedDomain>,
+) -> Option<ProofMethod> {
+    let method = api.health.find_proof(name, customer, parent).await?;
+    let directory = api.directory();
+    let is_provider =
+        caller.own().is_none_or(|id| directory.account(id).is_some_and(|account| account.role.is_provider()));
+    (method != ProofMethod::Mx || is_provider).then_some(method)
+}
+
 /// The members of a request for a new domain that concern the proof.
 #[derive(Clone, Copy)]
 pub(super) struct Entry {
@@ -169,7 +186,7 @@ pub(super) async fn enter(
     }
     caller.require_permission(&api.directory(), &Change::CreateDomain(new.clone()))?;
     if method.is_none() {
-        method = api.health.find_proof(name, customer, parent).await;
+        method = find_proof(api, caller, name, customer, parent).await;
     }
     let has_rival = {
         let directory = api.directory();
@@ -237,12 +254,13 @@ fn available_names(api: &Api, domain: &HostedDomain) -> Result<Vec<Domain>, ApiE
     Ok(names)
 }
 
-async fn examine(api: &Api, domain: &HostedDomain) -> Result<Finding, ApiError> {
+async fn examine(api: &Api, caller: Caller, domain: &HostedDomain) -> Result<Finding, ApiError> {
     let names = available_names(api, domain)?;
     let parent = domain.parent.and_then(|id| api.directory().domain(id).cloned());
     let mut first = None;
     for name in &names {
-        let Some(method) = api.health.find_proof(name, Some(domain.customer), parent.as_deref()).await else {
+        let Some(method) = find_proof(api, caller, name, Some(domain.customer), parent.as_deref()).await
+        else {
             return Ok(Finding::Missing(name.clone()));
         };
         first = first.or(Some(method));
@@ -253,10 +271,11 @@ async fn examine(api: &Api, domain: &HostedDomain) -> Result<Finding, ApiError> 
 /// Handles [`op::CheckDomainProof`].
 async fn check(
     State(api): State<Api>,
+    caller: Caller,
     Authorized(domain): Authorized<Arc<HostedDomain>>,
 ) -> Result<Json<wire::DomainDetails>, ApiError> {
     let is_unproven = api.directory().is_unproven(&domain);
-    if is_unproven && let Finding::Proven(names, method) = examine(&api, &domain).await? {
+    if is_unproven && let Finding::Proven(names, method) = examine(&api, caller, &domain).await? {
         api.health.record_proof(&domain, names, method, SERVER).await?;
     }
     details(&api.directory(), domain.id).map(Json)
@@ -290,7 +309,7 @@ pub(super) async fn prove_for_change(
     } else if is_trusted {
         Finding::Proven(available_names(api, &domain)?, ProofMethod::Reseller)
     } else {
-        examine(api, &domain).await?
+        examine(api, caller, &domain).await?
     };
     let (names, method) = match finding {
         Finding::Proven(names, method) => (names, method),
@@ -325,7 +344,7 @@ pub(crate) async fn check_further_name(
         check_not_reserved(api, name, parent)?;
         check_neighbours(&api.directory(), caller, name, customer)?;
     }
-    if api.health.find_proof(name, customer, parent).await.is_none() {
+    if find_proof(api, caller, name, customer, parent).await.is_none() {
         return Err(not_proven(&api.directory(), name, customer));
     }
     Ok(api.health.displace_rival(name, customer).await?)

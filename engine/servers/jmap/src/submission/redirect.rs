@@ -107,10 +107,11 @@ pub(super) fn author(
     if values.all(|value| originators(value).is_some_and(|all| all.iter().all(&is_own))) {
         return Ok(Author::Own);
     }
-    // The SPF record of a hosted domain names this server, which would thus vouch for the message.
+    // The SPF record of a hosted domain names this server, which would thus vouch for the message. A
+    // claim does not count, or any customer could stop everybody's redirections of a large provider's mail.
     let is_hosted = |domain: &str| {
         std::iter::successors(Some(domain), |name| Some(name.split_once('.')?.1))
-            .any(|name| Domain::parse(name).is_ok_and(|name| directory.read().is_local_domain(&name)))
+            .any(|name| Domain::parse(name).is_ok_and(|name| directory.read().proven_domain(&name).is_some()))
     };
     if authenticated_domain(&header).is_some_and(|domain| !is_hosted(&domain))
         && is_delivered(context, &header, blob.hash().0)?

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a bound destination reaches its own target or nobody, but never a catch-all.
 
-use super::{Found, MailboxTarget, Name, Node, Overlay, Resolution, Targets};
+use super::{Found, MailboxTarget, Name, Node, Overlay, Resolution, Targets, Via};
 use crate::model::{Destination, is_default_name};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
@@ -35,6 +35,29 @@ impl Overlay<'_> {
             return Found::Suspended;
         }
         self.held(domain, &local.folded(), binding.detail.as_deref())
+    }
+
+    /// Whether a destination of the list `via` is an address in the claim of another customer. A check
+    /// before saving must not follow it. The claimant could otherwise make up a loop that refuses the
+    /// list, or learn from such a refusal where the list leads.
+    pub(super) fn names_strangers_claim(&self, to: &Destination, via: Via) -> bool {
+        let address: &Address = match to {
+            Destination::Address(address) => address,
+            Destination::ForeignSuccessor(address, _) => address,
+            _ => return false,
+        };
+        let directory = self.directory;
+        let Some(claim) = self.domain_named(&address.domain).filter(|id| directory.is_claim_id(*id)) else {
+            return false;
+        };
+        let home = match via {
+            Via::Alias(id) => self.alias(id).map(|alias| alias.domain),
+            Via::Forwarding(id) | Via::Group(id) | Via::Copy(id) => {
+                self.account(id).and_then(|account| account.domain)
+            }
+            Via::Srs => None,
+        };
+        home.and_then(|id| directory.customer_of_domain(id)) != directory.customer_of_domain(claim)
     }
 
     /// The account or alias that takes the mail of an address.

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::{ClaimChange, DomainChange, DomainState, FORMAT_V0_2, NameBasis, ProofMethod, RoleRefusal};
+use crate::{OpenIdChange, OpenIdSettings};
 
 fn with_proofs() -> Bench {
     let mut bench = Bench::new();
@@ -56,6 +57,53 @@ fn a_displaced_claim_keeps_its_accounts_under_a_provisional_name() {
     assert_eq!(bench.run(Actor::System, displace()), taken);
     assert_eq!(bench.run(Actor::System, prove(first, &["shop.test"])), taken);
     assert_eq!(bench.run(Actor::Console, entry("shop.test", Some(NameBasis::Contest))), taken);
+}
+
+#[test]
+fn a_claim_gets_no_certificate_and_lends_no_settings_to_its_name() {
+    let mut bench = with_proofs();
+    let id = enter(&mut bench, "bank.test", Some(NameBasis::Claim));
+    let customer = bench.directory.customer_of_domain(id).unwrap();
+    bench.done(Change::SetCustomerPool(customer, Some("risky".into())));
+    let counts = |bench: &Bench| {
+        let directory = &bench.directory;
+        [
+            directory.hosted_names().any(|(_, other)| other == id),
+            directory.controls_host(id, &name("imap.bank.test")),
+            directory.sending_of(&name("bank.test")).is_some(),
+            directory.closest_hosted("mx.bank.test").is_some(),
+            directory.customer_pool(Some(&name("bank.test")), None).is_some(),
+        ]
+    };
+    assert_eq!(counts(&bench), [false; 5]);
+    bench.done(prove(id, &["bank.test"]));
+    assert_eq!(counts(&bench), [true; 5]);
+}
+
+#[test]
+fn no_identity_provider_is_chosen_or_trusted_for_an_address_in_a_claim() {
+    let mut bench = with_proofs();
+    let id = enter(&mut bench, "bank.test", Some(NameBasis::Claim));
+    let settings = OpenIdSettings {
+        issuer: "https://id.test".into(),
+        client_id: "mail".into(),
+        covers_customers: true,
+        ..OpenIdSettings::default()
+    };
+    bench.done(
+        OpenIdChange::SetProvider { customer: None, settings, secret: None, keeps_secret: true }.into(),
+    );
+    let counts = |bench: &Bench| {
+        let directory = &bench.directory;
+        let provider = directory.openid_provider(None).unwrap();
+        [
+            directory.openid_provider_by_domain("ann@bank.test").is_some(),
+            directory.openid_candidate(provider, "admin@bank.test").is_some(),
+        ]
+    };
+    assert_eq!(counts(&bench), [false; 2]);
+    bench.done(prove(id, &["bank.test"]));
+    assert_eq!(counts(&bench), [true; 2]);
 }
 
 #[test]
