@@ -5,6 +5,8 @@
 //! caches exist once on a node, however many listeners it has.
 
 use crate::http::caller::Caller;
+use crate::http::connection::login_pool;
+use crate::http::{listen, public};
 use crate::{ApiError, ListenerKind, audit, login, mail};
 use axum::extract::FromRef;
 use estafette_auth::Authenticator;
@@ -13,11 +15,12 @@ use estafette_dav_server::Dav;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
 use estafette_node::admission::{
-    Executor, Permit, Pool, RateLimit, Shares, Workers, is_abandoned, processor_share, yield_turn,
+    Claimant, Executor, Permit, Pool, RateLimit, Shares, Workers, is_abandoned, processor_share, yield_turn,
 };
 use estafette_sending_limits::Limiter;
 use estafette_spam_filter::SpamFilter;
 use estafette_storage::now_ms;
+use futures_util::future::BoxFuture;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,6 +40,8 @@ const EXPORTS: Shares = Shares::new(16, 4).per_account(2);
 const SCANS: Shares = Shares::new(8, 2).per_account(2);
 /// The searches of the message log, the queue and the quarantine. Each uses a thread in every shard.
 const SHARD_SEARCHES_MAX: usize = 32;
+/// The most of one customer, however many processors the node has.
+const CUSTOMER_SHARD_SEARCHES_MAX: usize = 8;
 /// The changes of tickets that an account can make in a row, and the interval of further ones.
 const TICKET_BURST: u32 = 40;
 const TICKET_INTERVAL: Duration = Duration::from_secs(60);
@@ -117,11 +122,15 @@ pub struct ClusterServices {
 pub struct Server {
     pub(crate) services: Arc<Services>,
     pub(crate) for_domains: Arc<DomainServices>,
-    for_mail: Arc<MailServices>,
+    pub(crate) for_mail: Arc<MailServices>,
     for_cluster: Arc<ClusterServices>,
     pub(crate) started_ms: u64,
     /// Runs the handlers.
     pub(crate) executor: Executor,
+    /// The connections with a login, on all addresses of the `http` listener.
+    pub(crate) http_logins: Pool,
+    /// The same for the `https` listener.
+    pub(crate) https_logins: Pool,
     pub(crate) import_bodies: Pool,
     pub(crate) file_imports: Workers,
     pub(crate) import_tests: Pool,
@@ -155,13 +164,18 @@ impl Server {
             for_cluster: Arc::new(cluster),
             started_ms: now_ms(),
             executor: Executor::new("api"),
+            http_logins: login_pool("http-connections", listen::CONNECTIONS_MAX),
+            https_logins: login_pool("https-connections", public::connections_max()),
             import_bodies: Pool::new("import-bodies", IMPORT_BODIES),
             file_imports: Workers::new("file-imports", FILE_IMPORTS),
             import_tests: Pool::new("imap-import-tests", IMPORT_TESTS),
             dav_logins: RateLimit::new("dav-import-logins", DAV_LOGIN_BURST, DAV_LOGIN_INTERVAL),
             exports: Workers::new("exports", EXPORTS),
             scans: Workers::new("scans", SCANS),
-            shard_searches: Pool::new("shard-searches", Shares::new(SHARD_SEARCHES_MAX, processor_share())),
+            shard_searches: Pool::new(
+                "shard-searches",
+                Shares::new(SHARD_SEARCHES_MAX, processor_share().min(CUSTOMER_SHARD_SEARCHES_MAX)),
+            ),
             ticket_changes: RateLimit::new("ticket-changes", TICKET_BURST, TICKET_INTERVAL),
             webhook_tests: RateLimit::new("webhook-tests", WEBHOOK_TEST_BURST, WEBHOOK_TEST_INTERVAL),
             ldap_requests: RateLimit::new("ldap-requests", LDAP_BURST, LDAP_INTERVAL),
@@ -182,17 +196,37 @@ impl Server {
         self.peers.directory().read()
     }
 
-    /// Waits until the caller may search the shards. Their nodes do not know for whom they search, so the
-    /// share applies here.
-    pub(crate) async fn admit_search(&self, caller: Caller) -> Permit {
+    /// Runs a search of the shards once the caller's share allows it. Their nodes do not know for whom
+    /// they search, so the share applies here. They do not stop with the client either, so a search that
+    /// has begun keeps its place until it ends.
+    pub(crate) async fn search_shards<T: Send + 'static>(
+        &self,
+        caller: Caller,
+        search: BoxFuture<'static, Result<T, ApiError>>,
+    ) -> Result<T, ApiError> {
         let claimant = caller.claimant(&self.directory());
-        self.shard_searches.acquire(claimant).await
+        let place = self.shard_searches.acquire(claimant).await;
+        run_detached(self.executor.clone(), claimant, place, search).await?
     }
 
     /// The route of ACME challenges, which every listener answers.
     pub(crate) fn challenge_router(&self) -> axum::Router {
         self.for_domains.certificates.challenge_router()
     }
+}
+
+/// Runs `work` on the executor, and holds `place` until its end, even if the caller is dropped.
+async fn run_detached<T: Send + 'static>(
+    executor: Executor,
+    claimant: Claimant,
+    place: Permit,
+    work: BoxFuture<'static, T>,
+) -> Result<T, ApiError> {
+    let running = tokio::spawn(async move {
+        let _place = place;
+        executor.run(claimant, work).await
+    });
+    Ok(running.await??)
 }
 
 /// Lets the customer's other requests take a turn, and fails if the client has gone. A long loop of a
@@ -258,5 +292,25 @@ pub(crate) type ClusterApi = GroupApi<Arc<ClusterServices>>;
 impl FromRef<Api> for ClusterApi {
     fn from_ref(api: &Api) -> ClusterApi {
         GroupApi { api: api.clone(), group: Arc::clone(&api.for_cluster) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+    use tokio::sync::oneshot;
+
+    #[tokio::test]
+    async fn a_search_keeps_its_place_when_its_client_leaves() {
+        let pool = Pool::new("test", Shares::new(1, 1));
+        let place = pool.acquire(Claimant::SERVER).await;
+        let (finish, finished) = oneshot::channel::<()>();
+        let searching = run_detached(Executor::new("test"), Claimant::SERVER, place, Box::pin(finished));
+        assert!(searching.now_or_never().is_none());
+        tokio::task::yield_now().await;
+        assert_eq!(pool.held(), 1);
+        finish.send(()).unwrap();
+        drop(pool.acquire(Claimant::SERVER).await);
     }
 }

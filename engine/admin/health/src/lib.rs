@@ -196,17 +196,26 @@ struct Checks {
 
 /// A result whose cost grows with the server. It is kept for so long that its computation takes about
 /// 1% of the time, however many requests ask for it. On a small server it is therefore always current.
-struct Survey<T>(tokio::sync::Mutex<Option<(Range<u64>, Arc<T>)>>);
+struct Survey<T>(Arc<tokio::sync::Mutex<Option<Kept<T>>>>);
+
+/// The period in which a result is used, in Unix milliseconds, and the result.
+type Kept<T> = (Range<u64>, Arc<T>);
 
 impl<T> Default for Survey<T> {
     fn default() -> Survey<T> {
-        Survey(tokio::sync::Mutex::new(None))
+        Survey(Arc::default())
     }
 }
 
-impl<T> Survey<T> {
-    /// Returns the kept result, or else that of `compute`, which must limit its own time.
-    async fn get(&self, compute: BoxFuture<'_, T>) -> Arc<T> {
+impl<T: Default + Send + Sync + 'static> Survey<T> {
+    /// Returns the kept result, or else that of `compute`, which must limit its own time. A task holds the
+    /// lock, because a request would hold it while it waits for its customer's turn.
+    async fn get(&self, compute: BoxFuture<'static, T>) -> Arc<T> {
+        let survey = Survey(Arc::clone(&self.0));
+        tokio::spawn(survey.renew_if_old(compute)).await.unwrap_or_default()
+    }
+
+    async fn renew_if_old(self, compute: BoxFuture<'static, T>) -> Arc<T> {
         let mut kept = self.0.lock().await;
         let began_ms = now_ms();
         if let Some((_, result)) = kept.as_ref().filter(|(period, _)| period.contains(&began_ms)) {

@@ -2,6 +2,7 @@
 
 use crate::Health;
 use estafette_directory::Directory;
+use estafette_node::admission::{Claimant, metered, offload};
 use estafette_queue::{EntryInfo, Filter};
 use estafette_storage::now_ms;
 use estafette_types::{AccountId, Address, DomainId};
@@ -32,14 +33,16 @@ pub(super) struct Stuck {
     pub(super) is_complete: bool,
 }
 
-pub(super) async fn stuck(health: &Health) -> Arc<Stuck> {
+pub(super) async fn stuck(health: &Arc<Health>) -> Arc<Stuck> {
+    let own = Arc::clone(health);
     let survey = Box::pin(async move {
+        offload().await;
         let mut stuck = Stuck::default();
         // What was counted before the timeout is still worth a finding.
-        let is_complete = tokio::time::timeout(TIME_MAX, read(health, &mut stuck)).await.unwrap_or(false);
+        let is_complete = tokio::time::timeout(TIME_MAX, read(&own, &mut stuck)).await.unwrap_or(false);
         Stuck { is_complete, ..stuck }
     });
-    health.checks.queue.get(survey).await
+    health.checks.queue.get(Box::pin(metered(Claimant::SERVER, survey))).await
 }
 
 /// Returns whether all entries were read.

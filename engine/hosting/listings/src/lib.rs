@@ -28,6 +28,8 @@ const PAUSE: Duration = Duration::from_secs(3);
 const REST: Duration = Duration::from_secs(30);
 /// The most accounts that a request refreshes before it sorts or sums their activity.
 const FEW: usize = 200;
+/// How often a reader finds the index locked before it joins the queue of the lock.
+const READ_ATTEMPTS: usize = 8;
 
 /// The node's index of domains, accounts and aliases.
 pub struct Listings {
@@ -52,14 +54,14 @@ impl Listings {
     /// Locks the index, after it has caught up with the directory. Drop the guard before an await.
     pub async fn read(&self) -> RwLockReadGuard<'_, Index> {
         {
-            let index = self.index.read().await;
+            let index = read_when_free(&self.index).await;
             if index.is_current(&self.mail.directory().read()) {
                 return index;
             }
         }
         let directory = self.mail.directory().clone();
         self.change(move |index| index.catch_up(|| directory.read())).await;
-        self.index.read().await
+        read_when_free(&self.index).await
     }
 
     /// Changes the index on a blocking thread, which finishes even if the request is cancelled.
@@ -89,6 +91,21 @@ impl Listings {
         let index = self.read().await;
         domains.iter().map(|domain| index.usage(*domain).used_bytes).sum()
     }
+}
+
+/// Locks the index for reading. A task waits in the queue of the lock instead of the caller. A request
+/// that was granted the lock there would hold it until its customer's next turn, and so keep the next
+/// change and all later readers waiting.
+async fn read_when_free(index: &Arc<RwLock<Index>>) -> RwLockReadGuard<'_, Index> {
+    for _ in 0..READ_ATTEMPTS {
+        if let Ok(guard) = index.try_read() {
+            return guard;
+        }
+        let index = Arc::clone(index);
+        // The task fails only at a shutdown.
+        let _ = tokio::spawn(async move { drop(index.read().await) }).await;
+    }
+    index.read().await
 }
 
 /// Reads the activity of these accounts into the index. Those on an unreachable shard keep theirs.
@@ -125,4 +142,23 @@ async fn refresh_batch(lists: Arc<Listings>, preload: bool, pass: &mut Pass) -> 
     }
     *pause = PAUSE;
     Ok(Pause(REST + PAUSE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::pin::pin;
+    use std::task::{Context, Waker};
+
+    #[tokio::test]
+    async fn a_reader_that_waits_for_its_turn_does_not_hold_the_lock() {
+        let index = Arc::new(RwLock::new(Index::default()));
+        let changing = index.write().await;
+        let mut reading = pin!(read_when_free(&index));
+        assert!(reading.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        drop(changing);
+        tokio::task::yield_now().await;
+        assert!(index.try_write().is_ok());
+        drop(reading.await);
+    }
 }

@@ -195,7 +195,15 @@ async fn list(
     caller: Caller,
     QueryParams(query): QueryParams<wire::QueueQuery>,
 ) -> Result<Json<wire::QueuePage>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(search(api.clone(), caller, query));
+    api.search_shards(caller, searching).await
+}
+
+async fn search(
+    api: Api,
+    caller: Caller,
+    query: wire::QueueQuery,
+) -> Result<Json<wire::QueuePage>, ApiError> {
     let limit = query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
     let names_entry = query.id.as_ref().is_some_and(|id| id.contains('-'));
     if (query.sort.is_some() || query.order.is_some()) && !names_entry {

@@ -50,7 +50,15 @@ async fn show(
     caller: Caller,
     QueryParams(params): QueryParams<wire::StatisticsQuery>,
 ) -> Result<Json<wire::Statistics>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(add_up(api.clone(), caller, params));
+    api.search_shards(caller, searching).await
+}
+
+async fn add_up(
+    api: MailApi,
+    caller: Caller,
+    params: wire::StatisticsQuery,
+) -> Result<Json<wire::Statistics>, ApiError> {
     let query = query_of(&api, caller, &params)?;
     flush(&api).await;
     let mut sums = api.mail.log_counters(query.clone()).await;

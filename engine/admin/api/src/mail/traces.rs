@@ -29,7 +29,15 @@ async fn list(
     caller: Caller,
     QueryParams(params): QueryParams<wire::TraceQuery>,
 ) -> Result<Json<wire::TracePage>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(list_page(api.clone(), caller, params));
+    api.search_shards(caller, searching).await
+}
+
+async fn list_page(
+    api: MailApi,
+    caller: Caller,
+    params: wire::TraceQuery,
+) -> Result<Json<wire::TracePage>, ApiError> {
     let without: Vec<String> =
         params.without.split(',').filter(|stage| !stage.is_empty()).map(str::to_owned).collect();
     if let Some(unknown) = without.iter().find(|stage| !is_stage(stage)) {

@@ -55,7 +55,15 @@ async fn of_account(
     Authorized(account): Authorized<AccountId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(search_account(api.clone(), account, query));
+    api.search_shards(caller, searching).await
+}
+
+async fn search_account(
+    api: MailApi,
+    account: AccountId,
+    query: wire::QuarantineQuery,
+) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
     Ok(Json(page(&api, &[(account, u64::MAX)], &query).await?))
 }
 
@@ -66,7 +74,16 @@ async fn of_domain(
     Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(search_domain(api.clone(), caller, domain, query));
+    api.search_shards(caller, searching).await
+}
+
+async fn search_domain(
+    api: MailApi,
+    caller: Caller,
+    domain: DomainId,
+    query: wire::QuarantineQuery,
+) -> Result<Json<wire::Page<wire::QuarantinedMessage>>, ApiError> {
     let counts = open_counts(&api, caller, domain).await?;
     let accounts: Vec<_> = counts.iter().map(|count| (count.account, count.newest_ms)).collect();
     let total =
@@ -81,7 +98,16 @@ async fn counts(
     Authorized(domain): Authorized<DomainId>,
     QueryParams(query): QueryParams<wire::QuarantineCountQuery>,
 ) -> Result<Json<wire::Page<wire::QuarantineCount>>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(count_in_domain(api.clone(), caller, domain, query));
+    api.search_shards(caller, searching).await
+}
+
+async fn count_in_domain(
+    api: Api,
+    caller: Caller,
+    domain: DomainId,
+    query: wire::QuarantineCountQuery,
+) -> Result<Json<wire::Page<wire::QuarantineCount>>, ApiError> {
     let counts = open_counts(&api, caller, domain).await?;
     let named = counts.into_iter().map(|QuarantineCount { account, messages, bytes, newest_ms }| {
         let (account, address) = describe::names(&api, account);

@@ -49,7 +49,11 @@ fn largest(groups: Groups) -> Vec<wire::QueueGroup> {
 
 /// Handles [`op::SummarizeQueue`].
 async fn show(State(api): State<Api>, caller: Caller) -> Result<Json<wire::QueueSummary>, ApiError> {
-    let _place = api.admit_search(caller).await;
+    let searching = Box::pin(summarize(api.clone(), caller));
+    api.search_shards(caller, searching).await
+}
+
+async fn summarize(api: Api, caller: Caller) -> Result<Json<wire::QueueSummary>, ApiError> {
     let mut walk = Walk::new(&api, caller, &wire::QueueQuery::default())?;
     let mut destinations = Groups::new();
     let mut senders = Groups::new();
