@@ -11,10 +11,12 @@ from jmap import USING, WEBMAIL, Jmap, next_event
 from nodes import Server
 from stalls import no_stall
 from tenants import Tenant, call, console, home
+from test_jmap_push import Device, service  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.tier("full", "any_nodes", "any_driver")
 
 CALLS_MAX = 32
+OBJECTS_MAX = 500
 PROPERTIES_MAX = 128
 HEADERS = [f"header:X-{number}:asText:all" for number in range(PROPERTIES_MAX - 1)]
 # With the rest of a request, they stay just below its limits of 10 MB and 50,000 values.
@@ -22,8 +24,9 @@ MOST_VALUES = ['"' * 90] * 49_000
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("maxima"), accounts=1, shards=1, config=CONFIG).start()
+def server(tmp_path_factory, service):
+    config = CONFIG + service.egress
+    made = Server(tmp_path_factory.mktemp("maxima"), accounts=1, shards=1, config=config).start()
     yield made
     made.stop()
 
@@ -120,6 +123,66 @@ def test_the_states_of_an_account_with_many_identities(server, tenant, ann):
         assert ann("Identity/set", create={f"i{number}": identity for number in range(500)})["created"]
         assert "Identity" in next_event(events)["data"]
         assert outcomes(ann.request(*[("Identity/get", {})] * CALLS_MAX)) == {"Identity/get"}
+
+
+def test_the_most_copies_between_two_accounts(server, tenant, ann):
+    assert call(server, tenant.ann, "PUT", f"{home(tenant.ann)}/mailboxes/acl/{tenant.bob['address']}", {"rights": "lr"})[0] == 200
+    bob = Jmap(server, tenant.bob)
+    inbox = {bob.mailbox("inbox"): True}
+    # With the rest of each copy, the keywords stay just below the values of a request.
+    keywords = {f"k{number}": True for number in range(40)}
+    with no_stall(server):
+        large = store(ann, many_parts(9_999, 20))[1]
+        small = store(ann, many_parts(1, 1))[1]
+        originals = [large] + [small] * (OBJECTS_MAX - 1)
+        create = {f"c{number}": {"id": id, "mailboxIds": inbox, "keywords": keywords} for number, id in enumerate(originals)}
+        assert len(bob("Email/copy", fromAccountId=ann.id, create=create)["created"]) == OBJECTS_MAX
+        parts = ann.get("Email", large, "textBody", bodyProperties=["blobId"])["textBody"]
+        blobs = [ann.get("Email", large, "blobId")["blobId"]] + [part["blobId"] for part in parts[1 - OBJECTS_MAX:]]
+        response = bob("Blob/copy", fromAccountId=ann.id, blobIds=blobs)
+    # A call has a time limit, which a slow machine reaches.
+    assert blobs[0] in response["copied"] and {error["type"] for error in (response["notCopied"] or {}).values()} <= {"rateLimit"}
+
+
+def test_the_largest_and_the_most_read_receipts(server, tenant, ann):
+    identity = ann("Identity/get")["list"][0]["id"]
+    disposition = {"actionMode": "manual-action", "sendingMode": "mdn-sent-manually", "type": "displayed"}
+    largest = {"includeOriginalMessage": True, "textBody": "é" * 500_000,
+               "extensionFields": {f"X-{number}": "x " * 100 for number in range(20_000)}}
+    with no_stall(server):
+        id = store(ann, f"Disposition-Notification-To: {tenant.bob['address']}\r\n".encode() + many_parts(1_200, 20))[1]
+        send = {f"r{number}": {"forEmailId": id, "disposition": disposition, "includeOriginalMessage": True} for number in range(OBJECTS_MAX)}
+        send["r0"] |= largest
+        patches = {f"#{key}": {"keywords/$mdnsent": True} for key in send}
+        response = ann("MDN/send", identityId=identity, send=send, onSuccessUpdateEmail=patches)
+        assert list(response["sent"]) == ["r0"]
+        assert {error["type"] for error in response["notSent"].values()} == {"mdnAlreadySent"}
+        mail.wait_for(lambda: Jmap(server, tenant.bob).subjects(), "the receipt", 120)
+
+
+def test_the_most_push_subscriptions_with_the_most_types(server, service, ann):
+    types = ["Email"] + [f"T{number:x>63}" for number in range(63)]
+    refused = {"deviceClientId": "d" * 255, "url": "https://push.test/" + "x" * 2000, "types": types}
+    with no_stall(server):
+        devices = [Device(service, ann, types=types, deviceClientId="d" * 255).verified() for _ in range(10)]
+        assert len(ann("PushSubscription/set", create={f"p{number}": refused for number in range(OBJECTS_MAX)})["notCreated"]) == OBJECTS_MAX
+        assert outcomes(ann.request(*[("PushSubscription/get", {})] * CALLS_MAX)) == {"PushSubscription/get"}
+        store(ann, many_parts(1, 1))
+        assert all("Email" in device.changed(120) for device in devices)
+
+
+@pytest.mark.parametrize("kind, fitting, too_large", [
+    ("VacationResponse", {"isEnabled": True, "htmlBody": "<p>é</p>" * 1000}, {"isEnabled": True, "htmlBody": "<p>é</p>" * 700_000}),
+    ("MailSettings", {"remoteContentSenders": [f"{number:a>40}@good.test" for number in range(1000)]},
+     {"closedFolders": ["x" * 4000] * 1000, "hiddenCalendars": ["x" * 4000] * 1000, "savedSearches": [{"name": "x" * 2000, "query": "x" * 2000}] * 100}),
+], ids=["vacation", "settings"])
+def test_the_most_changes_of_the_largest_settings(server, ann, kind, fitting, too_large):
+    with no_stall(server):
+        assert ann.update(kind, "singleton", too_large) is not None
+        calls = [(f"{kind}/set", {"update": {"singleton": fitting}}), (f"{kind}/get", {})] * (CALLS_MAX // 2)
+        responses = ann.request(*calls)
+    assert outcomes(responses) == {name for name, _ in calls}
+    assert responses[-1][1]["list"][0].items() >= fitting.items()
 
 
 @pytest.fixture
