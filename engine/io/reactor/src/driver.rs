@@ -19,7 +19,7 @@ use bytes::{Bytes, BytesMut};
 use estafette_machine::{Action, Actions, Now, SessionMachine};
 use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
@@ -84,6 +84,25 @@ enum Event {
     Notified,
     Shutdown,
     Revoked,
+}
+
+/// Awaits `main`, and lets `other` proceed while it waits. Also returns the output of `other`, if that
+/// has completed.
+async fn alongside<M: Future, O: Future>(main: M, mut other: Pin<&mut O>) -> (M::Output, Option<O::Output>) {
+    let mut main = pin!(main);
+    let mut other_output = None;
+    let main_output = poll_fn(|context| {
+        let polled = main.as_mut().poll(context);
+        if polled.is_pending()
+            && other_output.is_none()
+            && let Poll::Ready(output) = other.as_mut().poll(context)
+        {
+            other_output = Some(output);
+        }
+        polled
+    })
+    .await;
+    (main_output, other_output)
 }
 
 impl<P: Protocol> Driver<P> {
@@ -409,12 +428,20 @@ impl<P: Protocol> Driver<P> {
         loop {
             if !self.output.is_empty() {
                 let sent = std::mem::take(&mut self.output_bytes);
-                within(self.limits.write_timeout, stream.send(&mut self.output))
-                    .await
-                    .ok_or(Error::Timeout("sending"))??;
+                let sending = within(self.limits.write_timeout, stream.send(&mut self.output));
+                // The request must not wait for the client, because it may hold what others need.
+                let (outcome, answered) = alongside(sending, answer.as_mut()).await;
+                // A write is not dropped halfway because its client has gone.
+                if !matches!(outcome, Some(Ok(()))) && answered.is_none() && !self.machine.can_probe() {
+                    answer.as_mut().await;
+                }
+                outcome.ok_or(Error::Timeout("sending"))??;
                 self.traffic.sent_bytes += sent as u64;
                 self.silent_since = Instant::now();
                 self.drained = true;
+                if let Some(answer) = answered {
+                    return Ok(answer);
+                }
             }
             if !self.machine.can_probe() {
                 return Ok(answer.await);

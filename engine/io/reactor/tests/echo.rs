@@ -134,6 +134,9 @@ impl SessionMachine for Echo {
     }
 }
 
+/// Stands for a place in a pool, which the request `alone` holds while it runs.
+static PLACE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// Answers slowly. A request that begins with `revoke ` first raises the signal.
 #[derive(Default)]
 struct Answers(Arc<RevocationSignal>);
@@ -149,6 +152,7 @@ impl Service<Echo> for Answers {
         if ask == "login" {
             self.0.set_standing(Standing::Kept);
         }
+        let _place = if ask == "alone" { Some(PLACE.lock().await) } else { None };
         let pause = if ask.ends_with("never") { Duration::MAX } else { Duration::from_millis(20) };
         tokio::time::sleep(pause).await;
         format!("answer to {ask}")
@@ -380,6 +384,19 @@ async fn a_client_that_reads_late_gets_everything(io: Io) {
     assert!(got == want, "{} of {} bytes", got.len(), want.len());
 }
 
+async fn a_request_does_not_wait_for_a_client_that_does_not_read(io: Io) {
+    let server = server(io, 10).await;
+    let mut slow = TcpStream::connect(server.address).await.unwrap();
+    slow.write_all(b"much\nmuch\nmuch\nmuch\nask alone\nbye\n").await.unwrap();
+    // The first byte of the output shows that the request has begun.
+    slow.read_exact(&mut [0; "hello\n".len() + 1]).await.unwrap();
+    let other = tokio::time::timeout(IDLE_TIMEOUT, exchange(server.address, b"ask alone\nbye\n")).await;
+    assert_eq!(other.unwrap(), "hello\nanswer to alone\nbye\n");
+    let mut rest = Vec::new();
+    slow.read_to_end(&mut rest).await.unwrap();
+    assert!(rest.ends_with(b"answer to alone\nbye\n"));
+}
+
 async fn unread_responses_apply_backpressure(io: Io) {
     let server = server(io, 10).await;
     let client = TcpStream::connect(server.address).await.unwrap();
@@ -576,6 +593,7 @@ on_both!(
     connections_wait_for_a_free_slot,
     the_proxy_header_supplies_the_client_address,
     a_client_that_reads_late_gets_everything,
+    a_request_does_not_wait_for_a_client_that_does_not_read,
     unread_responses_apply_backpressure,
     a_session_that_panics_ends_alone,
     a_busy_session_lets_the_others_of_its_thread_run,
