@@ -1,6 +1,8 @@
 """IMAP commands with their limits at their maxima together. None may hold a shared thread."""
 
+import base64
 import contextlib
+import random
 import socket
 
 import pytest
@@ -58,11 +60,12 @@ def in_use(server, pool):
 
 @pytest.mark.tier("default")
 def test_list_with_the_most_patterns_on_long_names(server, talk):
-    for number in range(4):
+    # With fewer names, the whole command would take less time than one run may.
+    for number in range(24):
         talk.ok("CREATE " + "/".join([f"{number}{'a' * 240}"] + ["a" * 250] * 3))
     with no_stall(server):
         assert talk.ok(f'LIST "" ({PATTERNS})') == []
-        assert len(talk.ok(f'LIST "" {"*a" * 499}')) == 8
+        assert len(talk.ok(f'LIST "" {"*a" * 499}')) == 48
 
 
 def test_listings_of_the_most_names(server, talk):
@@ -121,14 +124,15 @@ def test_the_most_items_on_the_most_parts(server, talk):
 
 def test_the_most_items_on_a_full_batch(server, talk):
     talk.append("INBOX", SMALL)
-    double(talk, 9)
+    double(talk, 11)
     items = " ".join(f"BODY.PEEK[]<{number}.1>" for number in range(200))
     with no_stall(server):
-        assert len(talk.ok(f"FETCH 1:* ({items})")) == 512
+        assert len(talk.ok(f"FETCH 1:* ({items})")) == 2048
 
 
 def test_large_overlapping_ranges_with_compression(server, talk):
-    body = bytes(range(1, 256)).replace(b"\n", b"").replace(b"\r", b"") * 8000
+    # Text that repeats would be compressed too quickly to stall anything.
+    body = base64.b64encode(random.Random(0).randbytes(1_500_000))
     talk.append("INBOX", b"Subject: large\r\n\r\n" + body)
     talk.select("INBOX")
     talk.compress()

@@ -180,3 +180,35 @@ impl AccountSession {
         SEARCHES.run(claimant, read).await.map_err(|_| Error::Unexpected)?
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use estafette_node::admission::Claimant;
+
+    fn memory(pool: &Pool, claimed_bytes: usize) -> Memory {
+        let permit = pool.try_acquire(Claimant::SERVER, claimed_bytes).unwrap();
+        Memory { permit, claimed_bytes, used_bytes: 0 }
+    }
+
+    #[test]
+    fn a_sort_that_exceeds_the_limit_alone_is_refused_for_good() {
+        let pool = Pool::new("test", SORT_MEMORY);
+        let mut sort = memory(&pool, USUAL_MESSAGE_BYTES);
+        sort.charge(SORT_BYTES_MAX).unwrap();
+        assert_eq!(pool.held(), SORT_BYTES_MAX);
+        assert!(matches!(sort.charge(1), Err(Error::Refused(Refusal::TooMuch))));
+        drop(sort);
+        assert_eq!(pool.held(), 0);
+    }
+
+    #[test]
+    fn a_sort_that_cannot_grow_beside_another_may_be_retried() {
+        let pool = Pool::new("test", SORT_MEMORY);
+        let _other = memory(&pool, SORT_BYTES_MAX / 2);
+        let mut sort = memory(&pool, SORT_BYTES_MAX / 2);
+        sort.charge(SORT_BYTES_MAX / 2).unwrap();
+        let error = sort.charge(1).unwrap_err();
+        assert!(matches!(error, Error::Busy(_)) && error.is_transient());
+    }
+}
