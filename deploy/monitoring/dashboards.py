@@ -207,8 +207,9 @@ def sessions():
     return [
         [open_sessions(),
          graph("New sessions", "Sessions started.", "cps", rate("@sessions_total", "listener")),
-         graph("Rejected connections", "Connections over a limit, and failed TLS handshakes.", "cps",
+         graph("Rejected connections", "Connections over a limit or displaced by new ones, and failed TLS handshakes.", "cps",
                rate("@connections_rejected_total", "reason"),
+               rate("@connections_displaced_total", legend="displaced"),
                rate("@tls_handshake_failures_total", legend="TLS handshake"))],
         [graph("Logins", "Login attempts by result.", "cps", rate("@logins_total", "result")),
          graph("Credential cache", "Each miss costs one Argon2 hash.", "cps",

@@ -49,6 +49,7 @@ test('the operator lowers a budget, and sees which account uses most of it', asy
   await site.api('PUT', '/customers/Acme%20Ltd/budgets', { directory_bytes: 2048 });
   await page.reload();
   await page.getByRole('link', { name: /The largest account is acme0001/ }).waitFor();
+  await page.getByRole('meter', { name: 'Outgoing connections' }).first().waitFor();
   await axe(page);
   await screenshot(page, 'customers-budgets');
   await site.api('PUT', '/customers/Acme%20Ltd/budgets', {});

@@ -435,6 +435,7 @@ impl Client {
             submitter: None,
             generated: false,
             about: None,
+            charged_to: None,
             clearance: cleared.clearance,
         };
         let there = Queued { there: ClientOutcome::Maybe, gone: ClientOutcome::No };

@@ -40,7 +40,7 @@ SUPPORT = {
         filter/status imap-imports login-blocks plans plans/{=large} queue queue/destinations queue/summary queue/{=1-1}
         search senders senders/{account} sending/rates sessions statistics status status/checks status/jobs tickets tickets/{ticket}
         traces status/checks"""),
-    *requests("GET", "/customers/{domain}", "branding ldap ldap/runs/{=1} oidc"),
+    *requests("GET", "/customers/{domain}", "branding connections ldap ldap/runs/{=1} oidc"),
 }
 # Support reads the audit log only for one domain at a time.
 NOT_FOR_SUPPORT = {"GET /audit", "GET /audit/export"}
@@ -337,6 +337,7 @@ TABLE = [
     (f"DELETE {A}/ldap", "administrator"),
     ("GET /customers/{domain}/branding", "administrator"),
     ("PATCH /customers/{domain}/branding", "administrator", {}),
+    ("GET /customers/{domain}/connections", "administrator"),
     ("GET /customers/{domain}/sending", "administrator"),
     ("PUT /customers/{domain}/budgets", "operator", {}),
     ("PATCH /customers/{domain}/sending", "operator", {}),

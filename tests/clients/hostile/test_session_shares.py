@@ -14,7 +14,7 @@ import mail
 from hostile import Wire, dial, log_in, protocol_of, try_login
 from jmap import basic
 from nodes import Node
-from tenants import Tenant
+from tenants import Tenant, call
 
 pytestmark = pytest.mark.tier("default")
 
@@ -57,6 +57,11 @@ def answer(node, endpoint, account):
         return try_login(wire, protocol_of(endpoint), account["username"], account["password"])
 
 
+def shown(node, tenant):
+    [use] = json.loads(node.command("customer", "show", tenant.name, "--json").stdout)["connections"]["nodes"]
+    return use
+
+
 def begin_mail(node, held, account):
     wire = held.enter_context(dial(node, "smtp"))
     wire.ask(b"MAIL FROM:<>\r\n")
@@ -91,6 +96,9 @@ def test_accounts_and_customers_have_a_share_of_the_sessions(start, held):
     assert b"sessions for this customer" in answer(node, "imaps", greedy.bob)
     assert api.metrics(node)['estafette_admission_used_ratio{pool="sessions"}'] == pytest.approx(6 / 36)
     sessions(node, held, other.ann, 1)
+    assert shown(node, greedy)["sessions"] == {"used": 6, "allowed": 6, "left": 0}
+    assert "1 of 6 on node 1" in node.command("customer", "show", other.name).stdout
+    assert call(node, greedy.admin, "GET", f"/customers/{greedy.name}/connections")[0] == 200
     first.close()
     mail.wait_for(lambda: answer(node, "imaps", greedy.ann).startswith(b"l OK"), "the freed session")
 
@@ -169,3 +177,6 @@ def test_accounts_and_customers_have_a_share_of_the_http_connections(start, held
             assert refused.status == 503 and refused.headers["retry-after"]
             assert f"{holder} too many HTTP connections" in json.loads(refused.body)["message"]
     assert me(other.ann).status == 200
+    assert shown(node, greedy)["http_connections"] == {"used": HTTP_CUSTOMER_SHARE, "allowed": HTTP_CUSTOMER_SHARE, "left": 0}
+    assert get(connect(node, held, "https"), "/api/v1/me", other.ann).status == 200
+    assert [shown(node, tenant)["https_connections"]["used"] for tenant in (greedy, other)] == [0, 1]

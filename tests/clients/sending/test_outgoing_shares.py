@@ -83,6 +83,11 @@ def wait_connections(node, count):
     wait_for(lambda: round(metric(node, "used_ratio") * CONNECTIONS) == count, f"{count} outgoing connections", 30)
 
 
+def outgoing(node, tenant):
+    [use] = console(node, "GET", f"/customers/{tenant.name}/connections")["nodes"]
+    return use["outgoing_connections"]
+
+
 def passes(node, account, host, to="x@healthy.test"):
     count = len(host.messages)
     send(node, account, to)
@@ -103,6 +108,7 @@ def test_silent_hosts_hold_one_share_until_a_hold(internet, node, healthy, other
         send(node, greedy.bob, recipients)
         wait_connections(node, CUSTOMER_SHARE)
         assert metric(node, "waiting") >= CONNECTIONS
+        assert outgoing(node, greedy) == {"used": CUSTOMER_SHARE, "allowed": CUSTOMER_SHARE, "left": 0}
         assert passes(node, other, healthy)
         for account in (greedy.ann, greedy.bob):
             node.command("sender", "hold", account["address"])
@@ -128,6 +134,26 @@ def test_a_forward_counts_for_the_customer_that_has_set_it(internet, node, healt
     assert passes(node, other, healthy)
     tarpit.stalls_at = None
     tarpit.wait(40)
+
+
+def test_a_dsn_counts_for_the_customer_that_it_concerns(internet, node, healthy):
+    tarpit = Tarpit(internet, "RCPT")
+    senders = domains_at(internet, "senders.test", tarpit.address, 20)
+    greedy, innocent = Tenant(node), Tenant(node)
+
+    def ask_for_dsn(tenant, sender):
+        with lmtp(node) as client:
+            client.sendmail(sender, tenant.ann["address"], "Subject: receipt\r\n\r\nText\r\n", rcpt_options=["NOTIFY=SUCCESS"])
+
+    for sender in senders:
+        ask_for_dsn(greedy, sender)
+    wait_for(lambda: tarpit.waiting == ACCOUNT_SHARE, "the stalled DSNs")
+    count = len(healthy.messages)
+    ask_for_dsn(innocent, "x@healthy.test")
+    assert healthy.wait(count + 1).recipients == ["x@healthy.test"]
+    assert outgoing(node, greedy)["used"] == ACCOUNT_SHARE
+    tarpit.stalls_at = None
+    tarpit.wait(len(senders))
 
 
 def test_a_shared_destination_keeps_a_connection_for_others(internet, node, other):

@@ -7,6 +7,7 @@ use crate::{CliError, Context, units};
 use clap::{Args, Subcommand};
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
+use serde::Serialize;
 
 #[derive(Debug, Subcommand)]
 pub enum CustomerCommand {
@@ -127,6 +128,35 @@ fn count(used: wire::PlanUsage) -> String {
     usage(used, |count| count.to_string())
 }
 
+/// The shares that `customer show` prints, with one value for each node.
+const SHARES: [Column<wire::NodeConnections>; 4] = [
+    ("sessions", |v| count(v.sessions)),
+    ("HTTPS connections", |v| count(v.https_connections)),
+    ("HTTP connections", |v| count(v.http_connections)),
+    ("outgoing connections", |v| count(v.outgoing_connections)),
+];
+
+/// The output of `customer show`.
+#[derive(Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    customer: wire::CustomerInfo,
+    connections: wire::CustomerConnections,
+}
+
+impl Shown {
+    fn cells(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let wire::CustomerConnections { nodes, unreachable_nodes } = &self.connections;
+        let fields = FIELDS.into_iter().map(|(name, cell)| (name, cell(&self.customer)));
+        let shares = SHARES.into_iter().map(move |(name, cell)| {
+            (name, joined(nodes.iter().map(|one| format!("{} on node {}", cell(one), one.node))))
+        });
+        let silent =
+            (!unreachable_nodes.is_empty()).then(|| ("nodes not responding", joined(unreachable_nodes)));
+        fields.chain(shares).chain(silent)
+    }
+}
+
 impl CustomerCommand {
     pub(super) fn run(self, context: &Context) -> Result<(), CliError> {
         let mut client = context.client()?;
@@ -138,7 +168,10 @@ impl CustomerCommand {
             }
             CustomerCommand::Sending(sending) => return sending.run(context, &mut client),
             CustomerCommand::Show { name } => {
-                return context.output.fields(&client.call(&op::ShowCustomer { customer: name })?, &FIELDS);
+                let customer = client.call(&op::ShowCustomer { customer: name.clone() })?;
+                let connections = client.call(&op::ShowCustomerConnections { customer: name })?;
+                let shown = Shown { customer, connections };
+                return context.output.cells(&shown, shown.cells());
             }
             CustomerCommand::Delete { name } => {
                 let response = client.call(&op::DeleteCustomer { customer: name.clone() })?;

@@ -11,7 +11,7 @@ use estafette_queue::{
 };
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::{BlobHash, Read, now_ms};
-use estafette_types::{AccountId, Address, BodyType, DsnNotify, DsnReturn, ReversePath, ShardId};
+use estafette_types::{AccountId, Address, BodyType, DomainId, DsnNotify, DsnReturn, ReversePath, ShardId};
 use std::collections::BTreeMap;
 
 /// The maximum number of recipients per queue entry. Larger messages are split.
@@ -52,6 +52,8 @@ pub struct NewQueueEntry {
     pub generated: bool,
     /// The account that the message concerns, if it is a notice.
     pub about: Option<AccountId>,
+    /// For a DSN, the domain in whose customer's share it is sent. Requires cluster format 4.
+    pub charged_to: Option<DomainId>,
     /// The proof that the remote recipients have passed the check of outgoing mail.
     pub clearance: Clearance,
 }
@@ -143,6 +145,7 @@ impl NewQueueEntry {
                 author,
                 forwarders,
                 about,
+                charged_to: self.charged_to,
                 ..Default::default()
             },
         }

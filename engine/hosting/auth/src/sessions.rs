@@ -13,7 +13,7 @@ use estafette_directory::{
     Touched,
 };
 use estafette_directory::{PermissionScope, PermissionsChange};
-use estafette_node::admission::{Busy, Claimant, Permit, Pool, Shares};
+use estafette_node::admission::{Busy, Claimant, Permit, Pool, ShareUse, Shares};
 use estafette_reactor::{Party, Peer, Revocation, RevocationSignal, SessionId, Standing};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
@@ -166,6 +166,11 @@ impl SessionRegistry {
             Busy::Customer => Revocation::CustomerSessions,
             Busy::Pool => Revocation::ServerFull,
         })
+    }
+
+    /// Returns how much of its share of the sessions `customer` uses.
+    pub fn use_by(&self, customer: Claimant) -> ShareUse {
+        self.shares.use_by(customer)
     }
 
     /// The number of sessions.

@@ -35,7 +35,7 @@ use estafette_node::admission::metered;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
-use estafette_types::{AccountId, Address, Domain, Envelope, ForwardPath, ShardId};
+use estafette_types::{AccountId, Address, Domain, DomainId, Envelope, ForwardPath, ShardId};
 use filtering::{GeneratedFilter, Reception};
 use futures_util::future::join_all;
 use routes::{Route, Verifier};
@@ -62,6 +62,8 @@ pub struct Incoming {
     pub submitter: Option<AccountId>,
     /// For a DSN, the submitter of the message that it is about. It passes the lists that admit that account.
     pub reports_to: Option<AccountId>,
+    /// For a DSN, the domain in whose customer's share it is sent. Requires cluster format 4.
+    pub charged_to: Option<DomainId>,
     /// Whether a recipient whose mailboxes are all full is deferred. This requires a separate reply for
     /// each recipient, as with LMTP or a single recipient. Otherwise the copies wait in the queue.
     pub strict_quota: bool,
@@ -118,6 +120,7 @@ impl Incoming {
             body: NewBlob::of(content),
             submitter: None,
             reports_to: None,
+            charged_to: None,
             strict_quota: false,
             place: Place::Inbox,
             may_auto_reply: false,
@@ -303,6 +306,7 @@ struct Job<'a> {
     part: u32,
     envelope: &'a Envelope,
     submitter: Option<AccountId>,
+    charged_to: Option<DomainId>,
     body: NewBlob,
     links: ThreadLinks,
     edits: Edits,
@@ -491,11 +495,22 @@ impl Acceptor {
         self.plan_relaying(&incoming, reception, &addressees, &mut plan);
         let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan, &foreign);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
-        let Incoming { envelope, submitter, body, part, .. } = incoming;
+        let Incoming { envelope, submitter, charged_to, body, part, .. } = incoming;
         // A message whose header cannot be read gets a thread of its own.
         let links = ThreadLinks::of_blob(&body).unwrap_or_default();
         let edits = std::mem::take(&mut plan.edits);
-        let job = Job { part, envelope: &envelope, submitter, body, links, edits, options, log, clearance };
+        let job = Job {
+            part,
+            envelope: &envelope,
+            submitter,
+            charged_to,
+            body,
+            links,
+            edits,
+            options,
+            log,
+            clearance,
+        };
         let mut mailboxes = std::mem::take(&mut plan.mailboxes);
         plan.drop_failed(&mut mailboxes);
         let there: HashSet<AccountId> = mailboxes.values().flatten().map(|mailbox| mailbox.account).collect();

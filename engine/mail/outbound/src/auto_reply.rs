@@ -153,6 +153,7 @@ impl Job<'_> {
             submitter: entry.submitter,
             generated: false,
             about: None,
+            charged_to: None,
             clearance: Clearance::default(),
         };
         let acceptor = &self.context.acceptor;

@@ -110,6 +110,7 @@ impl Pipeline<'_> {
                 strict_quota: self.kind == Kind::Lmtp || all.len() == 1,
                 place: group.map_or(Place::Inbox, |group| group.disposition.place()),
                 reports_to: None,
+                charged_to: None,
                 may_auto_reply: scan.is_none_or(|scan| !scan.is_forged && !scan.is_sender_forged),
                 may_forward: group.is_none_or(|group| group.may_forward),
                 part,

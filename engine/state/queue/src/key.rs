@@ -73,23 +73,31 @@ fn destination_start(shard: ShardId, destination: &Destination) -> Key {
 /// The fields are listed here, because a key must not change when its type gains a field. No
 /// encoding is a prefix of another.
 fn lane_start(shard: ShardId, lane: &Lane) -> Key {
-    let Lane { destination, account, sender, forwarded } = lane;
+    let Lane { destination, account, sender, forwarded, charged_to } = lane;
     let via = match destination {
         Destination::Local => &None,
         Destination::Remote { via, .. } => via,
     };
-    destination_start(shard, destination).bytes(&encode(&(via, account, sender, forwarded)))
+    // A lane that is charged to no domain has the key that version 0.1 gave it.
+    let owner = match charged_to {
+        None => encode(&(via, account, sender, forwarded)),
+        Some(domain) => encode(&(via, account, sender, forwarded, domain)),
+    };
+    destination_start(shard, destination).bytes(&owner)
 }
 
 /// Decodes a lane, and returns it with the rest of the key.
 fn split_lane(tail: &[u8]) -> Option<(Lane, &[u8])> {
     let (domain, tail) = decode_prefix::<&str>(tail).ok()?;
-    let ((via, account, sender, forwarded), tail) = decode_prefix(tail).ok()?;
+    let ((via, account, sender, forwarded, charged_to), tail) = decode_prefix(tail).ok().or_else(|| {
+        let ((via, account, sender, forwarded), tail) = decode_prefix(tail).ok()?;
+        Some(((via, account, sender, forwarded, None), tail))
+    })?;
     let destination = match domain {
         "" => Destination::Local,
         domain => Destination::Remote { domain: Domain::parse(domain).ok()?, via },
     };
-    Some((Lane { destination, account, sender, forwarded }, tail))
+    Some((Lane { destination, account, sender, forwarded, charged_to }, tail))
 }
 
 pub(crate) fn due(shard: ShardId, lane: &Lane, time_ms: u64, id: EntryId) -> Vec<u8> {
@@ -189,6 +197,11 @@ mod tests {
         assert_eq!(Parsed::of(&known(shard, 3, id)), Some(Parsed::Known { period: 3 }));
         assert!(shard_range(shard).contains(&key) && !shard_range(ShardId(0x0103)).contains(&key));
         assert!(lane_range(shard, &lane).contains(&key));
+        let charged = Lane { charged_to: Some(estafette_types::DomainId(7)), ..lane.clone() };
+        let charged_key = due(shard, &charged, 1, id);
+        assert!(charged_key.starts_with(b"\0\0\x01\x02\x06\x60\x85\xf6\xf6\xf6\xf4\x07"));
+        assert!(!lane_range(shard, &lane).contains(&charged_key));
+        assert_eq!(Parsed::of(&charged_key), Some(Parsed::Due { lane: charged, time_ms: 1, id }));
         assert!(!lane_range(shard, &Lane { forwarded: true, ..lane }).contains(&key));
         assert!(destination_range(shard, &Destination::Local).contains(&key));
         assert!(known_before(shard, 4).contains(&known(shard, 3, id)));

@@ -6,7 +6,7 @@
 
 use crate::{Entry, LocalAction, Recipient};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, Domain, ReversePath};
+use estafette_types::{AccountId, Domain, DomainId, ReversePath};
 use std::collections::BTreeMap;
 
 /// Where the mail of a lane goes.
@@ -38,12 +38,20 @@ pub struct Lane {
     #[n(2)] pub sender: Option<Domain>,
     /// Whether the mail is forwarded.
     #[n(3)] pub forwarded: bool,
+    /// For DSNs to other servers, the domain that they concern. Unlike `sender`, it selects no route.
+    #[n(4)] pub charged_to: Option<DomainId>,
 }
 
 impl Entry {
     /// Returns the lane of this entry's local recipients and DSNs.
     pub fn local_lane(&self) -> Lane {
-        Lane { destination: Destination::Local, account: self.author(), sender: None, forwarded: false }
+        Lane {
+            destination: Destination::Local,
+            account: self.author(),
+            sender: None,
+            forwarded: false,
+            charged_to: None,
+        }
     }
 
     /// Returns the lane of `recipient`, which has this `index` in the entry.
@@ -69,6 +77,7 @@ impl Entry {
             account: self.author(),
             sender,
             forwarded: recipient.forwarded,
+            charged_to: self.control.charged_to,
         }
     }
 

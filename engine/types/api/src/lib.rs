@@ -191,8 +191,8 @@ pub use sending::{
 };
 pub use service_mail::{ServiceMail, ServiceMailUpdate};
 pub use session::{
-    EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery, LoginBlockScope, Session,
-    SessionPage, SessionQuery,
+    CustomerConnections, EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery,
+    LoginBlockScope, NodeConnections, Session, SessionPage, SessionQuery,
 };
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use sign_in::{

@@ -1,5 +1,6 @@
 //! Authenticated sessions and blocked logins: `/sessions` and `/login-blocks`.
 
+use crate::PlanUsage;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -93,6 +94,30 @@ pub struct EndedSessions {
     pub ended: u64,
     /// The nodes that did not respond. Their sessions may still be open.
     pub unreachable_nodes: Vec<u64>,
+}
+
+/// A customer's present use of its shares of sessions and connections.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct CustomerConnections {
+    /// The use on each node that has responded. Every node has shares of its own.
+    pub nodes: Vec<NodeConnections>,
+    /// The nodes that did not respond, or that run version 0.1.
+    pub unreachable_nodes: Vec<u64>,
+}
+
+/// A customer's use of its shares on one node. The only customer of a server may use all of each pool.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct NodeConnections {
+    /// The number of the node.
+    pub node: u64,
+    /// The sessions of IMAP, POP3, ManageSieve and submission that have a login.
+    pub sessions: PlanUsage,
+    /// The connections with a login on the `https` listener.
+    pub https_connections: PlanUsage,
+    /// The connections with a login on the `http` listener.
+    pub http_connections: PlanUsage,
+    /// The running deliveries to other servers, apart from those through a relay host.
+    pub outgoing_connections: PlanUsage,
 }
 
 /// Selects login blocks. Lifting them requires at least one condition.

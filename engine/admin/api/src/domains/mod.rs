@@ -6,6 +6,7 @@ pub(crate) mod aliases;
 pub(crate) mod branding;
 pub(crate) mod certificates;
 pub(crate) mod claims;
+pub(crate) mod connections;
 pub(crate) mod customers;
 pub(crate) mod dns;
 mod hosts;

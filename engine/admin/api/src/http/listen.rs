@@ -4,7 +4,7 @@
 //! read a response. Aborting a listener's task also closes its connections.
 
 use super::anonymous::AnonymousLimits;
-use super::connection::{self, Connection};
+use super::connection::Connection;
 use super::drain::Drain;
 use super::socket;
 use super::stand_in::ProbedListener;
@@ -81,7 +81,7 @@ pub fn serve_network(
     jobs: &mut Jobs,
 ) {
     let router = router::build(server, ListenerKind::Network, Some(protocols));
-    let logins = connection::login_pool("http-connections", CONNECTIONS_MAX);
+    let logins = server.http_logins.clone();
     let listener = ProbedListener::new(listener, &router, forwarded_from, &logins);
     jobs.add(
         Job::continuous("http-listener"),

@@ -24,9 +24,11 @@ const RESPONSE_MAX_BYTES: usize = 64 * 1024 * 1024;
 /// The caller is `None` for a public page.
 const PROXY: HttpProxy<Option<Caller>> = HttpProxy::new("http", Duration::from_secs(120));
 
-/// Serves the requests that other nodes proxy here, and their part of `/sessions`, until the jobs stop.
+/// Serves the requests that other nodes proxy here, and their questions about sessions and connections,
+/// until the jobs stop.
 pub fn serve_proxied(server: &Arc<Server>, jobs: &mut Jobs) {
     crate::login::sessions::serve(&server.services);
+    crate::domains::connections::serve(server);
 
     let router = Arc::new(crate::router::build(server, ListenerKind::OtherNode, None));
     PROXY.serve(&server.mail, &router, answer);

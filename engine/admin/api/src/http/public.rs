@@ -4,7 +4,7 @@
 //! lower limit of its own, so that web clients cannot use up the sessions or the file descriptors of
 //! mail. Without TLS, no path accepts credentials.
 
-use crate::http::connection::{Connection, login_pool};
+use crate::http::connection::Connection;
 use crate::http::listen::{ACCEPT_BACKOFF, Peer, Stream, handle};
 use crate::http::write_timeout::{WRITE_TIMEOUT, WriteTimeout};
 use crate::{ListenerKind, Server, WebProtocols, router};
@@ -73,6 +73,12 @@ struct Admitted {
     signal: Arc<RevocationSignal>,
 }
 
+/// Returns the number of connections that the limit on open files allows these listeners.
+pub(crate) fn connections_max() -> usize {
+    let share = getrlimit(Resource::Nofile).current.map(|files| files / DESCRIPTOR_SHARE);
+    share.and_then(|share| usize::try_from(share).ok()).unwrap_or(usize::MAX).min(CONNECTIONS_MAX)
+}
+
 impl PublicServer {
     /// Prepares the routers and limits that all these listeners share. Connections from
     /// `proxy_from` must begin with a PROXY protocol header, and those from `forwarded_from` may name
@@ -86,9 +92,7 @@ impl PublicServer {
         forwarded_from: Arc<Networks>,
         hsts_max_age: Duration,
     ) -> PublicServer {
-        let share = getrlimit(Resource::Nofile).current.map(|files| files / DESCRIPTOR_SHARE);
-        let total = share.and_then(|share| usize::try_from(share).ok()).unwrap_or(usize::MAX);
-        let total = total.min(CONNECTIONS_MAX);
+        let total = connections_max();
         let limits =
             ConnectionLimits { sessions: total, sessions_per_address: total.div_ceil(ADDRESS_SHARE) };
         PublicServer {
@@ -99,7 +103,7 @@ impl PublicServer {
             hsts: HeaderValue::try_from(format!("max-age={}", hsts_max_age.as_secs())).ok(),
             sessions: sessions.limiter.clone(),
             connections: ConnectionLimiter::new(limits),
-            logins: login_pool("https-connections", total),
+            logins: server.https_logins.clone(),
             handshake_timeout: sessions.limits.handshake_timeout,
             proxy_from,
             forwarded_from,

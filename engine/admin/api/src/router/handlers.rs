@@ -58,6 +58,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     domains::branding::routes,
     domains::certificates::routes,
     domains::claims::routes,
+    domains::connections::routes,
     domains::customers::routes,
     domains::dns::routes,
     domains::list_policy::routes,

@@ -49,6 +49,11 @@ impl Claimant {
         Claimant::new(directory, directory.customer_of_account(account), Member::Account(account))
     }
 
+    /// Work for a customer as a whole.
+    pub fn of_customer(directory: &Directory, customer: CustomerId) -> Claimant {
+        Claimant::new(directory, Some(customer), Member::Anyone)
+    }
+
     /// Work for a domain, or for the server if there is none.
     pub fn domain(directory: &Directory, domain: Option<DomainId>) -> Claimant {
         Claimant::new(directory, domain.and_then(|id| directory.customer_of_domain(id)), Member::Anyone)

@@ -94,6 +94,11 @@ impl Ledger {
         units.min(of_member).min(of_party).min(self.shares.total)
     }
 
+    /// Returns the units that the party of `claimant` holds.
+    pub(super) fn held_by_party(&self, claimant: Claimant) -> usize {
+        self.by_party.get(&claimant.party).copied().unwrap_or(0)
+    }
+
     fn check(&self, claimant: Claimant, units: usize) -> Result<(), Busy> {
         let (of_member, of_party) = self.limits(claimant);
         if self.by_member.get(&claimant.member).unwrap_or(&0) + units > of_member {

@@ -92,6 +92,15 @@ struct Shared {
     metrics: PoolMetrics,
 }
 
+/// The use of one customer's share on this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ShareUse {
+    /// The units that the customer holds.
+    pub used: usize,
+    /// The most units that it may hold.
+    pub share: usize,
+}
+
 /// The metrics of a [`Pool`], or of a scheduler that keeps shares by itself.
 pub struct PoolMetrics {
     held: Gauge,
@@ -216,6 +225,15 @@ impl Pool {
     pub fn try_acquire(&self, claimant: Claimant, units: usize) -> Result<Permit, Busy> {
         let permit = self.empty_permit(claimant);
         permit.try_grow(units).map(|()| permit)
+    }
+
+    /// Returns how much of its share the customer of `claimant` uses.
+    pub fn use_by(&self, claimant: Claimant) -> ShareUse {
+        let ledger = self.0.ledger.lock();
+        ShareUse {
+            used: ledger.held_by_party(claimant),
+            share: ledger.clamp(claimant.customer(), usize::MAX),
+        }
     }
 
     /// Returns a permit without units, for memory that is charged as it is used.

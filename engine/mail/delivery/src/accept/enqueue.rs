@@ -130,6 +130,7 @@ impl Job<'_> {
             submitter: job.submitter.filter(|_| job.edits.is_by_submitter(version)),
             generated: job.options.generated && version.is_none(),
             about: job.log.about,
+            charged_to: job.charged_to,
             clearance,
         }
     }

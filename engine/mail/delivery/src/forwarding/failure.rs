@@ -133,6 +133,7 @@ impl Acceptor {
             submitter: None,
             generated: false,
             about: None,
+            charged_to: None,
             clearance: Clearance::default(),
         }
     }

@@ -4,13 +4,14 @@ use super::{End, Job, Results};
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::{Author, Incoming, Problem};
+use estafette_directory::{Directory, FORMAT_V0_2};
 use estafette_mailbox::{AccountRef, Target, ThreadLinks};
 use estafette_node::admission::{offload, pace};
 use estafette_queue::{
     Command, DsnKind, Entry, EntryId, FileTarget, LastReply, LocalAction, State, WaitingCopy,
 };
 use estafette_raft::NewBlob;
-use estafette_types::{AccountId, ReversePath};
+use estafette_types::{AccountId, DomainId, ReversePath};
 
 impl Job<'_> {
     /// Sends the pending DSNs, or else delivers to the local recipients of the order.
@@ -190,7 +191,8 @@ impl Job<'_> {
         if let Some(mail) = dsn::compose(&inputs, &returned) {
             let incoming = Incoming::generated(inputs.name(), self.key.shard, Author::Nobody, mail)
                 .caused_by(entry.message);
-            let incoming = Incoming { reports_to: entry.submitter, ..incoming };
+            let charged_to = dsn_domain(&self.context.acceptor.directory().read(), entry, &indexes);
+            let incoming = Incoming { reports_to: entry.submitter, charged_to, ..incoming };
             match self.context.acceptor.accept(incoming).await.problem() {
                 Some(problem) if problem.is_transient() && !self.is_stale(entry) => {
                     return Err(Error::Dsn(problem));
@@ -213,4 +215,22 @@ impl Job<'_> {
         let life = crate::settings::ms(self.context.settings.schedule.lifetime);
         estafette_storage::now_ms() >= entry.start_ms().saturating_add(life.saturating_mul(2))
     }
+}
+
+/// Returns the domain in whose customer's share a DSN on the recipients at `indexes` is sent: that of
+/// the message's author, or else that of the first hosted recipient.
+fn dsn_domain(directory: &Directory, entry: &Entry, indexes: &[u32]) -> Option<DomainId> {
+    // A replica that runs version 0.1 would drop the domain, and index the DSN differently.
+    if directory.format() < FORMAT_V0_2 {
+        return None;
+    }
+    let of_account = |account: Option<AccountId>| directory.account(account?)?.domain;
+    let of_recipient = |index: &u32| {
+        let recipient = entry.recipients.get(usize::try_from(*index).ok()?)?;
+        let written = entry.written_to(*index).unwrap_or(&recipient.address);
+        let hosted = directory.domain_named(&written.domain).map(|domain| domain.id);
+        let forwarder = entry.control.forwarders.get(index).map(|hops| hops.last).unwrap_or_default();
+        hosted.or(forwarder.domain).or_else(|| of_account(recipient.local.or(forwarder.account)))
+    };
+    of_account(entry.author()).or_else(|| indexes.iter().find_map(of_recipient))
 }

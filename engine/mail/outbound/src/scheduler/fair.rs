@@ -17,12 +17,13 @@ pub(super) struct Owner {
 }
 
 /// Returns for whom the mail of a lane is sent. A forward counts for the customer that has chosen its
-/// destination, and not for the author, who cannot know where it leads.
+/// destination, and not for the author, who cannot know where it leads. A DSN counts for the customer
+/// that it concerns.
 pub(super) fn claimant(directory: &Directory, lane: &Lane) -> Claimant {
     match (lane.account, &lane.sender) {
         (_, Some(domain)) if lane.forwarded => Claimant::domain_named(directory, domain),
         (Some(account), _) => Claimant::account(directory, account),
-        (None, _) => Claimant::SERVER,
+        (None, _) => Claimant::domain(directory, lane.charged_to),
     }
 }
 

@@ -19,6 +19,7 @@ mod slowed;
 mod turn;
 
 pub(crate) use lanes::{LaneKey, LaneRef};
+pub(crate) use shares::customer_share;
 pub(crate) use sites::Place;
 
 use crate::Error;
@@ -206,7 +207,7 @@ impl Scheduler {
                 Some(late) = self.overdue.next(), if !self.lanes.has_late() => {
                     late.iter().for_each(|(lane, id)| self.lanes.put_back(lane, *id));
                 }
-                Some(inquiry) = inquiries.recv() => drop(inquiry.send(self.report(Instant::now()))),
+                Some(inquiry) = inquiries.recv() => self.answer(inquiry),
                 () = yield_now(), if has_more => {}
                 () = &mut alarm => {}
             }

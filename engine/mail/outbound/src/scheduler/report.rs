@@ -2,14 +2,24 @@
 
 use super::{LaneRef, Place, Scheduler, backoff};
 use crate::settings::ms;
-use crate::shaping::{REPORTS_MAX, SiteReport, Unreachable};
+use crate::shaping::{Inquiry, REPORTS_MAX, SiteReport, Unreachable};
 use estafette_queue::Destination;
 use std::collections::BTreeSet;
 use tokio::time::Instant;
 
 impl Scheduler {
+    pub(super) fn answer(&self, inquiry: Inquiry) {
+        // The caller may have stopped waiting.
+        match inquiry {
+            Inquiry::Sites(answer) => drop(answer.send(self.report(Instant::now()))),
+            Inquiry::Deliveries(customer, answer) => {
+                let _ = answer.send(self.sites.deliveries_of(customer));
+            }
+        }
+    }
+
     /// Lists the sites that are in use or suspended. A site can be listed more than once.
-    pub(super) fn report(&self, now: Instant) -> Vec<SiteReport> {
+    fn report(&self, now: Instant) -> Vec<SiteReport> {
         let in_use = self.sites.list().filter_map(|(place, connections, lanes)| {
             Some(SiteReport {
                 connections: u32::try_from(connections).unwrap_or(u32::MAX),

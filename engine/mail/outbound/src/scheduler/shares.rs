@@ -55,7 +55,8 @@ pub(super) fn site_share(customer: Claimant, connections: usize) -> usize {
     if customer.is_sole() { connections } else { leaving_room(connections) }
 }
 
-fn customer_share(customer: Claimant, connections_max: usize) -> usize {
+/// Returns the number of direct deliveries that `customer` may run on a node.
+pub(crate) fn customer_share(customer: Claimant, connections_max: usize) -> usize {
     if customer.is_sole() { connections_max } else { connections_max.div_ceil(CUSTOMER_DIVISOR) }
 }
 
@@ -78,6 +79,10 @@ impl Usage {
         self.total = self.total.saturating_sub(1);
         self.customers.decrement(&owner.customer);
         self.owners.decrement(owner);
+    }
+
+    pub(super) fn of(&self, customer: Claimant) -> usize {
+        self.customers.get(&customer)
     }
 
     pub(super) fn customer_has_room(&self, customer: Claimant, connections_max: usize) -> bool {

@@ -387,6 +387,11 @@ impl Sites {
         self.sites.is_empty()
     }
 
+    /// Returns the number of running direct deliveries of a customer.
+    pub(super) fn deliveries_of(&self, customer: Claimant) -> usize {
+        self.usage.of(customer)
+    }
+
     pub(super) fn publish_metrics(&self) {
         self.metrics.set(self.direct, self.shaper.settings().max_connections, self.over_share_count);
     }

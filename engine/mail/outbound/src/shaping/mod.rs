@@ -16,6 +16,6 @@ pub use shaper::Shaper;
 pub use slow_down::{Scope, SlowDown};
 pub(crate) use {
     report::REPORTS_MAX,
-    shaper::{Allowance, Claim, SiteKey},
+    shaper::{Allowance, Claim, Inquiry, SiteKey},
     slow_down::Flow,
 };

@@ -11,7 +11,9 @@ use super::report::SiteReport;
 use super::settings::{Limits, ShapingError, ShapingSettings};
 use super::slow_down::{Scope, SlowDowns};
 use crate::Source;
+use crate::scheduler::customer_share;
 use estafette_node::Peers;
+use estafette_node::admission::{Claimant, ShareUse};
 use estafette_raft::NodeId;
 use estafette_record::{Decode, Encode};
 use parking_lot::{Mutex, RwLock};
@@ -62,8 +64,12 @@ impl Site {
     }
 }
 
-/// A request for the scheduler's view of its sites.
-pub(crate) type Inquiry = oneshot::Sender<Vec<SiteReport>>;
+/// A question to the scheduler, with the channel for its answer.
+pub(crate) enum Inquiry {
+    Sites(oneshot::Sender<Vec<SiteReport>>),
+    /// The number of running direct deliveries of a customer.
+    Deliveries(Claimant, oneshot::Sender<usize>),
+}
 
 /// Enforces the limits of destinations together with the other nodes. There is one for each node.
 pub struct Shaper {
@@ -311,16 +317,24 @@ impl Shaper {
         }
     }
 
+    /// Returns the scheduler's answer to an inquiry, or `None` if no scheduler runs.
+    async fn ask_scheduler<T>(&self, inquiry: impl FnOnce(oneshot::Sender<T>) -> Inquiry) -> Option<T> {
+        let scheduler = self.scheduler.lock().clone()?;
+        let (sender, answer) = oneshot::channel();
+        scheduler.send(inquiry(sender)).await.ok()?;
+        answer.await.ok()
+    }
+
+    /// Returns how much of its share of this node's outgoing connections `customer` uses.
+    #[crate::boxed]
+    pub async fn use_by(&self, customer: Claimant) -> ShareUse {
+        let used = self.ask_scheduler(|answer| Inquiry::Deliveries(customer, answer)).await.unwrap_or(0);
+        ShareUse { used, share: customer_share(customer, self.settings().max_connections) }
+    }
+
     /// Reports on the sites of this node. A site can be listed more than once.
     pub(super) async fn report(&self) -> Vec<SiteReport> {
-        let scheduler = self.scheduler.lock().clone();
-        let (inquiry, answer) = oneshot::channel();
-        let mut reports = Vec::new();
-        if let Some(scheduler) = scheduler
-            && scheduler.send(inquiry).await.is_ok()
-        {
-            reports = answer.await.unwrap_or_default();
-        }
+        let mut reports = self.ask_scheduler(Inquiry::Sites).await.unwrap_or_default();
         let slowed: Vec<SiteKey> = self.slow_downs.lock().keys().cloned().collect();
         reports.extend(slowed.iter().map(|key| self.describe(key)).filter(|one| !one.slow_downs.is_empty()));
         SiteReport::shorten(&mut reports);

@@ -205,6 +205,7 @@ impl Node {
             submitter: submitted.then(|| self.account("a").0),
             place: Place::Inbox,
             reports_to: None,
+            charged_to: None,
             may_auto_reply: true,
             may_forward: true,
             part: 0,

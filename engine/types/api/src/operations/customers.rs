@@ -55,6 +55,23 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Returns a customer's present sessions, HTTP connections and outgoing connections on each node,
+    /// with its shares.
+    ShowCustomerConnections(customer: String) {
+        route: GET "/customers/{customer}/connections",
+        query: none,
+        request: none,
+        response: 200 json(CustomerConnections),
+        subject: Customer,
+        who: Administrator,
+        token: Area(Domains),
+        open_to: [Support, SignInLink],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
     /// Changes, suspends or resumes a customer. A new plan, or fewer extras, must cover its usage.
     ChangeCustomer(customer: String) {
         route: PATCH "/customers/{customer}",

@@ -10,6 +10,7 @@ import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { ResellerChoice } from './allowance';
 import { Budgets } from './Budgets';
+import { Connections } from './Connections';
 import { Pool } from './Pool';
 import { CustomerDialog, ofCustomer, suspendCustomer, type Customer } from './shared';
 
@@ -57,6 +58,7 @@ export default function CustomerScreen() {
               </Card>
             </Grid>
             <Budgets customer={customer} />
+            <Connections customer={customer.name} />
             {(access.operator || access.role === 'support') && (
               <>
                 <CustomerLimits customer={customer.name} />
