@@ -34,6 +34,7 @@ mod credentials;
 mod customers;
 mod deleted;
 mod domains;
+mod erasures;
 mod filter;
 mod leavers;
 mod mailboxes;
@@ -71,6 +72,7 @@ macro_rules! export {
 
 export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
-    customers, deleted, domains, filter, leavers, mailboxes, message_log, monitoring, operators, plans,
-    quarantine, queue, reports, sending, sessions, sign_in, signing, support, user_rules, webhooks,
+    customers, deleted, domains, erasures, filter, leavers, mailboxes, message_log, monitoring,
+    operators, plans, quarantine, queue, reports, sending, sessions, sign_in, signing, support,
+    user_rules, webhooks,
 }
