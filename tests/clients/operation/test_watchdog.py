@@ -110,7 +110,9 @@ def test_a_stalled_node_gives_way_only_to_a_node_without_a_stall(tmp_path):
         assert 'thread="runtime" task="http" command="ListPlans"' in stall_line(first)
         assert probe(first)["ready"]
         wait_for(lambda: "the end of a stall" in probe(first).get("waiting_for", ""), "the node to give way", 90)
-        assert not probe(first)["ready"]
+        unready = probe(first)
+        # The probe needs no login, so it does not say who has caused the stall.
+        assert not unready["ready"] and unready["waiting_for"] == "the end of a stall of a runtime thread"
 
         for node in others:
             stack.enter_context(stall_runtime(node))

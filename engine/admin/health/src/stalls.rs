@@ -41,6 +41,7 @@ impl Health {
         let mut others = self.peers.members();
         others.retain(|node| *node != self.peers.id());
         let (answers, _) = self.peers.call_all(SERVES_FREELY, others, &()).await;
-        answers.contains(&true).then(|| format!("the end of a stall: {stall}"))
+        // Anybody may ask for readiness, so the text names neither the command nor the account.
+        answers.contains(&true).then(|| format!("the end of a stall of a {} thread", stall.thread.label()))
     }
 }

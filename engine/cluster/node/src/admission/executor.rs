@@ -53,6 +53,15 @@ impl Executor {
         claimant: Claimant,
         future: BoxFuture<'static, T>,
     ) -> Result<T, Interrupted> {
+        self.run_in_shares(move || claimant, future).await
+    }
+
+    /// Like [`Executor::run`], but asks before each step in whose share it counts.
+    pub(super) async fn run_in_shares<T: Send + 'static>(
+        &self,
+        claimant: impl Fn() -> Claimant + Send + 'static,
+        future: BoxFuture<'static, T>,
+    ) -> Result<T, Interrupted> {
         let (sender, receiver) = oneshot::channel();
         let work = async move {
             // The caller may have left during the last step.
@@ -63,14 +72,18 @@ impl Executor {
     }
 
     /// Starts the task that runs the steps. It ends when the result is dropped.
-    fn start(&self, claimant: Claimant, work: BoxFuture<'static, ()>) -> JoinSet<()> {
+    fn start(
+        &self,
+        claimant: impl Fn() -> Claimant + Send + 'static,
+        work: BoxFuture<'static, ()>,
+    ) -> JoinSet<()> {
         let workers = self.workers.clone();
         let task = Task::new(&Handle::current(), work);
         let wakeup = task.wakeup();
         let mut rest = Rest(Some(task));
         let mut stepping = JoinSet::new();
         stepping.spawn(async move {
-            while let Ok(Some(pending)) = workers.run(claimant, move || rest.step()).await {
+            while let Ok(Some(pending)) = workers.run(claimant(), move || rest.step()).await {
                 rest = pending;
                 wakeup.wait().await;
             }

@@ -2,32 +2,30 @@
 //!
 //! A [`metered`] future is polled in place, so an ordinary message changes no thread. Code within it
 //! calls [`offload`] before a step that it knows to be long, and [`pace`] between the items of a loop.
-//! From the first such move on, each poll runs on a worker and takes a turn of a customer.
+//! From the first such move on, each poll is a step of an [`Executor`], in the share of a customer.
 //!
 //! Invariants:
 //! - A future that waits holds neither a thread nor a turn.
 //! - A future whose caller has gone is dropped when its current poll ends.
 //! - Outside a metered future, [`offload`] and [`pace`] complete at once.
 
-use super::{Claimant, Shares, Workers, block_on};
+use super::{Claimant, Executor, Interrupted};
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use std::cell::Cell;
 use std::future::{pending, poll_fn};
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::{Arc, LazyLock};
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
-use tokio::runtime::Handle;
-use tokio::sync::Notify;
-use tokio::task::JoinSet;
 use tracing::Instrument;
 
 /// The duration of a poll after which [`pace`] ends it, on a shared thread and on a worker.
 const SHARED_SLICE: Duration = Duration::from_millis(3);
 const WORKER_SLICE: Duration = Duration::from_millis(10);
-/// The polls that run on workers at one time.
-const PLACES: Shares = Shares::new(32, 8);
 
-static WORKERS: LazyLock<Workers> = LazyLock::new(|| Workers::new("delivery", PLACES));
+static EXECUTOR: LazyLock<Executor> = LazyLock::new(|| Executor::new("delivery"));
 
 thread_local! {
     static METER: Cell<Option<Meter>> = const { Cell::new(None) };
@@ -89,54 +87,29 @@ pub async fn metered<T: Send + 'static>(owner: Claimant, mut future: BoxFuture<'
         Ok(output) => return output,
         Err(wanted) => wanted,
     };
-    // A task takes the turns, because the caller may itself have to wait for one before it is polled.
-    let mut stepping = JoinSet::new();
-    stepping.spawn(on_workers(future, owner, first_turn).in_current_span());
-    match stepping.join_next().await {
-        Some(Ok(output)) => output,
-        Some(Err(error)) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-        // The runtime is shutting down, and the caller is about to be dropped.
-        _ => pending().await,
-    }
-}
-
-/// The waker of a future that is polled on workers.
-#[derive(Default)]
-struct Wakeup(Notify);
-
-impl Wake for Wakeup {
-    fn wake(self: Arc<Self>) {
-        self.0.notify_one();
-    }
+    on_workers(future, owner, first_turn).await
 }
 
 async fn on_workers<T: Send + 'static>(
     mut future: BoxFuture<'static, T>,
     owner: Claimant,
-    mut turn: Claimant,
+    first_turn: Claimant,
 ) -> T {
-    let wakeup = Arc::new(Wakeup::default());
-    loop {
-        let waker = Waker::from(Arc::clone(&wakeup));
-        let span = tracing::Span::current();
-        let poll = move || {
-            let _span = span.enter();
-            // This keeps the runtime's timers from stopping during the poll.
-            let polled =
-                block_on(&Handle::current(), async { poll_metered(&mut future, &waker, owner, Some(turn)) });
-            polled.map(|polled| (polled, future))
-        };
-        match WORKERS.run(turn, poll).await {
-            Ok(Ok(((Poll::Ready(output), _), _))) => return output,
-            Ok(Ok(((Poll::Pending, wanted), returned))) => {
-                future = returned;
-                turn = wanted.unwrap_or(owner);
-            }
-            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            // The runtime is shutting down, and the caller is about to be dropped.
-            Ok(Err(_)) | Err(_) => return pending().await,
-        }
-        wakeup.0.notified().await;
+    let next_turn = Arc::new(Mutex::new(first_turn));
+    let shared_turn = Arc::clone(&next_turn);
+    let polls = poll_fn(move |context| {
+        let turn = *shared_turn.lock();
+        let (polled, wanted) = poll_metered(&mut future, context.waker(), owner, Some(turn));
+        *shared_turn.lock() = wanted.unwrap_or(owner);
+        polled
+    });
+    // The caller sees a panic, as it would if the future had stayed on its thread.
+    let work = AssertUnwindSafe(polls.in_current_span()).catch_unwind();
+    match EXECUTOR.run_in_shares(move || *next_turn.lock(), Box::pin(work)).await {
+        Ok(Ok(output)) => output,
+        Ok(Err(panic)) => resume_unwind(panic),
+        // The runtime is shutting down, and the caller is about to be dropped.
+        Err(Interrupted) => pending().await,
     }
 }
 
@@ -185,6 +158,31 @@ mod tests {
             thread::current().id()
         };
         assert_ne!(metered(Claimant::SERVER, Box::pin(work)).await, home);
+    }
+
+    #[tokio::test]
+    async fn a_panic_on_a_worker_reaches_the_caller() {
+        let failing = async {
+            offload().await;
+            "no number".parse::<u8>().unwrap()
+        };
+        assert!(tokio::spawn(metered(Claimant::SERVER, Box::pin(failing))).await.unwrap_err().is_panic());
+    }
+
+    #[tokio::test]
+    async fn a_waiting_future_ends_with_its_caller() {
+        let (begin, has_begun) = tokio::sync::oneshot::channel();
+        let (held, has_ended) = tokio::sync::oneshot::channel::<()>();
+        let waiting = async move {
+            let _held = held;
+            offload().await;
+            begin.send(()).unwrap();
+            pending::<()>().await;
+        };
+        let caller = tokio::spawn(metered(Claimant::SERVER, Box::pin(waiting)));
+        has_begun.await.unwrap();
+        caller.abort();
+        assert!(has_ended.await.is_err());
     }
 
     #[tokio::test]

@@ -122,14 +122,14 @@ impl Context {
         Context { store, acceptor, settings, memory, converting }
     }
 
-    /// Returns the task for an order. Its costly steps count in the share of the message's submitter.
+    /// Returns the task for an order. Its costly steps count in the same share as its connection.
     pub(crate) fn task(
         self: &Arc<Context>,
         order: Arc<Order>,
         link: Option<Link>,
     ) -> impl Future<Output = Done> + Send + use<> {
         let submitter = order.entry.submitter;
-        let claimant = self.acceptor.claimant(submitter, None);
+        let claimant = order.claimant;
         let work = Box::pin(Arc::clone(self).work(order, link));
         estafette_watchdog::watch("queue", async move {
             estafette_watchdog::describe("send", submitter);
