@@ -142,3 +142,12 @@ def test_an_owner_cannot_force_a_declined_share(server):
         guest.no(f'DELETEACL "Other Users/{ann["address"]}/INBOX" {bob["address"]}', b"[CANNOT]")
     assert answer(server, bob, ann, True, id="mail") is None and folders(server, bob) == set()
     assert answer(server, bob, tenant.create("cat"), True) == answer(server, bob, {"address": "no@no.test"}, True) == "unknown-share"
+
+
+def test_a_customer_over_its_budget_can_decline_a_share(server):
+    tenant = Tenant(server)
+    ann, bob = tenant.ann, tenant.bob
+    assert share(server, ann, "anyone") is None
+    server.command("customer", "budgets", tenant.name, "--directory", "1K")
+    assert share(server, ann, "anyone", CALENDAR) == "directory-budget"
+    assert answer(server, bob, ann, True) is None and folders(server, bob) == set()

@@ -1,23 +1,28 @@
 """Tests the pause of a leaver's forwards, and the list of what former delegates and resellers have set."""
 
+import contextlib
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from sievelib import managesieve
 
 import mail
 from clustered import text
 from nodes import PROGRAM, Node, Server
 from tenants import Tenant, call, console, home
+from test_oidc import Visitor
 
 pytestmark = pytest.mark.tier("default", "any_nodes", "any_driver")
 
 PHRASE = "a long enough passphrase"
+CONFIG = "[public]\nhostname = 'mail.example.net'\n"
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    made = Server(tmp_path_factory.mktemp("leavers"), accounts=1, shards=1).start()
+    made = Server(tmp_path_factory.mktemp("leavers"), accounts=1, shards=1, config=CONFIG).start()
     yield made
     made.stop()
 
@@ -124,6 +129,28 @@ def test_only_an_administrator_confirms_after_a_take_back(server):
         assert call(server, caller, "POST", f"{home(ann)}/paused-forwards/confirm", {})[0] == 403
     send(server, "secret", ann)
     assert stored(server, thief) == 0
+
+
+def test_no_script_in_progress_escapes_the_pause_of_a_take_back(server, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", server.ca)
+    ann, saved = Tenant(server).ann, []
+
+    def upload(session):
+        client = managesieve.Client(*server.address("managesieve"), srvhostname="localhost")
+        assert client.connect(ann["username"], ann["password"], starttls=True, authmech="PLAIN")
+        with contextlib.suppress(managesieve.Error, OSError):
+            for number in range(30):
+                if client.putscript("out", f'redirect "thief{session}-{number}@elsewhere.test";') and (number > 0 or client.setactive("out")):
+                    saved.append(session)
+
+    with ThreadPoolExecutor(4) as pool:
+        uploads = [pool.submit(upload, session) for session in range(4)]
+        mail.wait_for(lambda: saved, "a script")
+        console(server, "POST", f"{home(ann)}/take-back")
+        for one in uploads:
+            one.exception()
+    assert len(paused(server, ann)) == 1
+    assert console(server, "GET", f"{home(ann)}/delivery")["redirected_to"] == []
 
 
 def test_a_suspension_pauses_nothing(server):
@@ -246,3 +273,41 @@ def test_a_released_reseller_leaves_its_grants_for_revocation(server):
     cli(server, "reseller", "assign", "agency", tenant.name)
     assert cli(server, "reseller", "release", tenant.name, "--revoke").count("revoked: ") == 5
     assert left(server, tenant) == set() and console(server, "GET", f"/domains/{tenant.name}/delegates")["items"] == []
+
+
+def reseller_of(server, tenant, username):
+    reseller = {"username": username, "password": PHRASE}
+    console(server, "POST", "/resellers", reseller | {"allowance": {"plans": ["large"]}})
+    cli(server, "reseller", "assign", username, tenant.name)
+    return reseller
+
+
+def test_the_sign_in_links_of_a_released_reseller_open_nothing(server):
+    tenant = Tenant(server)
+    reseller = reseller_of(server, tenant, "snoop")
+    used, unused = (act(server, reseller, "POST", f"{home(one)}/sign-in-link", {})["url"].split("#")[1] for one in (tenant.ann, tenant.bob))
+    visitor = Visitor(server)
+    assert visitor.call("POST", "/session/link", {"token": used})[0] == visitor.call("GET", "/me")[0] == 200
+    cli(server, "reseller", "release", tenant.name)
+    assert visitor.call("GET", "/me")[0] == 401
+    assert Visitor(server).call("POST", "/session/link", {"token": unused})[1]["code"] == "invalid-link"
+
+
+def test_the_servers_that_a_released_reseller_has_chosen_are_listed(server):
+    tenant = Tenant(server)
+    reseller = reseller_of(server, tenant, "broker")
+    oidc, ldap = (f"/customers/{tenant.name}/{kind}" for kind in ("oidc", "ldap"))
+    settings = {"url": "ldaps://ldap.broker.example", "base_dn": "dc=broker"}
+    act(server, reseller, "PATCH", oidc, {"issuer": "https://id.broker.example", "client_id": "a"})
+    act(server, reseller, "PUT", ldap, {"settings": settings})
+    act(server, reseller, "PATCH", f"/domains/{tenant.name}/migration/server", {"host": "old.broker.example"})
+    assert left(server, tenant) == set()
+    assert "ldap-server ldaps://ldap.broker.example" in cli(server, "reseller", "release", tenant.name)
+    act(server, tenant.admin, "PATCH", oidc, {"name": "Renamed"})
+    assert left(server, tenant) == {(tenant.name, "identity-provider", "https://id.broker.example"),
+                                    (tenant.name, "ldap-server", settings["url"]), (tenant.name, "old-server", "old.broker.example")}
+    cli(server, "domain", "former-staff", "revoke", tenant.name, "--kind", "ldap-server,old-server")
+    assert {kind for _, kind, _ in left(server, tenant)} == {"identity-provider"}
+    # Whoever enters another address is its author.
+    act(server, tenant.admin, "PATCH", oidc, {"issuer": "https://id.own.example"})
+    assert left(server, tenant) == set()

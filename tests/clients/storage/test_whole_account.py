@@ -32,9 +32,11 @@ TRANSIENT |= {"directory/Resale", "directory/Allowance"}
 # An LDAP account has no password, and cannot leave its customer. test_ldap.py undeletes, restores,
 # imports and erases these tables.
 TRANSIENT |= {"directory/LdapSource", "directory/LdapLink", "directory/LdapAlias"}
-# These rows need a disabled account, a further one, or a delegate's work. test_leavers.py and
+# These rows need a disabled account, or a further one. test_leavers.py and
 # test_declined_shares.py undelete them, and test_restore_directory.py restores a pause and a decline.
-TRANSIENT |= {"directory/ForwardPause", "directory/Declines", "directory/Authors"}
+TRANSIENT |= {"directory/ForwardPause", "directory/Declines"}
+# This row needs a reseller; see test_leavers.py.
+TRANSIENT |= {"directory/ServerAuthors"}
 # No image chooses the budgets of its customer; see test_customer_budgets.py.
 TRANSIENT |= {"directory/Budgets"}
 # No image has the issuer of a password, nor the tag of an LDAP password. test_cut_offs.py undeletes them.
@@ -57,7 +59,8 @@ MARGINS = {
     "mailbox/Mailbox": ["uid_next", "highest_modseq", "expunged_modseq", "expunge_rows"],
     "mailbox/History": ["next"], "mailbox/Expunged": GROWS, "mailbox/Log": ANY,
 }
-RESTORE = DELETION | MARGINS
+# No image says which delegate has made a setting.
+RESTORE = DELETION | MARGINS | {"directory/Authors": ANY}
 # The next login derives the verifiers again, and the old cluster sends the waiting notices.
 IMPORT = RESTORE | {"directory/Account": ["shard"], "directory/Scram": ANY, "directory/Announcements": ANY}
 RENAME = {"directory/Domain": ["name", "former_names"], "directory/DomainAlias": GROWS, "directory/Dkim": GROWS}
@@ -242,7 +245,7 @@ def test_an_owners_export_is_complete_and_holds_no_secret(other):
     assert {"quarantine/1.eml", "files/1.eml"} <= set(files) and json.loads(files["account/sign-ins.json"])
     settings = json.loads(files["account/settings.json"])
     own = {table.split("/")[1] for table, rows in subject.rows.items() if any("AccountId" in key for key in rows)}
-    assert set(settings) == own - {"Scram", "Announcements", "FilterEntry"} | {"Disposable"}
+    assert set(settings) == own - {"Scram", "Announcements", "FilterEntry", "Authors"} | {"Disposable"}
     assert [policy["deny"] for policy in settings["Filter"]] == [["*@bad.test"]]
     assert [sorted(grant)[0] for grant in settings["Acl"][0]["grants"]] == ["folder", "folder", "address_book", "calendar"]
     assert all(isinstance(record, dict) for records in settings.values() for record in records)

@@ -58,7 +58,7 @@ impl Protocol for ManageSieveProtocol {
         let mut session = Session::new(Arc::clone(&self.config));
         session.hide_scram(self.imap_pop3.auth.hides_scram(None));
         session.offer_bearer(self.imap_pop3.auth.offers_bearer(None));
-        (session, ManageSieveService { imap_pop3, peer, login, account: None })
+        (session, ManageSieveService { imap_pop3, peer, login, account: None, generation: 0 })
     }
 
     fn refusal(&self, _: Full) -> Bytes {
@@ -72,6 +72,8 @@ pub(crate) struct ManageSieveService {
     peer: Peer,
     login: SessionLogin,
     account: Option<AccountId>,
+    /// The generation of the account at the login.
+    generation: u64,
 }
 
 impl Service<Session> for ManageSieveService {
@@ -158,6 +160,7 @@ impl ManageSieveService {
             return failure(refusal.into());
         }
         self.account = Some(account.id);
+        self.generation = account.generation();
         Response::LoggedIn(account.username.to_string())
     }
 
@@ -195,9 +198,19 @@ impl ManageSieveService {
             Request::Rename { from, to } => (ScriptChange::Rename { from, to }, Response::Done),
         };
         let change = Change::Owner { account, change: OwnerChange::Script(change) };
-        let origin = Origin::Client(self.peer.remote.ip().to_canonical());
-        self.peers().change(Actor::Account(account), origin, change).await?;
+        self.peers().change(Actor::Account(account), self.origin(), change).await?;
         Ok(response)
+    }
+
+    /// Names the generation, so that a script in progress cannot bring a new redirect after a take-back
+    /// has paused the earlier ones.
+    fn origin(&self) -> Origin {
+        let client = self.peer.remote.ip().to_canonical();
+        if self.peers().directory().read().has_cut_offs() {
+            Origin::Login(client, self.generation)
+        } else {
+            Origin::Client(client)
+        }
     }
 
     /// Compiles a script on a worker, and returns the response to CHECKSCRIPT.

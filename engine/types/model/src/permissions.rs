@@ -152,6 +152,12 @@ named_enum! {
         Administrator = (16, "administrator"),
         /// The appointment of a delegate.
         Delegate = (17, "delegate"),
+        /// The identity provider of the customer.
+        IdentityProvider = (18, "identity-provider"),
+        /// The LDAP server of the customer. Revoking it leaves its accounts without passwords.
+        LdapServer = (19, "ldap-server"),
+        /// The old server of a domain. It cannot be revoked while the domain is migrating.
+        OldServer = (20, "old-server"),
     }
 }
 
@@ -162,10 +168,11 @@ pub struct FormerStaffSetting {
     pub id: String,
     /// The username of the delegate or the reseller; `null` if its account has been purged.
     pub author: Option<String>,
-    /// The address of the account or the alias that has the setting.
+    /// The address of the account or the alias that has the setting, or the name of the customer or the
+    /// domain that has the server.
     pub address: String,
     /// The kind of setting.
     pub kind: StaffSettingKind,
-    /// The destination, the grantee, the sender, the script or the domain, if the kind has one.
+    /// The destination, the grantee, the sender, the script, the domain or the server, if the kind has one.
     pub value: Option<String>,
 }

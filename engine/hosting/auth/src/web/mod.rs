@@ -76,7 +76,9 @@ impl WebSession {
     /// The state of the credential that opened the session; `None` if it no longer admits the account.
     fn credential_stamp(&self, directory: &Directory) -> Option<u64> {
         let home = directory.account(self.home)?;
-        if self.issuer.is_some_and(|issuer| !directory.is_current_issuer(&issuer)) {
+        if let Some(issuer) = self.issuer
+            && !(directory.is_current_issuer(&issuer) && directory.may_still_sign_in_as(issuer.account, home))
+        {
             return None;
         }
         match self.method {

@@ -3,23 +3,32 @@
 //! The list follows from the present rights of each author. It therefore covers every way in which a role
 //! ends: a removal, fewer rights, another reseller, and an account that is disabled, moved or deleted.
 
+use super::servers::LoginServer;
 use super::{Setting, digest};
 use crate::account::acl::Grantee;
 use crate::account::scripts::RULES_SCRIPT;
 use crate::login::credentials::LinkPurpose;
-use crate::model::Role;
+use crate::model::{Account, Role};
 use crate::policy::permissions::Right;
 use crate::resolve::Node;
 use crate::store::tables::Directory;
 use estafette_model::{FormerStaffSetting, ForwardKind, StaffSettingKind};
-use estafette_types::{AccountId, DomainId};
+use estafette_types::{AccountId, CustomerId, DomainId};
 
 /// Something that an author has left in a holder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Item {
-    Password { by_invitation: bool },
+    Password {
+        by_invitation: bool,
+    },
     Link(LinkPurpose),
     Setting(Setting),
+    /// A server of a customer, as it is listed for one of its domains.
+    Server {
+        domain: DomainId,
+        customer: CustomerId,
+        server: LoginServer,
+    },
 }
 
 /// A setting, a password or a link whose author no longer has the right to make it.
@@ -42,7 +51,7 @@ impl Directory {
     /// What former delegates and resellers have left in a domain and its subdomains. `now_ms` is in
     /// milliseconds since the Unix epoch. It examines all accounts and aliases there.
     pub fn settings_of_former_staff(&self, domain: DomainId, now_ms: u64) -> Vec<LeftSetting> {
-        let mut all = Vec::new();
+        let mut all = self.servers_left_in(domain);
         for entry in self.family(domain) {
             let accounts = entry.accounts.iter().copied().map(Node::Account);
             for holder in accounts.chain(entry.aliases.iter().copied().map(Node::Alias)) {
@@ -54,14 +63,23 @@ impl Directory {
 
     /// Whether a setting, a password or a link is still the one that was listed.
     pub(super) fn is_still_left(&self, left: &LeftSetting, now_ms: u64) -> bool {
+        if let Item::Server { domain, .. } = left.item {
+            return self.servers_left_in(domain).iter().any(|one| one.info.id == left.info.id);
+        }
         let home = self.home_of(left.holder);
         let mut present = home.into_iter().flat_map(|home| self.left_in(left.holder, home, now_ms));
         present.any(|one| one.info.id == left.info.id)
     }
 
+    /// Whether the issuer of a sign-in link still has the right to make one for an account. Without it, the
+    /// link opens no session, and the session that it has opened is not valid.
+    pub fn may_still_sign_in_as(&self, issuer: AccountId, account: &Account) -> bool {
+        account.domain.is_none_or(|home| !self.has_lost(issuer, (home, Right::Accounts)))
+    }
+
     /// Whether an account has lost a right in a domain, or can no longer use it. An operator never counts,
     /// because the provider's own work stays valid when one of its staff leaves.
-    fn has_lost(&self, author: AccountId, (domain, right): (DomainId, Right)) -> bool {
+    pub(super) fn has_lost(&self, author: AccountId, (domain, right): (DomainId, Right)) -> bool {
         if self.kept_account(author).is_some_and(|account| account.role == Role::Operator) {
             return false;
         }
@@ -101,6 +119,7 @@ impl Directory {
             Item::Link(LinkPurpose::SignIn) => (StaffSettingKind::SignInLink, None),
             Item::Link(_) => (StaffSettingKind::Invitation, None),
             Item::Setting(setting) => self.describe_setting(holder, setting)?,
+            Item::Server { .. } => return None,
         };
         let address = match holder {
             Node::Account(id) => self.primary_address(self.account(id)?)?.to_string(),

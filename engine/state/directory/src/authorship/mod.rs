@@ -9,6 +9,7 @@
 
 mod former;
 mod revoke;
+pub(crate) mod servers;
 
 pub use former::LeftSetting;
 
@@ -211,7 +212,11 @@ impl Draft<'_> {
         }
         self.forget_authors_of_deleted_aliases();
         let author = self.author_of(command).filter(|id| directory.is_staff(*id));
-        if adds_nothing || (author.is_none() && directory.authors.is_empty()) {
+        if adds_nothing {
+            return;
+        }
+        self.track_server_author();
+        if author.is_none() && directory.authors.is_empty() {
             return;
         }
         for (holder, written) in self.written_settings() {

@@ -34,6 +34,7 @@ impl Directory {
             return Vec::new();
         }
         match (left.holder, &left.item) {
+            (_, Item::Server { customer, server, .. }) => vec![server.removal(*customer)],
             (_, Item::Setting(Setting::CatchAll(domain))) => {
                 vec![Change::SetCatchAll { domain: *domain, to: None }]
             }

@@ -16,6 +16,9 @@ use std::collections::BTreeMap;
 
 /// The highest budget that can be chosen. JSON clients read it exactly.
 const CHOICE_MAX: u64 = 1 << 50;
+/// The size in bytes up to which an account's declines may grow although a budget is used up. The owner
+/// of an unwanted share could otherwise use up the budget, and thereby force the share on its colleagues.
+const DECLINES_ASSURED_BYTES: u64 = 64 * 1024;
 
 /// Whether a command works even if it enlarges a customer that has used up its budget. Such a command
 /// secures, restricts, moves or deletes something, and can add only a small or bounded amount.
@@ -111,6 +114,11 @@ impl Draft<'_> {
     pub(crate) fn check_budget(&self, command: &Command) -> Result<(), Refusal> {
         let directory = self.directory;
         if directory.format() < FORMAT_V0_2 || is_exempt(command) {
+            return Ok(());
+        }
+        let is_answer =
+            matches!(command.change, Change::Owner { change: OwnerChange::AnswerShare { .. }, .. });
+        if is_answer && self.written_bytes() <= DECLINES_ASSURED_BYTES {
             return Ok(());
         }
         let mut total = Growth::default();

@@ -15,6 +15,7 @@ use crate::account::scripts::ScriptLibrary;
 use crate::account::send_as::{Grants, translate_grants};
 use crate::account::user_rules::UserRules;
 use crate::authorship::Authors;
+use crate::authorship::servers::ServerAuthors;
 use crate::budget::CustomerBudgets;
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::customer::Customer;
@@ -487,6 +488,11 @@ tables! {
         147 Authors(Node => Authors) in authors: BTreeMap<Node, Authors> {
             owner: list, lifetime: SetAside, restore: WithServer,
             cost: |_, _, authors| Some(authors.owner),
+            references: None, index: None, secrets: None, review: None,
+        }
+        /// The resellers who have chosen a customer's identity provider, LDAP server and old servers.
+        148 ServerAuthors(CustomerId => ServerAuthors) in server_authors: BTreeMap<CustomerId, ServerAuthors> {
+            owner: customer, lifetime: UntilPurge, restore: WithServer, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
     }

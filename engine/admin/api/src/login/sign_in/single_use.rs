@@ -52,6 +52,9 @@ async fn sign_in(
         let directory = api.directory();
         let issuer = directory.single_use_link(Some(account), &digest, now_ms())?.issuer;
         let verified = directory.account(account).cloned().ok_or_else(invalid)?;
+        if issuer.is_some_and(|issuer| !directory.may_still_sign_in_as(issuer.account, &verified)) {
+            return Err(invalid().into());
+        }
         if let Some(block) = directory.block(&verified) {
             return Err(super::blocked(block));
         }
