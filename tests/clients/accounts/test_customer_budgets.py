@@ -113,6 +113,62 @@ def test_messages_are_limited_in_number(server, tenant):
         assert client.append("INBOX", None, None, b"x")[0] == "OK"
 
 
+def lift_quota(server, tenant):
+    server.command("plan", "create", "boundless", "--mailboxes", "5")
+    server.command("customer", "change", tenant.name, "--plan", "boundless")
+    console(server, "PATCH", home(tenant.ann), {"quota": "unlimited"})
+
+
+def test_an_account_with_unlimited_storage_has_the_same_grace(server, tenant):
+    ann = tenant.ann
+    lift_quota(server, tenant)
+    server.command("customer", "budgets", tenant.name, "--messages", "1")
+    with mail.imap(server, ann) as client:
+        assert client.append("INBOX", None, None, b"x")[0] == "OK"
+        client.select()
+        assert client.copy("1", "Sent")[0] == "NO"
+        assert [client.copy("1", "Trash")[0] for _ in range(2)] == ["OK", "NO"]
+
+
+def test_a_security_notice_passes_the_limit_on_messages(new_server):
+    server = new_server(demo=False, shards=1, config="[login]\nannounce_changes = true\n")
+    tenant = Tenant(server)
+    ann = tenant.ann
+    lift_quota(server, tenant)
+    with mail.imap(server, ann) as client:
+        for _ in range(2):
+            client.append("INBOX", None, None, b"x")
+    server.command("customer", "budgets", tenant.name, "--messages", "1")
+    before = console(server, "GET", home(ann) + "/mailboxes")["messages"]
+    server.command("account", "app-password", "create", ann["address"], "phone")
+    mail.wait_for(lambda: console(server, "GET", home(ann) + "/mailboxes")["messages"] > before, "the notice")
+
+
+def test_an_import_stops_at_the_limit_on_messages_and_resumes(server, tenant, tmp_path):
+    for part in ("cur", "new"):
+        (tmp_path / part).mkdir()
+    for number in range(5):
+        (tmp_path / f"new/{number}.a").write_text(f"Subject: {number}\n\ntext\n")
+    command = ["import", "dovecot", tmp_path, "--account", tenant.ann["address"], "--new-uids"]
+    server.command("customer", "budgets", tenant.name, "--messages", "3")
+    refused = server.command(*command, check=False)
+    assert refused.returncode != 0 and "number of messages" in refused.stdout + refused.stderr
+    server.command("customer", "budgets", tenant.name, "--messages", "default")
+    server.command(*command)
+    assert console(server, "GET", home(tenant.ann) + "/mailboxes")["messages"] == 5
+
+
+@pytest.mark.tier("full", "any_driver")
+def test_a_large_change_counts_several_times_in_the_rate_limit(server, tenant):
+    policy = home(tenant.ann) + "/filter"
+    # Each addition counts five times, so 200 are used up after about 35 rounds instead of 100.
+    for _ in range(60):
+        statuses = [call(server, tenant.ann, "PATCH", policy, {name: addresses(1_000)})[0] for name in ("deny", "unlist")]
+        if statuses != [200, 200]:
+            break
+    assert 429 in statuses
+
+
 def written_bytes(server):
     return metrics(server)["estafette_storage_written_bytes_total"]
 

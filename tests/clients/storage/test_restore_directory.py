@@ -249,10 +249,13 @@ def test_a_customer_returns_with_its_last_plan(node, tenant, backup):
     run(node, f"customer change {tenant.name} --extra-mailboxes 50")
     backup("create")
     run(node, "plan create reduced --mailboxes 5", f"customer change {tenant.name} --plan reduced --extra-mailboxes 0")
-    before = run(node, f"customer show {tenant.name}")
+    before = console(node, "GET", f"/customers/{tenant.name}")
     purge(node, "domain", tenant.name)
     backup("restore", "--domain", tenant.name)
-    assert run(node, f"customer show {tenant.name}") == before
+    after = console(node, "GET", f"/customers/{tenant.name}")
+    # Each of the three accounts gains a small row, which ends its sessions from before the purge.
+    assert 0 < after["directory_bytes"].pop("used") - before["directory_bytes"].pop("used") < 3 * 128
+    assert after == before
 
 
 def test_a_subdomain_that_is_left_out_is_named(node, tenant, backup, tmp_path):

@@ -80,7 +80,7 @@ pub use line_endings::LineEndings;
 pub use locator::{AccountLocator, locate, shard_move_id};
 pub use maildrop::MaildropSession;
 pub use maintenance::Compacted;
-pub use message_limit::max_messages;
+pub use message_limit::{EXEMPT_FROM_LIMITS, UNLIMITED_WITH_GRACE, max_messages};
 pub use message_log::{Gathered, Recorder, TracePage};
 pub use proxy::PROXY_TIMEOUT;
 pub use quarantine::{QuarantineCount, QuarantineEntry, QuarantineOrder, QuarantinePosition};

@@ -139,8 +139,11 @@ impl AccountSession {
         if options.require_all && uids.len() < wanted.len() {
             return Err(Refusal::Expunged.into());
         }
-        let factor = if to != from && snapshot.is_trash(to, name)? { TRASH_QUOTA_FACTOR } else { 1 };
-        let quota = self.mail.quota(from.account).map(|quota| quota.saturating_mul(factor));
+        let mut quota = self.mail.quota(from.account);
+        if to != from && snapshot.is_trash(to, name)? {
+            let raised = quota.map(|quota| quota.saturating_mul(TRASH_QUOTA_FACTOR));
+            quota = raised.or(Some(crate::UNLIMITED_WITH_GRACE));
+        }
         if let Some(quota) = quota.filter(|_| !options.remove && uids.len() > BATCH_MESSAGES) {
             let (used, _) = read::usage(&snapshot.view, from.owner())?;
             // The size of the mailbox decides, unless only a part of it is copied and may fit.

@@ -13,7 +13,7 @@ use crate::plan::{self, Mailbox, Owners, Plan};
 use crate::report_address::ReportAddress;
 use estafette_directory::{Account, Directory, Targets};
 use estafette_mailbox::{AccountRef, Action, Command};
-use estafette_mailstore::{Clearance, NewRecipient, max_messages};
+use estafette_mailstore::{Clearance, NewRecipient, UNLIMITED_WITH_GRACE, max_messages};
 use estafette_queue::{LocalAction, WaitingCopy};
 use estafette_types::{AccountId, DsnNotify, Envelope, ForwardPath, ShardId};
 use std::collections::BTreeMap;
@@ -39,7 +39,8 @@ pub fn delivery_quota(directory: &Directory, account: AccountId, has_grace: bool
 /// Like [`delivery_quota`], regardless of a suspension.
 pub(crate) fn storage_quota(directory: &Directory, account: &Account, has_grace: bool) -> Option<u64> {
     if has_grace {
-        return account.quota_bytes.map(|quota| quota.saturating_add(GRACE_BYTES));
+        let raised = account.quota_bytes.map(|quota| quota.saturating_add(GRACE_BYTES));
+        return raised.or(Some(UNLIMITED_WITH_GRACE));
     }
     let is_used_up = account.domain.is_some_and(|domain| directory.is_storage_full(domain));
     if is_used_up { Some(0) } else { account.quota_bytes }

@@ -144,7 +144,8 @@ impl Notifier {
         let blob = NewBlob::of(pieces);
         let message = NewMessage::of(&blob, Flags::default(), None).map_err(|error| error.to_string())?;
         let id = DeliveryId { message: name, recipient: 0 };
-        let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
+        let quota = Some(estafette_mailstore::EXEMPT_FROM_LIMITS);
+        let action = Action::Deliver { id, target: Target::Inbox, message, quota };
         match self.mail.execute(at, action, vec![blob]).await {
             Ok((_, Response::Refused(refusal))) => Err(refusal.to_string()),
             Ok(_) => Ok(()),

@@ -41,8 +41,14 @@ impl Acceptor {
     ) -> Result<(), Error> {
         let id = EntryId(entry.message).derived("undelivered", &[]);
         let values = vec![("sender", entry.reverse_path.to_string()), ("subject", summary_of_blob(body).0)];
-        let notice =
-            Daily { id, kind: RESPONDER, topic: [0; 16], template: "undelivered", values, quota: None };
+        let notice = Daily {
+            id,
+            kind: RESPONDER,
+            topic: [0; 16],
+            template: "undelivered",
+            values,
+            quota: Some(estafette_mailstore::EXEMPT_FROM_LIMITS),
+        };
         self.store_daily(at, notice).await
     }
 

@@ -158,7 +158,19 @@ impl Directory {
                 json!({"issuer": one.issuer, "subject": one.subject, "created_ms": one.created_ms})
             }
             Record::LdapLink(_, link) => json!({"has_left": link.has_left, "names": link.names}),
-            Record::QuotaState(..) => return None,
+            Record::ForwardPause(_, pause) => json!({
+                "since_ms": pause.since_ms, "addresses": pause.addresses,
+                "covers_computed": pause.covers_computed,
+            }),
+            Record::Declines(_, all) => {
+                let owners = all.keys().filter_map(|owner| Some(&self.account(*owner)?.username));
+                json!({"owners": texts(owners)})
+            }
+            Record::IssuedPassword(_, one) => json!({
+                "time_ms": one.time_ms, "by_invitation": one.by_invitation, "is_replaced": one.is_replaced,
+            }),
+            // The authors may be staff of the provider, whom only administrators see.
+            Record::QuotaState(..) | Record::Authors(..) => return None,
             // These describe pending work of the server, and may name the records of others.
             Record::Announcements(..) | Record::ShardMove(..) | Record::Detached(..) => return None,
             other => format!("{other:?}").into(),
