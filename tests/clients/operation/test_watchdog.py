@@ -105,6 +105,8 @@ def test_a_stalled_node_gives_way_only_to_a_node_without_a_stall(tmp_path):
         stack.callback(cluster.kill)
         first, *others = cluster.start().nodes
         assert network(first, None, "GET", "/health/live")[0] == 200
+        client = mail.imap(first, first.accounts[1])
+        client.sock.settimeout(60)
         logged = [len(node.whole_log()) for node in cluster.nodes]
         stack.enter_context(stall_runtime(first))
         assert 'thread="runtime" task="http" command="ListPlans"' in stall_line(first)
@@ -118,8 +120,8 @@ def test_a_stalled_node_gives_way_only_to_a_node_without_a_stall(tmp_path):
             stack.enter_context(stall_runtime(node))
         wait_for(lambda: all(STALLED in node.whole_log() for node in others), "the other stalls", 60)
         wait_for(lambda: all(probe(node)["ready"] for node in cluster.nodes), "all nodes to be ready")
-        # Raft and the mesh have threads of their own, so mail is still committed.
-        with mail.lmtp(first) as client:
-            client.sendmail("sender@other.test", [first.accounts[1]["address"]], "Subject: hello\r\n\r\nHello.\r\n")
+        # Raft and the mesh have threads of their own, so changes are still committed. A delivery would
+        # not show that reliably: on a busy machine it moves to a worker, whose steps the runtime starts.
+        assert client.create("Committed")[0] == "OK"
         for node, offset in zip(cluster.nodes, logged):
             assert "peer disconnected" not in node.whole_log()[offset:]
