@@ -9,6 +9,10 @@
 use estafette_record::{Decode, Encode};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The most customers whose complaints are counted apart per domain. So many agree that the complaints
+/// of any further one count for everybody.
+const COMPLAINANTS_MAX: usize = 8;
+
 /// The recipients on whose mail a decision is made.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Audience {
@@ -77,45 +81,41 @@ pub(super) fn note_customer(
     known.retain(|user, _| classes.iter().any(|users| users.contains(user)));
 }
 
-/// The customers behind the complaints against a domain, whose users are too many to list.
-#[rustfmt::skip]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-#[cbor(flat)]
-pub(super) enum Complainants {
-    /// One customer has made this many of the complaints, and no other has made any.
-    #[n(0)] One { #[n(0)] customer: u64, #[n(1)] complaints: u32 },
-    #[n(1)] Several,
-}
+/// The number of complaints of each customer against a domain, whose users are too many to list.
+#[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
+#[cbor(transparent)]
+pub(super) struct Complainants(#[n(0)] BTreeMap<u64, u32>);
 
 impl Complainants {
-    /// Adds a complaint of `customer` to the earlier ones.
-    pub(super) fn add(earlier: Option<Complainants>, customer: u64) -> Complainants {
-        match earlier {
-            None => Complainants::One { customer, complaints: 1 },
-            Some(Complainants::One { customer: only, complaints }) if only == customer => {
-                Complainants::One { customer, complaints: complaints.saturating_add(1) }
-            }
-            Some(_) => Complainants::Several,
+    /// Counts a complaint of `customer`. Returns false if there is no room for a further customer.
+    pub(super) fn add(&mut self, customer: u64) -> bool {
+        let has_room = self.0.len() < COMPLAINANTS_MAX || self.0.contains_key(&customer);
+        if has_room {
+            let complaints = self.0.entry(customer).or_default();
+            *complaints = complaints.saturating_add(1);
         }
+        has_room
     }
 
-    /// Follows a withdrawal that leaves `total` complaints. Its customer is unknown, so it first reduces
-    /// those that count for everybody.
-    pub(super) fn withdrawn(self, total: u32) -> Option<Complainants> {
-        match self {
-            _ if total == 0 => None,
-            Complainants::One { customer, complaints } => {
-                Some(Complainants::One { customer, complaints: complaints.min(total) })
-            }
-            Complainants::Several => Some(self),
-        }
+    /// Returns the customers that have complaints.
+    pub(super) fn customers(&self) -> impl Iterator<Item = u64> {
+        self.0.keys().copied()
+    }
+
+    /// Follows a withdrawal that leaves `total` complaints. `customer` is the one for which the complaint
+    /// was counted, if any.
+    pub(super) fn withdraw(&mut self, customer: Option<u64>, total: u32) {
+        self.0.retain(|known, complaints| {
+            *complaints = complaints.saturating_sub(u32::from(customer == Some(*known))).min(total);
+            *complaints > 0
+        });
     }
 
     /// Returns the number of complaints that do not count for `audience`.
-    pub(super) fn hidden_from(self, audience: Audience) -> u32 {
-        match self {
-            Complainants::One { customer, complaints } if audience != Audience::Customer(customer) => {
-                complaints
+    pub(super) fn hidden_from(&self, audience: Audience) -> u32 {
+        match self.0.first_key_value() {
+            Some((only, complaints)) if self.0.len() == 1 && audience != Audience::Customer(*only) => {
+                *complaints
             }
             _ => 0,
         }

@@ -28,6 +28,11 @@ impl ContactHash {
         ContactHash::new(account, &format!("complained of {domain}"))
     }
 
+    /// Records the customer for which a complaint was counted, because a withdrawal does not name it.
+    fn confined_complaint(account: u64, domain: &str, customer: u64) -> ContactHash {
+        ContactHash::new(account, &format!("complained for {customer} of {domain}"))
+    }
+
     /// Hashes an account ID and an address, ignoring case.
     pub fn new(account: u64, address: &str) -> ContactHash {
         let mut hasher = blake3::Hasher::new();
@@ -121,7 +126,7 @@ struct Tally {
     #[n(2)] probation_from_ms: Option<u64>,
     /// The reported campaigns, each with its first reporter. `None` stands for all expired ones.
     #[n(3)] reported: Vec<(Option<u64>, u64)>,
-    #[n(4)] complainants: Option<Complainants>,
+    #[n(4)] complainants: Option<Box<Complainants>>,
 }
 
 /// The users who reported messages with an attachment.
@@ -146,6 +151,13 @@ pub(super) struct ReputationTable {
     written: HashMap<ContactHash, u32>,
     domains: HashMap<String, (u32, Tally)>,
     files: HashMap<Checksum, (u32, Marks)>,
+}
+
+/// Removes a contact and its row, and returns whether it was known.
+fn forget_contact(written: &mut HashMap<ContactHash, u32>, who: ContactHash, rows: &mut dyn Rows) -> bool {
+    let Some(period) = written.remove(&who) else { return false };
+    rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &who.0]));
+    true
 }
 
 impl ReputationTable {
@@ -192,13 +204,19 @@ impl ReputationTable {
         entry.0 = period(time_ms, PERIOD_MS);
         entry.1.ham = entry.1.ham.saturating_add(event.ham);
         entry.1.bad = entry.1.bad.saturating_add(u32::from(is_new));
-        if let Some(customer) = customer.filter(|_| is_new) {
-            entry.1.complainants = Some(Complainants::add(entry.1.complainants, customer));
-        }
+        let is_counted_apart = is_new
+            && customer.is_some_and(|customer| entry.1.complainants.get_or_insert_default().add(customer));
         if entry.1.ham >= HAM_MIN {
             entry.1.probation_from_ms.get_or_insert(time_ms);
         }
         rows.put(Kind::Domain.key(&[event.domain.as_bytes()]), encode(&*entry));
+        if let Some((by, customer)) = event.complained.zip(customer) {
+            let confined = ContactHash::confined_complaint(by, &event.domain, customer);
+            // A repeated complaint renews both of its rows.
+            if is_counted_apart || self.has_written(&confined) {
+                self.wrote(time_ms, confined, rows);
+            }
+        }
     }
 
     pub(super) fn complain(&mut self, time_ms: u64, complaint: Complaint, rows: &mut dyn Rows) {
@@ -213,7 +231,7 @@ impl ReputationTable {
 
     pub(super) fn reputation(&self, domain: &str, audience: Audience, now_ms: u64) -> Option<Reputation> {
         let (_, Tally { ham, bad, probation_from_ms, reported, complainants }) = self.domains.get(domain)?;
-        let hidden = complainants.map_or(0, |complainants| complainants.hidden_from(audience));
+        let hidden = complainants.as_ref().map_or(0, |complainants| complainants.hidden_from(audience));
         let is_over = |from_ms: u64| now_ms.saturating_sub(from_ms) >= PROBATION_MS;
         Some(Reputation {
             ham: *ham,
@@ -260,12 +278,18 @@ impl ReputationTable {
 
     /// Withdraws an account's complaint against a domain, if there is one.
     pub(super) fn withdraw_complaint(&mut self, account: u64, domain: &str, rows: &mut dyn Rows) {
-        let complaint = ContactHash::complaint(account, domain);
-        let Some(period) = self.written.remove(&complaint) else { return };
-        rows.delete(Kind::Written.key(&[&period.to_be_bytes(), &complaint.0]));
+        if !forget_contact(&mut self.written, ContactHash::complaint(account, domain), rows) {
+            return;
+        }
         if let Some(entry) = self.domains.get_mut(domain) {
             entry.1.bad = entry.1.bad.saturating_sub(1);
-            entry.1.complainants = entry.1.complainants.and_then(|earlier| earlier.withdrawn(entry.1.bad));
+            if let Some(complainants) = &mut entry.1.complainants {
+                let confined = |customer: u64| ContactHash::confined_complaint(account, domain, customer);
+                let customer = complainants
+                    .customers()
+                    .find(|customer| forget_contact(&mut self.written, confined(*customer), rows));
+                complainants.withdraw(customer, entry.1.bad);
+            }
             entry.1.reported.retain(|(_, by)| *by != account);
             rows.put(Kind::Domain.key(&[domain.as_bytes()]), encode(&*entry));
         }

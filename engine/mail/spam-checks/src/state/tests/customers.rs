@@ -77,4 +77,13 @@ fn a_domain_has_a_bad_reputation_only_with_the_customer_that_complains() {
     assert_eq!((complaints(&bench, OWN), complaints(&bench, OTHER)), (3, 0));
     bench.apply(vec![complaint(5, 3)]);
     assert_eq!((complaints(&bench, OWN), complaints(&bench, OTHER)), (4, 4));
+
+    // The agreement ends with the last complaint of either customer.
+    bench.apply(vec![Event::ComplaintWithdrawn(5, domain())]);
+    assert_eq!((complaints(&bench, OWN), complaints(&bench, OTHER)), (3, 0));
+    bench.apply(vec![complaint(5, 3), complaint(6, 3)]);
+    bench.apply([1, 2].map(|account| Event::ComplaintWithdrawn(account, domain())).into());
+    assert_eq!(complaints(&bench, OTHER), 3);
+    bench.apply(vec![Event::ComplaintWithdrawn(3, domain())]);
+    assert_eq!((complaints(&bench, Audience::Customer(3)), complaints(&bench, OWN)), (2, 0));
 }
