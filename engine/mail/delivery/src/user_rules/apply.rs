@@ -261,6 +261,9 @@ impl Evaluation<'_> {
             return None;
         }
         let address = directory.destination_address(to)?;
+        if directory.domain_named(&address.domain).is_some_and(|domain| domain.has_provisional_name()) {
+            return None;
+        }
         match directory.for_poster(directory.resolve_redirect(&address), self.poster) {
             Resolution::Deliver(targets) => Some((address, targets)),
             Resolution::NotLocal | Resolution::OldServer => Some((address, Targets::default())),

@@ -118,6 +118,11 @@ impl HostedDomain {
         }
     }
 
+    /// Whether the domain is a claim that waits under a provisional name, which no mail can reach.
+    pub fn has_provisional_name(&self) -> bool {
+        self.claimed_name().is_some() && is_provisional_name(&self.name)
+    }
+
     /// Whether the customer has proven the name itself, as opposed to a waiver.
     pub(crate) fn is_proven_by_dns(&self) -> bool {
         use ProofMethod::{Mx, Parent, Txt};

@@ -6,15 +6,15 @@ use super::{Found, MailboxTarget, Name, Node, Overlay, Resolution, Targets, Via}
 use crate::model::{Destination, is_default_name};
 use crate::refusal::Refusal;
 use crate::store::tables::Directory;
-use estafette_types::Address;
+use estafette_types::{Address, DomainId};
 
 impl Overlay<'_> {
     pub(super) fn locate(&self, to: &Destination) -> Found {
         let binding = match to {
             Destination::Account(id) | Destination::Successor(id, _) => {
                 let domain = self.account(*id).and_then(|account| account.domain);
-                if domain.is_some_and(|domain| self.is_preparing(domain)) {
-                    return Found::NotLocal;
+                if let Some(domain) = domain.filter(|domain| self.is_preparing(*domain)) {
+                    return self.in_preparing(domain);
                 }
                 return Found::Node(Node::Account(*id), Name::default());
             }
@@ -28,13 +28,20 @@ impl Overlay<'_> {
         }
         let Some((local, domain)) = self.directory.bound_name(binding) else { return Found::Nobody };
         if self.is_preparing(domain.id) {
-            return Found::NotLocal;
+            return self.in_preparing(domain.id);
         }
         let waits = self.is_suspended(domain.id) || self.directory.changing.contains(&domain.id);
         if waits && !self.all_on {
             return Found::Suspended;
         }
         self.held(domain, &local.folded(), binding.detail.as_deref())
+    }
+
+    /// Where a bound destination in a preparing domain leads. No server has a provisional name, so the
+    /// destination is dead while the domain has one. A forward then leaves the mail with its account.
+    fn in_preparing(&self, id: DomainId) -> Found {
+        let is_provisional = self.directory.domain(id).is_some_and(|domain| domain.has_provisional_name());
+        if is_provisional { Found::Nobody } else { Found::NotLocal }
     }
 
     /// Whether a destination of the list `via` is an address in the claim of another customer. A check

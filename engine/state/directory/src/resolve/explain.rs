@@ -162,8 +162,8 @@ impl<'a> Explanation<'a> {
         match to {
             Destination::Account(id) | Destination::Successor(id, _) => {
                 match (self.overlay.locate(to), self.overlay.directory.destination_address(to)) {
-                    (Found::NotLocal, Some(address)) => {
-                        self.address(Some(parent), reason, &address, Found::NotLocal);
+                    (found @ (Found::NotLocal | Found::Nobody), Some(address)) => {
+                        self.address(Some(parent), reason, &address, found);
                     }
                     _ => self.by_username(parent, reason, *id, Name::default()),
                 }

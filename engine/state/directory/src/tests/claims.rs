@@ -60,6 +60,22 @@ fn a_displaced_claim_keeps_its_accounts_under_a_provisional_name() {
 }
 
 #[test]
+fn a_forward_into_a_displaced_claim_keeps_the_mail() {
+    let mut bench = with_proofs();
+    let (own, _) = bench.domain("own.test");
+    let customer = PlanSource::Customer(bench.directory.customer_of_domain(own).unwrap());
+    let claim = NewDomain { basis: Some(NameBasis::Claim), ..new_domain("shop.test", customer) };
+    let Ok(Reply::Domain { administrator, .. }) = bench.ask(Change::CreateDomain(claim)) else { panic!() };
+    let ann = bench.account(own, "ann");
+    bench.redirect(ann, &[to("admin@shop.test")], false).unwrap();
+    bench.alias(own, "info", &[Destination::Account(administrator)]).unwrap();
+    assert_eq!(bench.targets("ann@own.test"), ["admin@shop.test"]);
+    bench.done(Change::Claim(ClaimChange::Displace(name("shop.test"))));
+    assert_eq!(bench.targets("ann@own.test"), [bench.directory.account(ann).unwrap().username.to_string()]);
+    assert_eq!(bench.resolve("info@own.test"), Resolution::Unknown);
+}
+
+#[test]
 fn a_claim_gets_no_certificate_and_lends_no_settings_to_its_name() {
     let mut bench = with_proofs();
     let id = enter(&mut bench, "bank.test", Some(NameBasis::Claim));
