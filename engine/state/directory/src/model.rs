@@ -367,6 +367,11 @@ pub struct Settings {
     #[n(2)] pub postmaster_domain: Option<DomainId>,
 }
 
+/// Whether a character may be the [`Settings::detail_separator`].
+pub(crate) fn may_separate_detail(character: char) -> bool {
+    character.is_ascii_punctuation() && !matches!(character, '@' | '.' | '"' | '\\')
+}
+
 impl Default for Settings {
     fn default() -> Settings {
         Settings { audit_days: 400, detail_separator: Some('+'), postmaster_domain: None }

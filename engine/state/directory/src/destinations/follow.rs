@@ -4,6 +4,7 @@
 //! without the write lock, and done after the writes, because it reads their result.
 
 use super::names::{FormerName, LocalName, fingerprint};
+use crate::FORMAT_V0_2;
 use crate::decide::Write;
 use crate::error::Error;
 use crate::model::{Account, AliasId, Destination};
@@ -21,6 +22,9 @@ pub(crate) struct NameChanges {
     lists: BTreeSet<Node>,
     /// The names that gain or lose a holder, each with its record in case it is free then.
     names: BTreeMap<LocalName, FormerName>,
+    /// The other names of the accounts that gain or lose one. Text can be unbound although it has a
+    /// holder, as after a change of the detail separator. It is bound before a rename breaks it.
+    kept_names: BTreeSet<LocalName>,
 }
 
 fn local_names(account: &Account) -> BTreeSet<LocalName> {
@@ -79,6 +83,13 @@ impl Directory {
         }
         // The names of a whole domain come and go together.
         found.names.retain(|(domain, _), _| self.domains.contains_key(domain) && !deleted.contains(domain));
+        if self.format() >= FORMAT_V0_2 {
+            for (domain, local) in found.names.keys().chain(&found.kept_names) {
+                self.add_lists_with_text(*domain, local, &mut found.lists);
+            }
+            return found;
+        }
+        // Version 0.1.0 also binds any other text in these domains, and all replicas must write alike.
         let domains: BTreeSet<DomainId> = found.names.keys().map(|(domain, _)| *domain).collect();
         for entry in domains.iter().filter_map(|id| self.domains.get(id)) {
             for name in entry.domain_aliases.iter().chain([&entry.record.name]) {
@@ -88,6 +99,19 @@ impl Directory {
         found
     }
 
+    /// Adds the lists of a domain's customer that have one of its names as text.
+    fn add_lists_with_text(&self, domain: DomainId, folded: &str, lists: &mut BTreeSet<Node>) {
+        let customer = self.customer_of_domain(domain);
+        for by in self.candidates_for_name(domain, folded) {
+            if !lists.contains(&by.node())
+                && self.customer_of_node(by.node()) == customer
+                && self.has_as_text(by, domain, folded)
+            {
+                lists.insert(by.node());
+            }
+        }
+    }
+
     fn account_written(&self, account: &Account, found: &mut NameChanges) {
         let old = self.peek_account(account.id);
         let before = old.as_ref().map(local_names).unwrap_or_default();
@@ -95,6 +119,9 @@ impl Directory {
         found
             .names
             .extend(before.symmetric_difference(&after).map(|name| (name.clone(), FormerName::default())));
+        if before != after {
+            found.kept_names.extend(before.intersection(&after).cloned());
+        }
         for alias in after.difference(&before).filter_map(|(domain, local)| self.holder(*domain, local).alias)
         {
             found.lists.extend(nodes(self.alias_referrers.get(&alias)));

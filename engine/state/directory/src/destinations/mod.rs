@@ -13,6 +13,7 @@ pub(crate) mod names;
 pub(crate) mod recovery;
 pub(crate) mod redirects;
 mod report;
+pub(crate) mod unbound;
 
 use crate::command::Actor;
 use crate::model::{AccountAddress, Destination, HostedDomain, Role};

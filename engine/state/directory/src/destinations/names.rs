@@ -5,6 +5,7 @@
 //! - The names of each owner's disposable aliases have a limit of their own, so that nobody can
 //!   make the directory forget a colleague's name.
 
+use crate::FORMAT_V0_2;
 use crate::account::owner::OwnerRefusal;
 use crate::command::Actor;
 use crate::error::Error;
@@ -116,10 +117,18 @@ impl Directory {
     pub(crate) fn is_former_or_listed(&self, owner: AccountId, domain: DomainId, local: &LocalPart) -> bool {
         let Some(entry) = self.domains.get(&domain) else { return false };
         let folded = local.folded();
+        if self.former_names.get(&(domain, folded.clone())).is_some_and(|former| former.owner != Some(owner))
+        {
+            return true;
+        }
+        if self.format() >= FORMAT_V0_2 {
+            let candidates = self.candidates_for_name(domain, &folded);
+            return candidates.into_iter().any(|by| self.has_as_text(by, domain, &folded));
+        }
+        // Version 0.1.0 also compares the bound destinations of these lists.
         let names = entry.domain_aliases.iter().chain([&entry.record.name]);
         let referrers = names.filter_map(|name| self.domain_referrers.get(name)).flatten();
-        self.former_names.get(&(domain, folded.clone())).is_some_and(|former| former.owner != Some(owner))
-            || referrers.flat_map(|by| self.listed_by(*by)).any(|to| self.has_name(to, domain, &folded))
+        referrers.flat_map(|by| self.listed_by(*by)).any(|to| self.has_name(to, domain, &folded))
     }
 
     /// Whether a destination was entered as an address, and now is this name or a subaddress of it.

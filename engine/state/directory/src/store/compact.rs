@@ -173,7 +173,7 @@ pub(crate) struct NameIndex {
 }
 
 /// The key is random, so that nobody can choose names that collide. It affects no result.
-fn hash(name: impl Hash) -> u64 {
+pub(crate) fn hash(name: impl Hash) -> u64 {
     static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
     HASHER.hash_one(name)
 }

@@ -5,6 +5,7 @@ use crate::account::owner::Disposable;
 use crate::account::user_rules::UserRules;
 use crate::customer::Customer;
 use crate::destinations::redirects::Redirects;
+use crate::destinations::unbound;
 use crate::hosting::DeletedAccount;
 use crate::login::sign_in::SignInRecord;
 use crate::model::{Account, Alias, AliasId, Destination, HostedDomain, Role};
@@ -186,10 +187,8 @@ impl Indexing {
                     Node::Account(id) => self.apply_under(&mut directory.referrers, id, by),
                     Node::Alias(id) => self.apply_under(&mut directory.alias_referrers, id, by),
                 },
-                Destination::Address(to) => self.apply_under(&mut directory.domain_referrers, &to.domain, by),
-                Destination::ForeignSuccessor(to, _) => {
-                    self.apply_under(&mut directory.domain_referrers, &to.domain, by)
-                }
+                Destination::Address(to) => unbound::index(directory, to, by, self),
+                Destination::ForeignSuccessor(to, _) => unbound::index(directory, to, by, self),
             }
         }
     }

@@ -117,6 +117,8 @@ tables! {
         pub(crate) former_names_by_age: FormerNamesByAge,
         /// For each domain name, the records that have an unbound address in it as a destination.
         pub(crate) domain_referrers: BTreeMap<Domain, BTreeSet<Referrer>>,
+        /// The same records by the hashes of those addresses; see [`crate::destinations::unbound`].
+        pub(crate) address_referrers: BTreeSet<(u64, Referrer)>,
         pub(crate) shard_load: BTreeMap<ShardId, u64>,
         /// Each account with the records whose declared `references` name it.
         pub(crate) references: BTreeSet<(AccountId, RecordName)>,

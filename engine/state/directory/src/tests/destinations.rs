@@ -251,3 +251,57 @@ fn a_script_follows_a_rename_however_it_spells_the_address() {
         assert!(bench.directory.with_dead_destinations(domain).is_empty(), "{action}");
     }
 }
+
+/// Gives an account a forward as text, which a command would check or bind.
+fn forward_as_text(bench: &mut Bench, id: AccountId, text: &str) {
+    let mut account = bench.directory.peek_account(id).unwrap();
+    account.forwarding = Some(Box::new(Forwarding { to: vec![to(text)], keep_copy: false }));
+    bench.directory.put(account.into(), &mut bench.rows).unwrap();
+}
+
+fn forward_target(bench: &Bench, id: AccountId) -> Option<AccountId> {
+    bench.directory.account(id).unwrap().forwarding.as_ref().unwrap().to[0].account()
+}
+
+#[test]
+fn a_new_address_examines_only_the_lists_that_have_it() {
+    let (mut bench, domain, [ann, bob, carl]) = company();
+    bench.done(Change::ActivateFormat { format: crate::FORMAT_V0_2 });
+    bench.done(Change::AddDomainAlias { domain, name: name("y.test") });
+    let (_, stranger) = bench.domain("other.test");
+    for number in 0..20 {
+        let id = bench.account(domain, &format!("user{number}"));
+        forward_as_text(&mut bench, id, &format!("new-{number}@x.test"));
+    }
+    forward_as_text(&mut bench, ann, "NEW@x.test");
+    forward_as_text(&mut bench, bob, "New+a-b+c@y.test");
+    forward_as_text(&mut bench, carl, "new@other.test");
+    forward_as_text(&mut bench, stranger, "new@x.test");
+    assert_eq!(bench.directory.candidates_for_name(domain, "new").len(), 3);
+    assert!(bench.directory.is_former_or_listed(carl, domain, &local("new")));
+    assert!(!bench.directory.is_former_or_listed(carl, domain, &local("newer")));
+
+    let new = bench.account(domain, "new");
+    let targets = [ann, bob, carl, stranger].map(|id| forward_target(&bench, id));
+    assert_eq!(targets, [Some(new), Some(new), None, None]);
+    assert_eq!(bench.directory.candidates_for_name(domain, "new").len(), 1);
+    assert_eq!(bench.reloaded(), bench.directory);
+}
+
+#[test]
+fn an_unrelated_address_binds_text_only_in_the_format_of_the_first_version() {
+    for is_active in [false, true] {
+        let (mut bench, domain, [ann, bob, _]) = company();
+        if is_active {
+            bench.done(Change::ActivateFormat { format: crate::FORMAT_V0_2 });
+        }
+        forward_as_text(&mut bench, bob, "ann-news@x.test");
+        let mut settings = bench.directory.settings.clone();
+        settings.detail_separator = Some('-');
+        bench.done(Change::SetSettings(settings));
+        bench.account(domain, "unrelated");
+        assert_eq!(forward_target(&bench, bob), (!is_active).then_some(ann));
+        rename(&mut bench, ann, "ann", "anna");
+        assert_eq!(forward_target(&bench, bob), Some(ann));
+    }
+}

@@ -2,7 +2,7 @@
 
 use crate::command::Reply;
 use crate::decide::{Draft, check_text};
-use crate::model::{Plan, PlanFields, PlanId, Settings};
+use crate::model::{Plan, PlanFields, PlanId, Settings, may_separate_detail};
 use crate::refusal::Refusal;
 use crate::store::tables::{Record, RecordName};
 
@@ -65,8 +65,7 @@ impl Draft<'_> {
         if let Some(domain) = settings.postmaster_domain {
             self.directory.need_domain(domain)?;
         }
-        let separates = |c: char| c.is_ascii_punctuation() && !matches!(c, '@' | '.' | '"' | '\\');
-        if settings.detail_separator.is_some_and(|c| !separates(c)) {
+        if settings.detail_separator.is_some_and(|c| !may_separate_detail(c)) {
             return Err(Refusal::InvalidText { field: "detail-separator".to_owned() });
         }
         if settings.audit_days == 0 {
