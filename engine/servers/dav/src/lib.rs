@@ -37,6 +37,7 @@ pub use declared_metrics::METRICS;
 pub use scheduling::observer::CalendarMail;
 pub use settings::Settings;
 
+use estafette_directory::Origin;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Executor, Pool, RateLimit, Shares, Workers};
@@ -110,12 +111,20 @@ pub struct User {
     #[n(1)] pub client: IpAddr,
     /// Whether the credential allows no changes.
     #[n(2)] pub is_read_only: bool,
+    /// The origin of the user's changes of the directory, which names the generation or the token of the
+    /// login. `None` for the server's own work, and until the directory has cut-offs.
+    #[n(3)] pub origin: Option<Origin>,
 }
 
 impl User {
+    /// The origin by which the directory refuses a change that is committed after a cut-off.
+    fn command_origin(self) -> Origin {
+        self.origin.unwrap_or(Origin::Client(self.client))
+    }
+
     /// The server, when it works in an account without a request.
     fn server(account: AccountId) -> User {
-        User { account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false }
+        User { account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false, origin: None }
     }
 }
 

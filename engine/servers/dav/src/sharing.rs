@@ -11,7 +11,7 @@ use crate::context::{Context, OrFail};
 use crate::http::Answer;
 use crate::target::Home;
 use estafette_dav::{Condition, Error};
-use estafette_directory::{AclChange, Actor, Change, Origin, OwnerChange, Shared};
+use estafette_directory::{AclChange, Actor, Change, OwnerChange, Shared};
 use estafette_mailbox::DocumentEdit;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::yield_turn;
@@ -63,7 +63,7 @@ impl Mount {
         let on = Some(Shared::Collection(storage_key(home, &self.name)));
         let change = OwnerChange::AnswerShare { owner: self.owner, on, accepted: false };
         let change = Change::Owner { account: user.account, change };
-        match mail.peers().change(Actor::Account(user.account), Origin::Client(user.client), change).await {
+        match mail.peers().change(Actor::Account(user.account), user.command_origin(), change).await {
             Ok(_) => Ok(Answer::empty(204)),
             Err(estafette_node::Error::Refused(refusal)) => Err(Error::http(403, refusal.to_string())),
             Err(_) => Err(Error::http(503, "the directory is unavailable; try again later")),

@@ -25,6 +25,7 @@ pub use declared_metrics::METRICS;
 pub use settings::{ImapSettings, ManageSieveSettings, Pop3Settings};
 
 use estafette_auth::Authenticator;
+use estafette_directory::{Directory, Origin};
 use estafette_imap::codec::framer::Limits;
 use estafette_mailstore::MailStore;
 use estafette_mesh::BoxFuture;
@@ -34,6 +35,7 @@ use imap::{GuestAcceptor, ImapProtocol};
 use managesieve::ManageSieveProtocol;
 use pop3::Pop3Protocol;
 use proxy::ProxyAcceptor;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The settings and services that the IMAP, POP3 and ManageSieve sessions of a node share.
@@ -144,4 +146,11 @@ fn reloading_imap(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloadin
 
 fn reloading_pop3(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloading<ImapPop3, Pop3Protocol> {
     imap_pop3.protocol(move |imap_pop3| imap_pop3.pop3_protocol(implicit_tls))
+}
+
+/// The origin of a session's changes of the directory. It names the `generation` that the account had at
+/// the login, so that the directory refuses a change that is committed after a cut-off.
+fn login_origin(directory: &Directory, client: IpAddr, generation: u64) -> Origin {
+    let client = client.to_canonical();
+    if directory.has_cut_offs() { Origin::Login(client, generation) } else { Origin::Client(client) }
 }

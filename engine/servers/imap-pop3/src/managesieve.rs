@@ -205,12 +205,7 @@ impl ManageSieveService {
     /// Names the generation, so that a script in progress cannot bring a new redirect after a take-back
     /// has paused the earlier ones.
     fn origin(&self) -> Origin {
-        let client = self.peer.remote.ip().to_canonical();
-        if self.peers().directory().read().has_cut_offs() {
-            Origin::Login(client, self.generation)
-        } else {
-            Origin::Client(client)
-        }
+        crate::login_origin(&self.peers().directory().read(), self.peer.remote.ip(), self.generation)
     }
 
     /// Compiles a script on a worker, and returns the response to CHECKSCRIPT.

@@ -163,7 +163,7 @@ impl Pop3Service {
 
     async fn complete_login(&mut self, outcome: Login) -> Response {
         match outcome {
-            Login::Accepted(account) => self.open_session(account.id).await,
+            Login::Accepted(account) => self.open_session(account.id, account.generation()).await,
             Login::InvalidCredentials | Login::NotAuthorized | Login::Disabled => {
                 Response::Refused(Refusal::Credentials)
             }
@@ -176,12 +176,14 @@ impl Pop3Service {
 
     /// Proxies the session if the account's shard is remote. The maildrop is opened by the next
     /// request.
-    async fn open_session(&mut self, account: AccountId) -> Response {
+    async fn open_session(&mut self, account: AccountId, generation: u64) -> Response {
         let mail = &self.imap_pop3.mail;
         let Some(remote) = mail.account_ref(account).and_then(|at| mail.remote_location(at)) else {
             return Response::LoggedIn(account);
         };
-        let taken = Box::pin(proxy::connect(mail, proxy::Protocol::Pop3, self.name, self.peer, remote)).await;
+        let taken =
+            Box::pin(proxy::connect(mail, proxy::Protocol::Pop3, self.name, self.peer, remote, generation))
+                .await;
         match taken {
             Some(proxy::Backend { proxy_target, .. }) => {
                 self.proxy_target = Some(proxy_target);

@@ -61,6 +61,7 @@ pub use submission::{Scheduled, cancel_scheduled, list_scheduled, release_schedu
 
 use estafette_auth::{Fingerprint, SignIns};
 use estafette_delivery::notices::Notifier;
+use estafette_directory::Origin;
 use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Executor, Pool, Shares, Workers};
@@ -106,12 +107,26 @@ pub struct User {
     #[n(2)] pub is_read_only: bool,
     /// The credential, to which push subscriptions belong; `None` for the server's own work.
     #[n(3)] pub credential: Option<Fingerprint>,
+    /// The origin of the user's changes of the directory, which names the generation or the token of the
+    /// login. `None` for the server's own work, and until the directory has cut-offs.
+    #[n(4)] pub origin: Option<Origin>,
 }
 
 impl User {
+    /// The origin by which the directory refuses a change that is committed after a cut-off.
+    fn command_origin(self) -> Origin {
+        self.origin.unwrap_or(Origin::Client(self.client))
+    }
+
     /// The server itself, as it works in an account.
     fn server(account: AccountId) -> User {
-        User { account, client: Ipv4Addr::UNSPECIFIED.into(), is_read_only: false, credential: None }
+        User {
+            account,
+            client: Ipv4Addr::UNSPECIFIED.into(),
+            is_read_only: false,
+            credential: None,
+            origin: None,
+        }
     }
 }
 

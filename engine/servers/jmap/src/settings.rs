@@ -6,7 +6,7 @@
 
 use crate::context::Context;
 use crate::error::{OrFail, unavailable};
-use estafette_directory::{Actor, Change, Origin, OwnerChange, WebmailPreferences};
+use estafette_directory::{Actor, Change, OwnerChange, WebmailPreferences};
 use estafette_jmap::settings::{check, defaults};
 use estafette_jmap::{Error, Fields, Get, Object, Set, SetResponse, patched};
 use estafette_mailstore::MailStore;
@@ -51,7 +51,7 @@ pub(crate) fn get(context: &mut Context, mut arguments: Fields) -> Result<Object
 /// Commits a change to the directory in the user's name.
 pub(crate) fn change_directory(context: &Context, change: Change) -> Result<(), Error> {
     let actor = Actor::Account(context.user.account);
-    let origin = Origin::Client(context.user.client);
+    let origin = context.user.command_origin();
     match context.wait(|mail| async move { mail.peers().change(actor, origin, change).await })? {
         Ok(_) => Ok(()),
         Err(estafette_node::Error::Refused(refusal)) => Err(crate::error::change_refused(&refusal)),

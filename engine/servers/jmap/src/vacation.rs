@@ -3,7 +3,7 @@
 
 use crate::context::Context;
 use crate::error::{OrFail, unavailable};
-use estafette_directory::{Actor, AutoReplyRule, Change, Origin, Refusal};
+use estafette_directory::{Actor, AutoReplyRule, Change, Refusal};
 use estafette_jmap::date::utc;
 use estafette_jmap::{Error, Fields, Get, Object, Set, SetResponse, object, patched};
 use estafette_mailstore::MailStore;
@@ -85,7 +85,7 @@ fn changed(old: &AutoReplyRule, changes: &Object, names_html: bool) -> Result<Au
 
 fn update(context: &mut Context, patch: Object) -> Result<Object, Error> {
     let account = context.user.account;
-    let origin = Origin::Client(context.user.client);
+    let origin = context.user.command_origin();
     let old = current(context.mail(), account);
     let mut expected = render(&old);
     let names_html = patch.contains_key("htmlBody");

@@ -45,7 +45,8 @@ async fn serve(dav: Arc<Dav>, api: Api, request: Request) -> Result<Response, Ap
     if caller.session().is_none() || !api.directory().permissions(account).webmail {
         api.directory().permit_feature(account, Feature::Dav)?;
     }
-    let user = User { account, client: caller.client(), is_read_only: verified.is_read_only() };
+    let origin = api.directory().has_cut_offs().then_some(caller.origin);
+    let user = User { account, client: caller.client(), is_read_only: verified.is_read_only(), origin };
     let login = verified.clone();
     let response = dav.serve(user, Box::new(move || verified.confirm().is_ok()), request).await;
     let is_streamed = response.body().size_hint().exact().is_none();

@@ -97,8 +97,15 @@ async fn serve((jmap, streams): (Arc<Jmap>, Pool), api: Api, request: Request) -
     // Behind a proxy that terminates TLS. A false header misleads only the client that sends it.
     let is_forwarded = request.headers().get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
     let credential = verified.fingerprint(account);
+    let origin = api.directory().has_cut_offs().then_some(caller.origin);
     let login = Login {
-        user: User { account, client: caller.client(), is_read_only: verified.is_read_only(), credential },
+        user: User {
+            account,
+            client: caller.client(),
+            is_read_only: verified.is_read_only(),
+            credential,
+            origin,
+        },
         is_secure: api.listener == ListenerKind::Internet || is_forwarded,
         is_valid: Arc::new(move || verified.confirm().is_ok() && permit_feature().is_ok()),
     };

@@ -66,6 +66,7 @@ impl ImapService {
         Ok(match location {
             Location::Local(at) => {
                 self.account = Some(at.account);
+                self.generation = account.generation();
                 self.session = Some(AccountSession::new(Arc::clone(mail), at));
                 Response::LoggedIn {
                     append_limit: self.imap_pop3.imap.max_append_size.bytes(),
@@ -74,9 +75,8 @@ impl ImapService {
                 }
             }
             Location::Remote(at) => {
-                match proxy::connect(mail, proxy::Protocol::Imap { jmap_access }, self.name, self.peer, at)
-                    .await
-                {
+                let protocol = proxy::Protocol::Imap { jmap_access };
+                match proxy::connect(mail, protocol, self.name, self.peer, at, account.generation()).await {
                     Some(proxy::Backend { append_max_bytes, proxy_target }) => {
                         self.proxy_target = Some(proxy_target);
                         Response::LoggedIn { append_limit: append_max_bytes, jmap_access, naming }

@@ -67,11 +67,18 @@ impl Protocol for ImapProtocol {
 
 impl ImapProtocol {
     /// Creates a proxied session, which was authenticated by another node.
-    pub(crate) fn proxied(&self, peer: Peer, at: AccountRef, jmap_access: bool) -> (Session, ImapService) {
+    pub(crate) fn proxied(
+        &self,
+        peer: Peer,
+        at: AccountRef,
+        generation: u64,
+        jmap_access: bool,
+    ) -> (Session, ImapService) {
         let append_limit = self.imap_pop3.imap.max_append_size.bytes();
         let naming = self.imap_pop3.mail.peers().directory().read().folder_naming(at.account).clone();
         let session = Session::proxied(Arc::clone(&self.config), append_limit, jmap_access, naming);
         let mut service = self.service(peer, Some(AccountSession::new(Arc::clone(&self.imap_pop3.mail), at)));
+        service.generation = generation;
         service.login.run_for(&self.imap_pop3.mail.directory().read(), at.account);
         (session, service)
     }
@@ -85,6 +92,7 @@ impl ImapProtocol {
             peer,
             login,
             account: session.as_ref().map(|session| session.account().account),
+            generation: 0,
             session,
             shared: None,
             running: None,
@@ -101,6 +109,8 @@ pub(crate) struct ImapService {
     login: SessionLogin,
     /// Present after the login, also while a long request has `session`.
     account: Option<AccountId>,
+    /// The generation of the account at the login.
+    generation: u64,
     /// Present after the login.
     session: Option<AccountSession>,
     /// The link to the owner's account, if the mailbox that was selected last is another user's.
@@ -204,7 +214,8 @@ impl Service<Session> for ImapService {
             (Request::Continue, _) => Box::pin(self.continue_long()).await,
             (request, _) if progress::may_be_long(&request) => Box::pin(self.start_long(request)).await,
             (request, Some(session)) => {
-                dispatch(&self.imap_pop3.mail, self.peer.remote.ip(), session, &mut self.shared, request)
+                let client = self.peer.remote.ip();
+                dispatch(&self.imap_pop3.mail, client, self.generation, session, &mut self.shared, request)
                     .await
             }
             (_, None) => Err(Error::Unexpected),
@@ -264,12 +275,13 @@ impl Service<Session> for ImapService {
 async fn dispatch(
     mail: &Arc<MailStore>,
     client: IpAddr,
+    generation: u64,
     session: &mut AccountSession,
     link: &mut Option<Box<shared::Link>>,
     mut request: Request,
 ) -> Result<Response, Error> {
     if shared::is_routed(mail, session.account().account, link.is_some(), &mut request) {
-        let routed = shared::Router::new(mail, client, session, link).execute(request);
+        let routed = shared::Router::new(mail, client, generation, session, link).execute(request);
         return Ok(routed.await);
     }
     Box::pin(execute_with_retries(session, request)).await

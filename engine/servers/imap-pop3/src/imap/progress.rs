@@ -47,11 +47,12 @@ impl ImapService {
         let mut session = self.session.take().ok_or(Error::Unexpected)?;
         let mail = Arc::clone(&self.imap_pop3.mail);
         let client = self.peer.remote.ip();
+        let generation = self.generation;
         let mut link = self.shared.take();
         let progress = Progress::default();
         let is_search = is_search(&request);
         let mut work = Box::pin(progress.clone().track(async move {
-            let outcome = dispatch(&mail, client, &mut session, &mut link, request).await;
+            let outcome = dispatch(&mail, client, generation, &mut session, &mut link, request).await;
             (session, link, outcome)
         }));
         let Ok(ended) = timeout(self.imap_pop3.imap.progress_interval.get(), &mut work).await else {

@@ -52,11 +52,12 @@ impl ProxyAcceptor {
         let ends = (head.remote, head.local);
         let begun = match head.protocol {
             Protocol::Imap { jmap_access } => {
+                let generation = head.generation.unwrap_or(0);
                 let injector = named(&self.imap, &head.listener, |injector| injector.name())?;
                 let protocol = Arc::clone(&injector);
                 injector
                     .inject(theirs, ends, move |peer| {
-                        protocol.protocol().current().proxied(peer, at, jmap_access)
+                        protocol.protocol().current().proxied(peer, at, generation, jmap_access)
                     })
                     .await
             }

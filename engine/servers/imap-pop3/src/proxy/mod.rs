@@ -46,6 +46,8 @@ pub(crate) struct Handshake {
     /// The client's address; `local` is the address that it connected to.
     #[n(3)] remote: SocketAddr,
     #[n(4)] local: SocketAddr,
+    /// The generation of the account at the login. It is absent if it is 0, as with version 0.1.0.
+    #[n(5)] generation: Option<u64>,
 }
 
 /// The backend's response to the handshake.
@@ -69,11 +71,13 @@ pub(crate) async fn connect(
     listener: &'static str,
     peer: Peer,
     at: AccountRef,
+    generation: u64,
 ) -> Option<Backend> {
     let account = at.account.0;
     let remote = peer.remote;
     let local = peer.local;
-    let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local };
+    let generation = (generation != 0).then_some(generation);
+    let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local, generation };
     let (response, stream) = mail.open_proxy(SESSION.head(&head), listener, at).await?;
     let HandshakeReply { append_max_bytes } = SESSION.reply(&response)?;
     Some(Backend { append_max_bytes, proxy_target: target(Box::new(stream), protocol, listener) })
@@ -183,6 +187,7 @@ mod tests {
             account: u64::MAX,
             remote: "[2001:db8::1]:40000".parse().unwrap(),
             local: "192.0.2.1:995".parse().unwrap(),
+            generation: Some(3),
         };
         let bytes = encode(&head);
         assert_eq!(decode(&bytes), Ok(head));

@@ -5,7 +5,7 @@
 
 use super::Router;
 use estafette_directory::{
-    AclChange, Actor, Change, Directory, Grantee, Origin, OwnerChange, OwnerRefusal, Refusal, Shared,
+    AclChange, Actor, Change, Directory, Grantee, OwnerChange, OwnerRefusal, Refusal, Shared,
 };
 use estafette_imap::codec::acl::AclAction;
 use estafette_imap::codec::command::Mailbox;
@@ -79,7 +79,7 @@ impl Router<'_> {
 
     async fn change_sharing(&mut self, account: AccountId, change: OwnerChange) -> Result<Response, Failure> {
         let actor = Actor::Account(self.user);
-        let origin = Origin::Client(self.client.to_canonical());
+        let origin = crate::login_origin(&self.mail.directory().read(), self.client, self.generation);
         match self.mail.peers().change(actor, origin, Change::Owner { account, change }).await {
             Ok(_) => Ok(Response::Done),
             Err(estafette_node::Error::Refused(Refusal::TooMany { .. })) => Err(Failure::Limit),

@@ -107,6 +107,8 @@ pub(super) struct Router<'a> {
     mail: &'a Arc<MailStore>,
     user: AccountId,
     client: IpAddr,
+    /// The generation of the user's account at the login.
+    generation: u64,
     session: &'a mut AccountSession,
     /// Executes calls in `session`.
     own: Guest,
@@ -120,12 +122,13 @@ impl<'a> Router<'a> {
     pub(super) fn new(
         mail: &'a Arc<MailStore>,
         client: IpAddr,
+        generation: u64,
         session: &'a mut AccountSession,
         selected: &'a mut Option<Box<Link>>,
     ) -> Router<'a> {
         let user = session.account().account;
         let own = Guest::new(Arc::clone(mail), user);
-        Router { mail, user, client, session, own, selected, others: Vec::new() }
+        Router { mail, user, client, generation, session, own, selected, others: Vec::new() }
     }
 
     pub(super) fn execute(mut self, request: Request) -> BoxFuture<'a, Response> {
