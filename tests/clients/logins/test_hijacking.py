@@ -227,12 +227,36 @@ def test_an_administrator_takes_an_account_back_but_lifts_no_hold(server, tenant
     assert (browser.user(), ask("GET", "/me")) == (None, 401)
     assert [done[name] for name in ("complete", "queued", "scheduled", "held")] == [True, 1, 1, True]
     left = {"rule": THIEF, "shared-folder": "anyone", "identity-bcc": THIEF, "identity-replies": THIEF}
-    paused = {"rule": {"paused": True}}
+    paused = {"rule": {"paused": True}, "identity-bcc": {"enabled": False}, "identity-replies": {"enabled": False}}
     assert done["forwards"] == [{"kind": kind, "to": to, "enabled": True} | paused.get(kind, {}) for kind, to in left.items()]
     assert [entry["action"] for entry in done["recent_changes"]] == ["account.acl", "account.rules"]
     assert console(server, "GET", path_of(ann, "/credentials"))["recovery_address"] is None
     Browser(server).sign_in(ann | {"password": done["password"]}, "must-change-password")
     assert f"review: rule to {THIEF}" in server.command("account", "take-back", own, "--yes").stdout
+
+
+def test_a_take_back_removes_the_outside_addresses_of_identities(server, tenant):
+    ann, colleague = tenant.ann, {"name": None, "email": tenant.bob["address"]}
+    client = Jmap(server, ann)
+    [own] = client("Identity/get")["list"]
+    planted = {"bcc": [{"email": THIEF}, colleague], "replyTo": [{"email": f"Ann <{THIEF}>"}], "textSignature": "Ann"}
+    assert client.update("Identity", own["id"], planted) is None
+    done = call(server, tenant.admin, "POST", path_of(ann, "/take-back"))[1]
+    assert done["complete"]
+    assert {one["to"]: one["enabled"] for one in done["forwards"]} == {THIEF: False, f"Ann <{THIEF}>": False, colleague["email"]: True}
+
+    console(server, "PUT", path_of(ann, "/password"), {"password": NEW_PASSWORD})
+    ann = ann | {"password": NEW_PASSWORD}
+    client = Jmap(server, ann)
+    [own] = client("Identity/get")["list"]
+    assert [own[name] for name in planted] == [[colleague], None, "Ann"]
+    # The logins of the new generation can change the directory.
+    assert client.update("Identity", own["id"], {"bcc": [{"email": "archive@elsewhere.test"}]}) is None
+    assert client.update("Identity", own["id"], {"textSignature": "Ann again"}) is None
+    for node in server.nodes:
+        with mail.imap(node, ann) as session:
+            assert session.setacl("INBOX", colleague["email"], "lr")[0] == "OK"
+            assert session.deleteacl("INBOX", colleague["email"])[0] == "OK"
 
 
 @pytest.mark.tier("full", "any_driver")

@@ -278,9 +278,12 @@ fn take_back(
     lines.extend(done.more_passwords.then(|| "`estafette audit` shows the other passwords".to_owned()));
     lines.extend(done.held.then(|| "outgoing mail stays held until `estafette sender release`".to_owned()));
     lines.extend(done.forwards.iter().map(|forward| {
+        let is_of_identity =
+            matches!(forward.kind, wire::ForwardKind::IdentityBcc | wire::ForwardKind::IdentityReplies);
         let state = match (forward.paused, forward.enabled) {
             (true, _) => "paused until `estafette account confirm-forwards`",
             (false, true) => "still in effect",
+            (false, false) if is_of_identity => "removed",
             (false, false) => "switched off",
         };
         format!("review: {} to {} ({state})", forward.kind, forward.to)
@@ -300,7 +303,7 @@ fn take_back(
     let omissions = [
         (!done.purged).then(|| "queued or scheduled mail may remain".to_owned()),
         (!nodes.is_empty()).then(|| format!("sessions may remain on these nodes: {}", joined(nodes))),
-        (!done.identities_read).then(|| "the identities could not be read".to_owned()),
+        (!done.identities_read).then(|| "the identities could not be read or changed".to_owned()),
         done.recent_changes.is_none().then(|| "the audit log could not be read".to_owned()),
     ];
     let omissions = omissions.into_iter().flatten().collect::<Vec<_>>().join("; ");

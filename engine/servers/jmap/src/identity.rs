@@ -6,7 +6,8 @@
 //! later renames of the customer's domains.
 //!
 //! Invariant: a new Bcc or Reply-To address is announced before it is stored (decision 089). A guest
-//! cannot add one, because it would outlast the guest's rights.
+//! cannot add one, because it would outlast the guest's rights. A take-back removes those outside the
+//! customer.
 
 use crate::account_call::{AccountCall, answer, ask};
 use crate::context::{Context, decode_record, encode_record};
@@ -14,7 +15,7 @@ use crate::error::OrFail;
 use crate::methods::changes_since;
 use crate::settings::change_directory;
 use crate::{Jmap, digest, random};
-use estafette_directory::{CredentialEdit, SenderPattern};
+use estafette_directory::{Actor, Command, CredentialEdit, Directory, Refusal, SenderPattern};
 use estafette_jmap::email::header::Address as Named;
 use estafette_jmap::{Changes, Error, Fields, Get, Id, Object, Set, SetResponse, object, patched};
 use estafette_mailbox::{AccountView, DataType, Edit, ObjectKind};
@@ -45,6 +46,8 @@ type Destinations = BTreeSet<(ForwardKind, String)>;
 
 const DESTINATIONS: AccountCall<Destinations> =
     PeerCall::new("identity-destinations", Channel::Bulk, Duration::from_secs(10));
+const REMOVE_OUTSIDE: AccountCall<Destinations> =
+    PeerCall::new("identity-remove-outside", Channel::Bulk, Duration::from_secs(30));
 
 /// The stored properties.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -79,6 +82,34 @@ impl Stored {
         }
         identity
     }
+
+    /// Removes the Bcc and Reply-To addresses outside the account's customer, and returns whether there
+    /// were any.
+    fn remove_outside(&mut self, directory: &Directory, account: AccountId) -> bool {
+        let stored_ms = self.stored_ms;
+        let before = self.identity.destinations();
+        for list in [&mut self.identity.reply_to, &mut self.identity.bcc] {
+            if let Some(addresses) = list.as_mut() {
+                addresses.retain(|one| {
+                    let renamed = directory.renamed(account, &one.email, stored_ms);
+                    let email = renamed.map_or_else(|| one.email.clone(), |address| address.to_string());
+                    is_inside(directory, account, &email)
+                });
+            }
+            list.take_if(|addresses| addresses.is_empty());
+        }
+        self.identity.destinations() != before
+    }
+}
+
+/// Whether `email` is in the account's domain, or in a proven domain of its customer. Malformed text is
+/// not, because a client may still find an address in it.
+fn is_inside(directory: &Directory, account: AccountId, email: &str) -> bool {
+    let Ok(address) = Address::parse(email) else { return false };
+    let Some(domain) = directory.domain_named(&address.domain) else { return false };
+    let is_own = directory.account(account).is_some_and(|owner| owner.domain == Some(domain.id));
+    let is_proven = directory.proven_domain(&address.domain).is_some();
+    is_own || (is_proven && directory.customer_of_account(account) == Some(domain.customer))
 }
 
 fn derived_id(email: &str) -> u64 {
@@ -188,10 +219,42 @@ pub fn identity_destinations(
     Box::pin(ask(mail, DESTINATIONS, account))
 }
 
-/// Answers [`identity_destinations`] outside the account's share, which a hijacker may have used up.
+/// Removes the addresses outside the account's customer from `bcc` and `replyTo` of its identities, and
+/// lists those that remain.
+///
+/// # Errors
+/// The account's shard, if none of its replicas could commit the change.
+pub fn remove_outside_identity_destinations(
+    mail: &MailStore,
+    account: AccountId,
+) -> BoxFuture<'_, Result<Destinations, ShardId>> {
+    Box::pin(ask(mail, REMOVE_OUTSIDE, account))
+}
+
+/// Answers the calls of a take-back outside the account's share, which a hijacker may have used up.
 pub(crate) fn serve_destinations(jmap: &Arc<Jmap>) {
     let peers = jmap.mail.peers();
     peers.serve(DESTINATIONS, jmap, |jmap, _, account| answer(jmap, Claimant::SERVER, account, destinations));
+    peers.serve(REMOVE_OUTSIDE, jmap, |jmap, _, account| {
+        answer(jmap, Claimant::SERVER, account, remove_outside)
+    });
+}
+
+/// Visits every record, because one that is hidden now shows again when its address returns.
+fn remove_outside(context: &mut Context) -> Result<Destinations, Error> {
+    let view = context.view()?;
+    context.begin(&view, IDENTITIES, false);
+    let mut changed = Vec::new();
+    for (id, record) in view.objects(ObjectKind::Identity).or_fail()? {
+        let mut stored = decode_record::<Stored>(&record.value)?;
+        if stored.remove_outside(&context.mail().directory().read(), context.at.account) {
+            changed.push((id, stored));
+        }
+    }
+    for (id, stored) in changed {
+        store(context, id, &stored)?;
+    }
+    destinations(context)
 }
 
 fn destinations(context: &mut Context) -> Result<Destinations, Error> {
@@ -240,8 +303,24 @@ fn put(context: &mut Context, id: u64, old: &Identity, identity: &Identity) -> R
         let added = after.difference(&before).filter_map(|(_, text)| Address::parse(text).ok());
         let edit = CredentialEdit::AnnounceIdentity(added.take(ANNOUNCED_MAX).collect());
         change_directory(context, edit.of(context.user.account))?;
+    } else if !after.is_empty() && is_cut_off(context) {
+        // A long call could otherwise write back the addresses that a take-back has just removed.
+        return Err(Error::new("forbidden", "the login has been revoked"));
     }
-    let value = encode_record(&Stored { identity: identity.clone(), stored_ms: estafette_storage::now_ms() });
+    store(context, id, &Stored { identity: identity.clone(), stored_ms: estafette_storage::now_ms() })
+}
+
+/// Whether the directory refuses the user's login by now.
+fn is_cut_off(context: &Context) -> bool {
+    let account = context.user.account;
+    let change = CredentialEdit::AnnounceIdentity(Vec::new()).of(account);
+    let command = Command { actor: Actor::Account(account), origin: context.user.command_origin(), change };
+    let verdict = context.mail().directory().read().validate(&command);
+    matches!(verdict, Err(Refusal::NotAllowed))
+}
+
+fn store(context: &mut Context, id: u64, stored: &Stored) -> Result<(), Error> {
+    let value = encode_record(stored);
     let object = estafette_mailbox::Object { value, blob: None, expires_ms: None };
     context.edit_one(None, Edit::PutObject { kind: ObjectKind::Identity, id, object }).map(drop)
 }

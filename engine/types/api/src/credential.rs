@@ -327,9 +327,9 @@ pub struct TakenBack {
     pub scheduled: u64,
     /// Whether the account's outgoing mail is held. Only an operator releases it.
     pub held: bool,
-    /// The destinations to review, which are unchanged. Addresses that a script computes are missing.
+    /// The destinations to review. Addresses that a script computes are missing.
     pub forwards: Vec<ReviewedForward>,
-    /// Whether `forwards` covers the JMAP identities, which are stored in the account's shard.
+    /// Whether `forwards` covers the JMAP identities, and their outside addresses were removed.
     pub identities_read: bool,
     /// The name of the active Sieve script, which is unchanged.
     pub active_script: Option<String>,

@@ -369,7 +369,8 @@ operations! {
     /// Its sessions, API tokens, app passwords, passkeys,
     /// links, second factor and recovery address end, and its queued and scheduled mail is deleted.
     /// Its forwards, rules, shared folders and identities stay, and are returned for review. The
-    /// request can be repeated.
+    /// identities lose their Bcc and Reply-To addresses outside the customer, which are returned as not
+    /// enabled. The request can be repeated.
     TakeBackAccount(account: String) {
         route: POST "/accounts/{account}/take-back",
         query: none,

@@ -21,7 +21,7 @@ use estafette_directory::{
     AUDIT_PAGE_MAX, Account, AccountHome, AuditQuery, AuditScope, CredentialEdit, Directory, FORMAT_V0_2,
     Refusal,
 };
-use estafette_jmap_server::identity_destinations;
+use estafette_jmap_server::{identity_destinations, remove_outside_identity_destinations};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
@@ -110,16 +110,26 @@ async fn run(
         Err(error) => tracing::warn!(%error, account = id.0, "cannot read the recent changes"),
     }
     add_settings(&api.directory(), id, &mut result);
-    if let Ok(destinations) = identity_destinations(&api.mail, id).await {
-        result.forwards.extend(destinations.into_iter().map(|(kind, to)| in_effect(kind, to)));
-        result.identities_read = true;
-    }
+    clean_identities(&api, id, &mut result).await;
     add_remaining_access(&api.directory(), caller, id, &mut result);
     let is_reviewed = result.identities_read && result.recent_changes.is_some();
     result.complete = result.purged && result.unreachable_nodes.is_empty() && is_reviewed;
     let by = caller.name(&api.directory());
     tracing::info!(account = id.0, by, complete = result.complete, "account taken back");
     Ok(result)
+}
+
+/// Removes the outside addresses from the identities, and lists all that they had. Mail apps apply these
+/// addresses themselves, so the server could not pause them at delivery.
+async fn clean_identities(api: &Api, id: AccountId, result: &mut wire::TakenBack) {
+    let Ok(before) = identity_destinations(&api.mail, id).await else { return };
+    let remaining = remove_outside_identity_destinations(&api.mail, id).await;
+    result.identities_read = remaining.is_ok();
+    for destination in before {
+        let is_removed = remaining.as_ref().is_ok_and(|remaining| !remaining.contains(&destination));
+        let (kind, to) = destination;
+        result.forwards.push(wire::ReviewedForward { kind, to, enabled: !is_removed, paused: false });
+    }
 }
 
 /// Adds the ways in that no command here can end: those through other servers, and the passwords of others.

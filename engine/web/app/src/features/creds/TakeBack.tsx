@@ -10,6 +10,9 @@ import { of, type AccountProps } from './fields';
 
 type Result = Schemas['TakenBack'];
 
+const whyOff = (kind: string) =>
+  kind.startsWith('identity-') ? 'take-back-removed' : 'take-back-off';
+
 function Outcome({ result }: { result: Result }) {
   const [t, { time, actor, action, fields }] = [useT(), useEntryColumns()];
   const { forwards, active_script: script, recent_changes: changes, passwords = [] } = result;
@@ -37,7 +40,7 @@ function Outcome({ result }: { result: Result }) {
           <li key={`${kind} ${to}`}>
             {t(`take-back-kind-${kind}`, { to })}{' '}
             {(paused || !enabled) && (
-              <Muted>{t(paused ? 'take-back-paused' : 'take-back-off')}</Muted>
+              <Muted>{t(paused ? 'take-back-paused' : whyOff(kind))}</Muted>
             )}
           </li>
         ))}
