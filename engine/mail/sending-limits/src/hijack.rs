@@ -96,6 +96,10 @@ impl Limiter {
         if self.reason_to_hold(account).is_none() {
             return;
         }
+        self.in_task(move |limiter| async move { limiter.hold_in_turn(account).await }).await;
+    }
+
+    async fn hold_in_turn(&self, account: AccountId) {
         let _holding = self.holding.lock().await;
         let Some(Suspicion { reason, is_confirmable }) = self.reason_to_hold(account) else { return };
         let change = match is_confirmable {

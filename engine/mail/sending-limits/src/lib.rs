@@ -66,7 +66,8 @@ use estafette_storage::now_ms;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use replicate::Unreplicated;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+use tokio::task::JoinSet;
 
 /// The most pairs of account and recipient that a node remembers as recently counted.
 const RECENT_CONTACTS_MAX: usize = 100_000;
@@ -75,6 +76,7 @@ const SEARCHES: Shares = Shares::new(16, 4);
 
 /// The sending limits and the hijack detection of one node.
 pub struct Limiter {
+    this: Weak<Limiter>,
     settings: ArcSwap<Settings>,
     hostname: String,
     mail: Arc<MailStore>,
@@ -107,7 +109,8 @@ impl Limiter {
         resolver: &Resolver,
         (shared_state, replicated): (Group, UsageView),
     ) -> Arc<Limiter> {
-        Arc::new(Limiter {
+        Arc::new_cyclic(|this| Limiter {
+            this: Weak::clone(this),
             settings: ArcSwap::from_pointee(settings.clone()),
             hostname: hostname.to_owned(),
             mail: Arc::clone(mail),
@@ -122,6 +125,18 @@ impl Limiter {
             resolver: resolver.clone(),
             spammed: Cache::new(RECENT_CONTACTS_MAX),
         })
+    }
+
+    /// Runs `work` as a task, which ends if the caller is dropped; `None` if the node is shutting down.
+    /// A caller may have to wait for its customer's turn, so it must not hold a lock that all need.
+    async fn in_task<T, F>(&self, work: impl FnOnce(Arc<Limiter>) -> F) -> Option<T>
+    where
+        T: Send + 'static,
+        F: Future<Output = T> + Send + 'static,
+    {
+        let mut task = JoinSet::new();
+        task.spawn(work(self.this.upgrade()?));
+        task.join_next().await?.ok()
     }
 
     /// Starts the background jobs. `acceptor` takes the alerts for the operator.

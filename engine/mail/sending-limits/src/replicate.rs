@@ -139,6 +139,11 @@ impl Limiter {
     /// If the shared-state group cannot commit the counts. They are kept for the next call.
     #[crate::boxed]
     pub async fn flush(&self) -> Result<Vec<Subject>, Error> {
+        let flushed = self.in_task(|limiter| async move { limiter.flush_in_turn().await }).await;
+        flushed.ok_or(Error::Interrupted { group: self.shared_state.id() })?
+    }
+
+    async fn flush_in_turn(&self) -> Result<Vec<Subject>, Error> {
         let _flushing = self.flushing.lock().await;
         let node = self.mail.peers().id().0;
         let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Ok(Vec::new()) };

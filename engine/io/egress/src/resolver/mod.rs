@@ -25,6 +25,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::OnceCell;
+use tokio::task::JoinSet;
 
 /// The approximate memory limit of the cache.
 const CACHE_BYTES: u64 = 32 << 20;
@@ -275,6 +276,9 @@ impl Resolver {
         name.set_fqdn(true);
         let query = Query::query(name.to_lowercase(), kind);
         let cell = self.cell(&query);
+        if self.cache.is_some() && !cell.initialized() {
+            self.fill_in_task(query.clone(), Arc::clone(&cell)).join_next().await;
+        }
         let (result, expires) = cell.get_or_init(|| Box::pin(self.resolve(&query, &cell))).await;
         let answer = result.as_ref().map_err(Clone::clone)?;
         Ok(Answer {
@@ -284,6 +288,17 @@ impl Resolver {
             name: answer.name.clone(),
             ttl: expires.saturating_duration_since(Instant::now()),
         })
+    }
+
+    /// Fills a shared cell in a task, which ends when the result is dropped. The caller may have to wait
+    /// for its customer's turn, and must not hold up the others who need the answer.
+    fn fill_in_task(&self, query: Query, cell: Arc<OnceCell<Outcome>>) -> JoinSet<()> {
+        let resolver = self.clone();
+        let mut task = JoinSet::new();
+        task.spawn(async move {
+            cell.get_or_init(|| Box::pin(resolver.resolve(&query, &cell))).await;
+        });
+        task
     }
 
     /// Returns the cell of a query that is in progress or still valid, or else an empty one.

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::Mutex;
-use tokio::task::spawn_blocking;
+use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::Instant;
 
 /// The maximum number of domains whose state is in memory.
@@ -115,7 +115,7 @@ impl StsCache {
 
     /// Returns the policy of `domain`, a valid name in A-labels. `timeout` limits a fetch.
     pub(super) async fn find(
-        &self,
+        self: &Arc<Self>,
         net: &Net,
         domain: &str,
         timeout: Duration,
@@ -124,6 +124,38 @@ impl StsCache {
         let record = net.resolver().txt(&format!("_mta-sts.{domain}")).await;
         let id =
             record.as_ref().ok().and_then(|answer| sts::policy_id(answer.records.iter().map(String::as_str)));
+        // The caller may have to wait for its customer's turn, so a task holds the domain's lock.
+        let mut task = JoinSet::new();
+        let cache = Arc::clone(self);
+        let net = net.clone();
+        let name = domain.to_owned();
+        let id = id.map(str::to_owned);
+        task.spawn(async move { cache.update(&net, &name, id.as_deref(), timeout).await });
+        let Some(Ok((cached, failure))) = task.join_next().await else {
+            return Sts::Unknown("the look-up was interrupted".to_owned());
+        };
+        if let Some(failure) = &failure {
+            transcript.note(format_args!("MTA-STS of {domain}: {}", failure.reason));
+        }
+        match (&cached, failure, &record) {
+            (Some(Cached { id, policy, .. }), ..) => {
+                transcript.note(format_args!("MTA-STS of {domain}: id: {id}; {}", policy.lines().join("; ")));
+                Sts::Found(Arc::clone(policy))
+            }
+            (None, Some(failure), _) => Sts::Unavailable(failure),
+            (None, None, Ok(_) | Err(DnsError::InvalidName(_))) => Sts::Absent,
+            (None, None, Err(error)) => Sts::Unknown(error.to_string()),
+        }
+    }
+
+    /// Returns the valid policy of `domain`, and the failure of a fetch. `id` is the announced policy ID.
+    async fn update(
+        &self,
+        net: &Net,
+        domain: &str,
+        id: Option<&str>,
+        timeout: Duration,
+    ) -> (Option<Cached>, Option<TlsFailure>) {
         let Ok(state) = self.domains.get_or_insert_with(domain, || Ok::<_, Infallible>(Arc::default()));
         let mut state = state.lock().await;
         if let Some(folder) = self.folder.as_ref().filter(|_| !state.is_loaded) {
@@ -136,18 +168,7 @@ impl StsCache {
         if let Some(id) = id.filter(|id| !state.cached.as_ref().is_some_and(|cached| cached.is_current(id))) {
             failure = self.refresh(&mut state, net, (domain, id), timeout).await.err();
         }
-        if let Some(failure) = &failure {
-            transcript.note(format_args!("MTA-STS of {domain}: {}", failure.reason));
-        }
-        match (&state.cached, failure, &record) {
-            (Some(Cached { id, policy, .. }), ..) => {
-                transcript.note(format_args!("MTA-STS of {domain}: id: {id}; {}", policy.lines().join("; ")));
-                Sts::Found(Arc::clone(policy))
-            }
-            (None, Some(failure), _) => Sts::Unavailable(failure),
-            (None, None, Ok(_) | Err(DnsError::InvalidName(_))) => Sts::Absent,
-            (None, None, Err(error)) => Sts::Unknown(error.to_string()),
-        }
+        (state.cached.clone(), failure)
     }
 
     async fn refresh(

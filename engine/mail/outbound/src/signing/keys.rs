@@ -24,6 +24,12 @@ impl Keyring {
         }
         // Another node may have made the key. Without a quorum, making one would be in vain.
         self.barrier().await?;
+        let name = name.clone();
+        let made = self.in_task(move |keyring| async move { keyring.make_first_key(&name).await }).await;
+        made.ok_or(Error::Interrupted)?
+    }
+
+    async fn make_first_key(&self, name: &Domain) -> Result<Vec<DkimKey>, Error> {
         let _initializing = self.initializing.lock().await;
         if let Some(keys) = self.existing(name)? {
             return Ok(keys);

@@ -24,8 +24,9 @@ use estafette_node::admission::{Pool, Shares};
 use estafette_types::{OutOfRange, TimeSpan, check_range};
 use quick_cache::sync::Cache;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tokio::sync::Mutex;
+use tokio::task::JoinSet;
 
 /// The number of parsed keys that a node keeps. Each takes about 4 KiB.
 const PARSED_KEYS_MAX: usize = 4096;
@@ -87,6 +88,7 @@ impl From<estafette_directory::Refusal> for Error {
 
 /// A node's access to the DKIM keys and the SRS secret.
 pub struct Keyring {
+    this: Weak<Keyring>,
     settings: Settings,
     peers: Arc<Peers>,
     resolver: Resolver,
@@ -102,7 +104,8 @@ impl Keyring {
     /// Creates the keyring of a node. [`Keyring::start`] activates published keys.
     pub fn new(settings: Settings, peers: Arc<Peers>, resolver: &Resolver) -> Arc<Keyring> {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        Arc::new(Keyring {
+        Arc::new_cyclic(|this| Keyring {
+            this: Weak::clone(this),
             settings,
             peers,
             // A cached absence would hide a record that has just been published.
@@ -122,6 +125,18 @@ impl Keyring {
     /// The local replica of the directory.
     pub fn directory(&self) -> &estafette_directory::View {
         self.peers.directory()
+    }
+
+    /// Runs `work` as a task, which ends if the caller is dropped; `None` if the node is shutting down.
+    /// A caller may have to wait for its customer's turn, so it must not hold a lock that all need.
+    async fn in_task<T, F>(&self, work: impl FnOnce(Arc<Keyring>) -> F) -> Option<T>
+    where
+        T: Send + 'static,
+        F: Future<Output = T> + Send + 'static,
+    {
+        let mut task = JoinSet::new();
+        task.spawn(work(self.this.upgrade()?));
+        task.join_next().await?.ok()
     }
 
     /// Proposes a first key or secret. Losing the race against another node is no error.
