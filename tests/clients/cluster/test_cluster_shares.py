@@ -51,7 +51,7 @@ def test_a_proxied_session_counts_on_both_of_its_nodes(cluster):
             else:
                 log_in(held.enter_context(dial(node, "imaps")), "imap", account)
         # The other node has room, but no replica has.
-        assert answer(other).startswith(b"l NO [UNAVAILABLE]")
+        assert answer(other).startswith(b"l NO [UNAVAILABLE] Maximum number of sessions for this account")
     wait_for(lambda: not busy_nodes(), "the end of the sessions")
     assert answer(other).startswith(b"l OK")
     other.stop()

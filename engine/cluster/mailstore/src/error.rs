@@ -70,6 +70,9 @@ pub enum Error {
     /// Other work holds the memory that the command needs.
     #[error(transparent)]
     Busy(estafette_node::admission::Busy),
+    /// A SORT or THREAD needs more memory than one command may have.
+    #[error("the command needs more memory than one sort may have")]
+    SortTooLarge,
     /// A read has stopped because nobody waits for its result any more.
     #[error("the client has gone")]
     Abandoned,
@@ -102,7 +105,7 @@ impl Error {
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
             Error::AwaitingData(_) | Error::NotCleared | Error::FetchFailed | Error::Random => false,
             Error::Cold(_) | Error::FormatNotActive(_) => false,
-            Error::Busy(_) | Error::Abandoned => false,
+            Error::Busy(_) | Error::SortTooLarge | Error::Abandoned => false,
         }
     }
 
@@ -111,7 +114,7 @@ impl Error {
     pub fn is_transient(&self) -> bool {
         !self.is_fatal()
             && self.unreadable_blob().is_none()
-            && !matches!(self, Error::Refused(_) | Error::MailboxGone)
+            && !matches!(self, Error::Refused(_) | Error::MailboxGone | Error::SortTooLarge)
     }
 
     /// Whether the node, as opposed to the account, is out of space.

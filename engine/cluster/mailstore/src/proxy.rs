@@ -18,21 +18,25 @@ pub const PROXY_TIMEOUT: Duration = Duration::from_millis(4_500);
 
 impl MailStore {
     /// Opens a stream to a node that serves the account, and returns that node's response to `head`.
-    /// `None` if no node accepts it in time. `listener` labels the metric.
+    /// `listener` labels the metric.
+    ///
+    /// # Errors
+    /// If no node accepts it in time: the reasons of those that have refused it.
     #[crate::boxed]
     pub async fn open_proxy(
         &self,
         head: StreamHead,
         listener: &'static str,
         at: AccountRef,
-    ) -> Option<(Bytes, Stream)> {
+    ) -> Result<(Bytes, Stream), Vec<String>> {
+        let mut refusals = Vec::new();
         let deadline = Instant::now() + PROXY_TIMEOUT;
-        let mut opened = self.try_replicas(at, &head, deadline).await;
+        let mut opened = self.try_replicas(at, &head, deadline, &mut refusals).await;
         if opened.is_none() {
             // The local directory may not know yet that the account has moved.
             let _ = timeout_at(deadline, self.peers.directory_barrier()).await;
             if let Some(now) = self.remote_location(at).filter(|now| now.shard != at.shard) {
-                opened = self.try_replicas(now, &head, deadline).await;
+                opened = self.try_replicas(now, &head, deadline, &mut refusals).await;
             }
         }
         let outcome = if opened.is_some() { "success" } else { "failure" };
@@ -41,7 +45,7 @@ impl MailStore {
         if opened.is_none() {
             tracing::warn!(account = at.account.0, shard = %at.shard, "cannot proxy session: no replica accepted it");
         }
-        opened
+        opened.ok_or(refusals)
     }
 
     async fn try_replicas(
@@ -49,6 +53,7 @@ impl MailStore {
         at: AccountRef,
         head: &StreamHead,
         deadline: Instant,
+        refusals: &mut Vec<String>,
     ) -> Option<(Bytes, Stream)> {
         for node in self.peers.replicas_of(at.shard) {
             let within = deadline.saturating_duration_since(Instant::now()).min(NODE_TIMEOUT);
@@ -60,7 +65,13 @@ impl MailStore {
                     tracing::debug!(%node, shard = %at.shard, "session proxied");
                     return Some(opened);
                 }
-                Ok(Err(error)) => tracing::info!(%node, %error, "session proxy attempt failed"),
+                Ok(Err(error)) => {
+                    tracing::info!(%node, %error, "session proxy attempt failed");
+                    if let estafette_node::Error::Mesh(estafette_mesh::Error::Refused { reason, .. }) = error
+                    {
+                        refusals.push(reason.to_string());
+                    }
+                }
                 Err(_) => tracing::info!(%node, "session proxy attempt timed out"),
             }
         }

@@ -131,7 +131,7 @@ impl<'a> ProxyRequest<'a> {
     pub fn streamed(self) -> BoxFuture<'a, Result<Response, Error>> {
         let ProxyRequest { mail, at, head, name, deadline, request } = self;
         Box::pin(async move {
-            let (_, stream) = mail.open_proxy(head, name, at).await.ok_or(Error::Unavailable)?;
+            let (_, stream) = mail.open_proxy(head, name, at).await.map_err(|_| Error::Unavailable)?;
             within(deadline, name, at, connection::send(stream, request)).await
         })
     }

@@ -185,11 +185,15 @@ impl Pop3Service {
             Box::pin(proxy::connect(mail, proxy::Protocol::Pop3, self.name, self.peer, remote, generation))
                 .await;
         match taken {
-            Some(proxy::Backend { proxy_target, .. }) => {
+            Ok(proxy::Backend { proxy_target, .. }) => {
                 self.proxy_target = Some(proxy_target);
                 Response::LoggedIn(account)
             }
-            None => self.abandon_login(Failure::Temporary),
+            Err(Some(limit)) => {
+                self.login.log_out();
+                Response::Refused(Refusal::TooManySessions(limit.text()))
+            }
+            Err(None) => self.abandon_login(Failure::Temporary),
         }
     }
 

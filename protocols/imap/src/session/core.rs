@@ -233,6 +233,8 @@ pub(crate) fn failure_outcome(failure: Failure, target: bool) -> Outcome {
         Failure::OverQuota => (Code::OverQuota, "Quota exceeded"),
         Failure::TooManyMessages => (Code::OverQuota, "Quota exceeded: limit on the number of messages"),
         Failure::DirectoryBudget => (Code::Limit, "The directory budget is used up"),
+        Failure::SortMemoryInUse => (Code::Unavailable, "The memory for sorting is in use, try again later"),
+        Failure::SortTooLarge => (Code::Limit, "The command exceeds the limit on memory for sorting"),
         Failure::TooBig => (Code::TooBig, "Message too big"),
         Failure::EmptyMessage => return Outcome::no(None, "Cannot save a zero byte message"),
         Failure::ValueTooLarge { max_bytes } => (Code::MetadataMaxSize(max_bytes), "Value too large"),

@@ -8,7 +8,7 @@ use super::{AccountSession, Snapshot};
 use crate::Error;
 use crate::commands::checkpoint;
 use estafette_mailbox::read::{self, Message};
-use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef, Refusal};
+use estafette_mailbox::{AccountView, Delta, Derived, MailboxCache, MailboxRef};
 use estafette_node::admission::{Permit, Pool, Shares};
 use estafette_search_index::{SortFields, SortKeys};
 use estafette_storage::{BlobHash, Read};
@@ -44,7 +44,7 @@ impl Memory {
     fn charge(&mut self, bytes: usize) -> Result<(), Error> {
         self.used_bytes = self.used_bytes.saturating_add(bytes);
         if self.used_bytes > SORT_BYTES_MAX {
-            return Err(Refusal::TooMuch.into());
+            return Err(Error::SortTooLarge);
         }
         if self.used_bytes > self.claimed_bytes {
             self.permit.try_grow(self.used_bytes - self.claimed_bytes).map_err(Error::Busy)?;
@@ -130,7 +130,7 @@ impl AccountSession {
     ///
     /// # Errors
     /// [`Error::MailboxGone`], [`Error::Relocated`]; [`Error::Storage`] if a message cannot be read.
-    /// [`Refusal::TooMuch`] if the results take too much memory, and [`Error::Busy`] if other sorts have it.
+    /// [`Error::SortTooLarge`] if the results take too much memory, and [`Error::Busy`] if other sorts have it.
     pub async fn sort_keys<T: 'static, R: Send + 'static>(
         &self,
         mailbox: MailboxId,
@@ -197,7 +197,7 @@ mod tests {
         let mut sort = memory(&pool, USUAL_MESSAGE_BYTES);
         sort.charge(SORT_BYTES_MAX).unwrap();
         assert_eq!(pool.held(), SORT_BYTES_MAX);
-        assert!(matches!(sort.charge(1), Err(Error::Refused(Refusal::TooMuch))));
+        assert!(matches!(sort.charge(1), Err(Error::SortTooLarge)));
         drop(sort);
         assert_eq!(pool.held(), 0);
     }

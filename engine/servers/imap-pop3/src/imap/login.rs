@@ -77,11 +77,12 @@ impl ImapService {
             Location::Remote(at) => {
                 let protocol = proxy::Protocol::Imap { jmap_access };
                 match proxy::connect(mail, protocol, self.name, self.peer, at, account.generation()).await {
-                    Some(proxy::Backend { append_max_bytes, proxy_target }) => {
+                    Ok(proxy::Backend { append_max_bytes, proxy_target }) => {
                         self.proxy_target = Some(proxy_target);
                         Response::LoggedIn { append_limit: append_max_bytes, jmap_access, naming }
                     }
-                    None => Response::Failed(Failure::Unavailable),
+                    Err(Some(limit)) => Response::Refused(Refusal::TooManySessions(limit.text())),
+                    Err(None) => Response::Failed(Failure::Unavailable),
                 }
             }
             Location::Deleted => Response::Refused(Refusal::Disabled),

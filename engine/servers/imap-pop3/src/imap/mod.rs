@@ -22,6 +22,7 @@ pub(crate) use shared::GuestAcceptor;
 use crate::ImapPop3;
 use bytes::Bytes;
 use estafette_auth::{Purpose, SaslOutcome, SessionLogin};
+use estafette_directory::FORMAT_V0_2;
 use estafette_imap::codec::order::Order;
 use estafette_imap::session::request::Failure;
 use estafette_imap::session::{Config, Request, Response, Session};
@@ -361,6 +362,10 @@ fn failure(mail: &MailStore, session: Option<&AccountSession>, error: Error) -> 
         Error::Refused(refusal) => convert::refusal(refusal),
         Error::MailboxGone => Failure::MailboxGone,
         Error::Relocated | Error::DiskFull => Failure::Unavailable,
+        // A failure may go to another node, and version 0.1.0 knows neither of these.
+        Error::Busy(_) if mail.directory().read().format() >= FORMAT_V0_2 => Failure::SortMemoryInUse,
+        Error::SortTooLarge if mail.directory().read().format() >= FORMAT_V0_2 => Failure::SortTooLarge,
+        Error::SortTooLarge => Failure::Limit,
         Error::Cold(_) => Failure::MessageUnavailable,
         error
             if error

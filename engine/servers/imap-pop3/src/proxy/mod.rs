@@ -16,7 +16,7 @@ use estafette_imap::codec::boundary::Boundary;
 use estafette_mailbox::AccountRef;
 use estafette_mailstore::MailStore;
 use estafette_node::PeerStream;
-use estafette_reactor::{Duplex, Peer, ProxyEnd, ProxyObserver, ProxyTarget};
+use estafette_reactor::{Duplex, Peer, ProxyEnd, ProxyObserver, ProxyTarget, Revocation};
 use estafette_record::{Decode, Encode};
 use std::net::SocketAddr;
 
@@ -64,7 +64,10 @@ pub(crate) struct Backend {
     pub(crate) proxy_target: Box<ProxyTarget>,
 }
 
-/// Proxies a session to a node that holds the account's shard; `None` if none accepts it in time.
+/// Proxies a session to a node that holds the account's shard.
+///
+/// # Errors
+/// If none accepts it in time: the share of sessions that one of them has named, if any.
 pub(crate) async fn connect(
     mail: &MailStore,
     protocol: Protocol,
@@ -72,15 +75,22 @@ pub(crate) async fn connect(
     peer: Peer,
     at: AccountRef,
     generation: u64,
-) -> Option<Backend> {
+) -> Result<Backend, Option<Revocation>> {
     let account = at.account.0;
     let remote = peer.remote;
     let local = peer.local;
     let generation = (generation != 0).then_some(generation);
     let head = Handshake { protocol, listener: listener.to_owned(), account, remote, local, generation };
-    let (response, stream) = mail.open_proxy(SESSION.head(&head), listener, at).await?;
-    let HandshakeReply { append_max_bytes } = SESSION.reply(&response)?;
-    Some(Backend { append_max_bytes, proxy_target: target(Box::new(stream), protocol, listener) })
+    let opened = mail.open_proxy(SESSION.head(&head), listener, at).await;
+    let (response, stream) = opened.map_err(|refusals| share_named(&refusals))?;
+    let HandshakeReply { append_max_bytes } = SESSION.reply(&response).ok_or(None::<Revocation>)?;
+    Ok(Backend { append_max_bytes, proxy_target: target(Box::new(stream), protocol, listener) })
+}
+
+/// The share that a backend has named. The mesh carries its refusal as text, behind a prefix.
+fn share_named(refusals: &[String]) -> Option<Revocation> {
+    let shares = [Revocation::AccountSessions, Revocation::CustomerSessions];
+    shares.into_iter().find(|share| refusals.iter().any(|reason| reason.ends_with(share.text())))
 }
 
 /// Relays the rest of a session over `stream`.

@@ -77,4 +77,8 @@ pub enum Failure {
     #[n(30)] TooManyMessages,
     /// A grant would exceed the customer's budget in the directory: LIMIT.
     #[n(31)] DirectoryBudget,
+    /// Other commands hold the memory that a SORT or THREAD needs: UNAVAILABLE.
+    #[n(32)] SortMemoryInUse,
+    /// A SORT or THREAD needs more memory than one command may have: LIMIT.
+    #[n(33)] SortTooLarge,
 }

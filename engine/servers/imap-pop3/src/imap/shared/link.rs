@@ -175,7 +175,10 @@ impl Link {
             None => End::Local(Visit::new(mail, at, head.user)),
             Some(at) => {
                 let opened = mail.open_proxy(LINK.head(&head), LISTENER, at).await;
-                End::Remote { frames: Frames::new(opened.ok_or(Failure::Unavailable)?.1), is_notified: false }
+                End::Remote {
+                    frames: Frames::new(opened.map_err(|_| Failure::Unavailable)?.1),
+                    is_notified: false,
+                }
             }
         };
         Ok(Link { owner: head.owner, end })
