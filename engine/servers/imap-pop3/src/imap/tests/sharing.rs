@@ -2,6 +2,7 @@
 
 use super::*;
 use estafette_directory::{Change, NewAccount, Plan, PlanFields, PlanId, QuotaChoice, Reply, Role};
+use estafette_directory::{CredentialEdit, FORMAT_V0_2, PasswordHash};
 use estafette_imap::codec::acl::AclAction;
 use estafette_imap::codec::flag::Keyword;
 use estafette_imap::session::request::ModSeqScope;
@@ -58,6 +59,21 @@ fn grant(name: &str, rights: &str) -> Request {
 
 fn move_to(from: MailboxId, to: &str) -> Request {
     Request::Copy { mailbox: from, uids: set(&[1]), to: mailbox(to), remove: true, require_all: true }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_grant_in_progress_is_refused_after_a_take_back() {
+    let (fixture, mut owner, _) = team().await;
+    fixture.node.change(Change::ActivateFormat { format: FORMAT_V0_2 }).await;
+    owner.done(grant("INBOX", "lr")).await;
+    let account = owner.0.session.as_ref().unwrap().account().account;
+    let hash = PasswordHash::new("$argon2id$v=19$m=19456,t=2,p=1$c2FsdHNhbHQ$aGFzaGhhc2hoYXNoaGFzaA");
+    fixture.node.change(CredentialEdit::TakeBack(hash).of(account)).await;
+    // Nothing ends this session, so it stands for a command that began before the take-back.
+    assert_eq!(owner.failure(grant("INBOX", "lrs")).await, Failure::NoPermission);
+    owner.0.generation = fixture.mail.directory().read().account(account).unwrap().generation();
+    owner.done(grant("INBOX", "lrs")).await;
+    fixture.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
