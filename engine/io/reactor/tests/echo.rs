@@ -356,9 +356,9 @@ async fn the_limiter_rejects_and_sessions_are_notified_of_shutdown(io: Io) {
     let mut first = TcpStream::connect(server.address).await.unwrap();
     first.write_all(b"ask login\n").await.unwrap();
     first.read_exact(&mut [0; "hello\nanswer to login\n".len()]).await.unwrap();
-    let mut farewell = String::new();
-    anonymous.read_to_string(&mut farewell).await.unwrap();
-    assert_eq!(farewell, "server_full\n");
+    let mut reply = String::new();
+    anonymous.read_to_string(&mut reply).await.unwrap();
+    assert_eq!(reply, "server_full\n");
     assert_eq!(exchange(server.address, b"").await, "refused session_limit\n");
     server.stop.send(true).unwrap();
     let mut text = String::new();

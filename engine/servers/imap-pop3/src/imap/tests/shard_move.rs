@@ -121,9 +121,14 @@ async fn sessions_survive_repeated_shard_moves() {
         assert_eq!(delta.arrived, set(&[last]));
         known = known.union(&delta.arrived);
         since = delta.through;
-        let (messages, _) =
-            client.fetch(range(1, last), FetchItems { body: true, ..FetchItems::default() }, 1 << 20).await;
-        assert_eq!(messages.len(), usize::try_from(last).unwrap());
+        // During a slow move, more messages are appended than one request fetches.
+        for first in (1..=last).step_by(1000) {
+            let uids = range(first, last.min(first + 999));
+            let count = usize::try_from(uids.len()).unwrap();
+            let items = FetchItems { body: true, ..FetchItems::default() };
+            let (messages, _) = client.fetch(uids, items, 1 << 20).await;
+            assert_eq!(messages.len(), count);
+        }
         assert_eq!(client.select("INBOX").await.uid_validity, selected.uid_validity);
         fixture
             .until("the source is empty", |fixture| {
