@@ -33,6 +33,7 @@ pub struct MailboxGrant {
     pub rights: String,
     /// Present while the grant gives no right, for one of these reasons.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub inactive: Option<GrantObstacle>,
 }
 

@@ -114,6 +114,7 @@ pub struct AccountInfo {
     pub dead_destinations: Vec<String>,
     /// Present while destinations outside the customer await an administrator's confirmation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub paused_forwards: Option<PausedForwards>,
     /// The time of creation, in milliseconds since the Unix epoch.
     pub created_ms: u64,
