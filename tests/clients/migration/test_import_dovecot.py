@@ -30,6 +30,7 @@ NAMES = "jane joe ann clash faults death".split()
 SCHEMES = """CRYPT DES-CRYPT MD5-CRYPT SHA256-CRYPT SHA512-CRYPT BLF-CRYPT ARGON2I ARGON2ID PBKDF2 SCRAM-SHA-1
     SCRAM-SHA-256 SHA SHA1 SHA256 SHA512 SSHA SSHA256 SSHA512 MD5 SMD5 PLAIN-MD5 LDAP-MD5 PLAIN CLEAR SSHA256.HEX
     SHA512.hex PLAIN-MD5.B64""".split()
+# getmail installs its handler for SIGCHLD only after the fork, so the command ends only once getmail waits.
 GETMAIL = """[retriever]
 type = SimplePOP3SSLRetriever
 server = localhost
@@ -39,7 +40,7 @@ password = {password}
 [destination]
 type = MDA_external
 path = /bin/sh
-arguments = ("-c", "cat > {folder}/new/$$")
+arguments = ("-c", "cat > {folder}/new/$$; while grep -q '^State:.[RD]' /proc/$PPID/status; do sleep 0.01; done")
 allow_root_commands = true
 [options]
 read_all = false
