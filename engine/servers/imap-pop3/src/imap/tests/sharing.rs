@@ -1,8 +1,9 @@
 //! Shared mailboxes of two accounts in different shards: faults, encoded links, and the spam filter.
 
 use super::*;
+use estafette_directory::password::PasswordHash;
 use estafette_directory::{Change, NewAccount, Plan, PlanFields, PlanId, QuotaChoice, Reply, Role};
-use estafette_directory::{CredentialEdit, FORMAT_V0_2, PasswordHash};
+use estafette_directory::{CredentialEdit, FORMAT_V0_2};
 use estafette_imap::codec::acl::AclAction;
 use estafette_imap::codec::flag::Keyword;
 use estafette_imap::session::request::ModSeqScope;
