@@ -81,6 +81,8 @@ def test_curl_sends_and_reads(server, account, tmp_path):
         assert mail.without_added(got) == text.read_bytes()
 
 
+# getmail handles SIGCHLD only some time after its fork, so a delivery must not end before getmail waits.
+AWAIT_GETMAIL = "while grep -q '^State:.[RD]' /proc/$PPID/status; do sleep 0.01; done"
 MBSYNC = """
 IMAPAccount estafette
 Host {host}
@@ -244,7 +246,7 @@ ca_certs = {server.ca}
 [destination]
 type = MDA_external
 path = /bin/sh
-arguments = ("-c", "cat > {folder}/mail/$$")
+arguments = ("-c", "cat > {folder}/mail/$$; {AWAIT_GETMAIL}")
 allow_root_commands = true
 [options]
 delivered_to = false

@@ -21,7 +21,7 @@ from dovecot_peer import PROGRAMS
 from mail import wait_for
 from nodes import PROGRAM, Cluster, Server
 from old_server import MASTER, Gate, OldServer, append, expunge, hashed, ok, ordinary, state
-from test_programs import MBSYNC
+from test_programs import AWAIT_GETMAIL, MBSYNC
 
 pytestmark = [pytest.mark.tier("full", "any_driver"), needs(*PROGRAMS, "doveadm", "mbsync", "getmail")]
 GUIDE = (pathlib.Path(__file__).parents[3] / "docs/guides/migration.md").read_text()
@@ -30,7 +30,6 @@ NAMES = "jane joe ann clash faults death".split()
 SCHEMES = """CRYPT DES-CRYPT MD5-CRYPT SHA256-CRYPT SHA512-CRYPT BLF-CRYPT ARGON2I ARGON2ID PBKDF2 SCRAM-SHA-1
     SCRAM-SHA-256 SHA SHA1 SHA256 SHA512 SSHA SSHA256 SSHA512 MD5 SMD5 PLAIN-MD5 LDAP-MD5 PLAIN CLEAR SSHA256.HEX
     SHA512.hex PLAIN-MD5.B64""".split()
-# getmail installs its handler for SIGCHLD only after the fork, so the command ends only once getmail waits.
 GETMAIL = """[retriever]
 type = SimplePOP3SSLRetriever
 server = localhost
@@ -40,7 +39,7 @@ password = {password}
 [destination]
 type = MDA_external
 path = /bin/sh
-arguments = ("-c", "cat > {folder}/new/$$; while grep -q '^State:.[RD]' /proc/$PPID/status; do sleep 0.01; done")
+arguments = ("-c", "cat > {folder}/new/$$; {wait}")
 allow_root_commands = true
 [options]
 read_all = false
@@ -164,7 +163,7 @@ def getmail(server, account, folder):
     # Its memory is named after the port, which a real import keeps.
     for path in list(folder.glob("oldmail-*")):
         path.rename(folder / re.sub(r"-\d+-", f"-{port}-", path.name, count=1))
-    (folder / "rc").write_text(GETMAIL.format(port=port, folder=folder, **account))
+    (folder / "rc").write_text(GETMAIL.format(wait=AWAIT_GETMAIL, port=port, folder=folder, **account))
     done = subprocess.run(["getmail", "-g", folder, "-r", "rc"], capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stdout + done.stderr
     return len(list((folder / "new").iterdir()))
