@@ -39,9 +39,7 @@ function Outcome({ result }: { result: Result }) {
         {forwards.map(({ kind, to, enabled, paused }) => (
           <li key={`${kind} ${to}`}>
             {t(`take-back-kind-${kind}`, { to })}{' '}
-            {(paused || !enabled) && (
-              <Muted>{t(paused ? 'take-back-paused' : whyOff(kind))}</Muted>
-            )}
+            {(paused || !enabled) && <Muted>{t(paused ? 'take-back-paused' : whyOff(kind))}</Muted>}
           </li>
         ))}
         {script && <li>{t('take-back-script', { name: script })}</li>}
