@@ -3,7 +3,8 @@
    CHAOS_TRIGGER  once this file exists, syncs do nothing and fail with EIO, as on a failed disk
    CHAOS_JOURNAL  file that records each successful sync as a line "NANOSECONDS SIZE INODE PATH",
                   with the Unix time and the file size at the start of the call
-   CHAOS_DELAY    while this file exists, each sync is delayed by the milliseconds that it contains
+   CHAOS_DELAY    while this file exists, each sync is delayed by the milliseconds that it contains;
+                  removing the file also ends the delays that have begun
    CHAOS_SKIP     syncs of paths with this suffix are skipped but report success (a planted bug) */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -29,17 +30,26 @@ static int ends_with(const char *path, const char *end)
     return a >= b && strcmp(path + a - b, end) == 0;
 }
 
-/* A slow disk: waits before the real call. */
-static void hold_back(void)
+/* The time after which a delayed sync reads CHAOS_DELAY again. */
+#define DELAY_STEP_MS 20
+
+static int delay_ms(void)
 {
     const char *delay = getenv("CHAOS_DELAY");
     char text[16] = "";
     int fd = delay == NULL ? -1 : open(delay, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return;
-    if (read(fd, text, sizeof text - 1) > 0)
-        usleep((useconds_t)atoi(text) * 1000);
+        return 0;
+    ssize_t length = read(fd, text, sizeof text - 1);
     close(fd);
+    return length > 0 ? atoi(text) : 0;
+}
+
+/* A slow or stalled disk: waits before the real call. */
+static void hold_back(void)
+{
+    for (int waited = 0, left; (left = delay_ms() - waited) > 0; waited += DELAY_STEP_MS)
+        usleep((useconds_t)(left < DELAY_STEP_MS ? left : DELAY_STEP_MS) * 1000);
 }
 
 /* Decides, and notes the time and size before the real call. */

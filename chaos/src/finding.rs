@@ -2,6 +2,7 @@
 
 use crate::oracle::Violation;
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// A violation of a mail invariant or of the expected behaviour of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
@@ -51,6 +52,23 @@ pub(crate) enum Finding {
     Unequal { said: String },
     #[error("nothing was taken and found for account {account} within {seconds} s of healing")]
     NoServiceAgain { account: usize, seconds: u64 },
+    #[error(
+        "no full service within {seconds} s of a fault of the nodes {affected:?}; ready nodes: {ready:?}; \
+         last failures: {attempts:?}; responses of unready nodes: {reasons:?}"
+    )]
+    NoServiceDuringFault {
+        seconds: u64,
+        affected: Vec<usize>,
+        ready: Vec<usize>,
+        attempts: Vec<String>,
+        reasons: BTreeMap<usize, String>,
+    },
+    #[error("node {node} became unready, although all nodes had the same fault: {response}")]
+    NeedlesslyUnready { node: usize, response: String },
+    #[error("groups changed their leaders, although all nodes had the same fault: {groups:?}")]
+    NeedlessLeaderChange { groups: Vec<String> },
+    #[error("{count} clients that followed readiness were refused during planned restarts: {attempts:?}")]
+    Refusals { count: usize, attempts: Vec<String> },
     #[error("node {node}: {found}")]
     OfNode { node: usize, found: Box<Finding> },
     #[error("`check` finds faults in a folder that should be whole: {output}")]

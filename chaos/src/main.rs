@@ -43,6 +43,8 @@ struct Arguments {
 enum What {
     /// Inject faults into real server processes
     Run(run::Run),
+    /// Measure how long each fault of one node interrupts service (needs root)
+    Failover(cluster::Failover),
     /// Run a deterministic simulation of a cluster
     Sim(sim::Sim),
     #[command(hide = true)]
@@ -57,6 +59,11 @@ impl What {
                 let runtime = tokio::runtime::Runtime::new().map_err(ChaosError::system("runtime"))?;
                 let report = runtime.block_on(run.run())?;
                 Ok((text(&report, run.json)?, report.holds))
+            }
+            What::Failover(failover) => {
+                let runtime = tokio::runtime::Runtime::new().map_err(ChaosError::system("runtime"))?;
+                let report = runtime.block_on(failover.run())?;
+                Ok((text(&report, failover.json)?, report.findings.is_empty()))
             }
             What::Sim(sim) => {
                 let report = sim.run()?;

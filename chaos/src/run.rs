@@ -41,6 +41,12 @@ pub(crate) struct Run {
     /// Number of accounts reserved for availability probes (clusters only)
     #[arg(long, default_value_t = 4)]
     probed: usize,
+    /// Seconds from the start of a fault by which every ready node must serve (clusters only)
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(15..=3600))]
+    allowance: u64,
+    /// Maximum number of faults that overlap in one round (clusters only)
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
+    overlap: u64,
     /// Random seed; reproduces the harness's choices, but not the timing of the processes
     #[arg(long)]
     seed: Option<u64>,
@@ -89,7 +95,7 @@ impl Run {
             cluster::enter()?;
         }
         let begin = Instant::now();
-        let (folder, temporary) = self.folder()?;
+        let (folder, temporary) = working_folder(self.folder.as_deref())?;
         let seed = self.seed.unwrap_or_else(random_seed);
         let mut report = Report { head: Head::read(self.commit.as_deref()), seed, ..Report::default() };
         let result = match self.several() {
@@ -137,6 +143,8 @@ impl Run {
             accounts: self.accounts,
             probed: self.probed.min(self.accounts.saturating_sub(1)),
             load_ms_max: self.load_ms_max,
+            allowance: Duration::from_secs(self.allowance),
+            overlap: self.overlap,
             flips: self.flips.max(1),
             outbound: self.outbound,
             cold_tier: self.cold_tier,
@@ -166,19 +174,6 @@ impl Run {
     /// Returns the selected single-node faults.
     fn faults(&self) -> Result<Vec<Fault>, ChaosError> {
         named(Fault::value_variants(), &self.faults)
-    }
-
-    fn folder(&self) -> Result<(PathBuf, Option<tempfile::TempDir>), ChaosError> {
-        let Some(folder) = &self.folder else {
-            let temporary = tempfile::Builder::new().prefix("estafette-chaos-").tempdir();
-            let temporary = temporary.map_err(ChaosError::file(&std::env::temp_dir()))?;
-            return Ok((temporary.path().to_owned(), Some(temporary)));
-        };
-        std::fs::create_dir_all(folder).map_err(ChaosError::file(folder))?;
-        if std::fs::read_dir(folder).map_err(ChaosError::file(folder))?.next().is_some() {
-            return Err(ChaosError::NotEmpty { path: folder.clone() });
-        }
-        Ok((std::path::absolute(folder).map_err(ChaosError::file(folder))?, None))
     }
 
     async fn rounds(&self, world: &mut World, report: &mut Report) -> Result<(), Stop> {
@@ -263,7 +258,24 @@ impl Run {
     }
 }
 
-fn ms(duration: Duration) -> u64 {
+/// Returns the empty directory `folder`, or else a temporary one with its guard.
+pub(crate) fn working_folder(
+    folder: Option<&Path>,
+) -> Result<(PathBuf, Option<tempfile::TempDir>), ChaosError> {
+    let Some(folder) = folder else {
+        let temporary = tempfile::Builder::new().prefix("estafette-chaos-").tempdir();
+        let temporary = temporary.map_err(ChaosError::file(&std::env::temp_dir()))?;
+        return Ok((temporary.path().to_owned(), Some(temporary)));
+    };
+    std::fs::create_dir_all(folder).map_err(ChaosError::file(folder))?;
+    if std::fs::read_dir(folder).map_err(ChaosError::file(folder))?.next().is_some() {
+        return Err(ChaosError::NotEmpty { path: folder.to_owned() });
+    }
+    Ok((std::path::absolute(folder).map_err(ChaosError::file(folder))?, None))
+}
+
+/// Converts a duration to milliseconds.
+pub(crate) fn ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 

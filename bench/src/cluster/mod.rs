@@ -5,7 +5,6 @@
 //! removed afterwards.
 
 mod control;
-mod failover;
 mod idle;
 mod latency;
 mod nodes;
@@ -32,7 +31,7 @@ const ACCOUNTS_FEW: usize = 12;
 /// The limit of messages per session while filling the nodes.
 const SESSION_MESSAGES_MAX: usize = 1_000_000;
 
-/// Compare three nodes with one: deliveries, idle usage and recovery from node failure.
+/// Compare three nodes with one: deliveries, idle usage and the rebuilding of a node.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Cluster {
     /// Path of the `estafette` executable.
@@ -72,12 +71,6 @@ pub(crate) struct Cluster {
     /// idle: duration of the measurement, in seconds.
     #[arg(long, default_value_t = 30)]
     idle_seconds: u64,
-    /// failover: number of times that a leader is killed.
-    #[arg(long, default_value_t = 20)]
-    kills: usize,
-    /// failover: freeze the leader with SIGSTOP instead, so that its connections stay open.
-    #[arg(long)]
-    freeze: bool,
     /// wipe: amount of stored mail, in GiB.
     #[arg(long, default_value_t = 1.0)]
     gib: f64,
@@ -107,8 +100,6 @@ enum Part {
     Latency,
     /// Resource usage of idle nodes.
     Idle,
-    /// Outage after a leader is killed.
-    Failover,
     /// Time to rebuild a node that lost its disk.
     Wipe,
 }
@@ -186,11 +177,6 @@ impl Cluster {
                     let (_own, nodes) = start(folder, self.make(NODES, *shards, ACCOUNTS_FEW)).await?;
                     report.idle.push(idle::measure(self.idle_seconds, &nodes).await?);
                 }
-                Ok(())
-            }
-            Part::Failover => {
-                let (_own, mut nodes) = start(folder, self.make(NODES, self.shards, self.accounts)).await?;
-                report.failover = Some(failover::measure(self.kills, self.freeze, &mut nodes, bar).await?);
                 Ok(())
             }
             Part::Wipe => {

@@ -1,6 +1,6 @@
 //! The results of the cluster benchmark, as text and as JSON.
 
-use super::{failover::Failover, idle::Idle, latency::Latency, throughput::Throughput, wipe::Wipe};
+use super::{idle::Idle, latency::Latency, throughput::Throughput, wipe::Wipe};
 pub(super) use crate::report::Verdict;
 use crate::report::{Head, text::number};
 use serde::Serialize;
@@ -18,8 +18,6 @@ pub(super) struct Report {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) idle: Vec<Idle>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) failover: Option<Failover>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) wipe: Option<Wipe>,
     /// Parts that could not be measured, and why.
     pub(super) failures: Vec<String>,
@@ -33,7 +31,6 @@ impl Report {
             throughput: Vec::new(),
             latency: None,
             idle: Vec::new(),
-            failover: None,
             wipe: None,
             failures: Vec::new(),
         }
@@ -47,7 +44,6 @@ impl fmt::Display for Report {
         self.throughput.iter().try_for_each(|one| one.fmt(f))?;
         self.latency.iter().try_for_each(|one| one.fmt(f))?;
         self.idle.iter().try_for_each(|one| one.fmt(f))?;
-        self.failover.iter().try_for_each(|one| one.fmt(f))?;
         self.wipe.iter().try_for_each(|one| one.fmt(f))?;
         self.failures.iter().try_for_each(|failure| writeln!(f, "NOT MEASURED: {failure}"))
     }

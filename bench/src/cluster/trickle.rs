@@ -73,12 +73,6 @@ impl Trickle {
         Trickle { stop, seen, clients }
     }
 
-    /// True if something was acknowledged after this moment.
-    pub(super) fn goes_on_after(&self, moment: Instant) -> bool {
-        let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.delivered.iter().any(|delivered| delivered.at > moment)
-    }
-
     /// Stops the load. Returns the acknowledged deliveries in order, and the number of failures.
     pub(super) async fn stop(mut self) -> Result<(Vec<Delivered>, usize), BenchError> {
         self.stop.store(true, Ordering::Relaxed);
@@ -137,32 +131,4 @@ async fn deliver(
     open.deliver(recipient, flow.bytes).await?;
     *delivery_session = Some(open);
     Ok(began.elapsed())
-}
-
-/// Returns the longest gap between acknowledgements that ends after `after`. The last gap ends at
-/// `end`.
-pub(super) fn longest_gap(delivered: &[Delivered], after: Instant, end: Instant) -> Duration {
-    let moments = || delivered.iter().map(|delivered| delivered.at);
-    let ends = moments().skip(1).chain([end]);
-    let gaps = moments().zip(ends).filter(|(_, end)| *end > after);
-    gaps.map(|(begin, end)| end.saturating_duration_since(begin)).max().unwrap_or(end - after)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_gap_counts_when_it_ends_after_the_moment() {
-        let begin = Instant::now();
-        let at = |ms: u64| begin + Duration::from_millis(ms);
-        let seen: Vec<_> = [0, 900, 1000, 1300, 1310]
-            .map(|ms| Delivered { at: at(ms), took: Duration::ZERO })
-            .into_iter()
-            .collect();
-        assert_eq!(longest_gap(&seen, at(1000), at(1320)), Duration::from_millis(300));
-        assert_eq!(longest_gap(&seen, at(500), at(1320)), Duration::from_millis(900));
-        assert_eq!(longest_gap(&seen, at(1000), at(9310)), Duration::from_millis(8000), "nothing came again");
-        assert_eq!(longest_gap(&[], at(0), at(70)), Duration::from_millis(70));
-    }
 }

@@ -6,6 +6,7 @@ use crate::error::{ChaosError, Stop};
 use crate::finding::Finding;
 use crate::random::Random;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
@@ -41,10 +42,28 @@ struct Node {
 
 #[derive(Clone, Debug)]
 struct Group {
-    /// False for the control group and the shared state group.
-    is_of_shard: bool,
+    name: String,
+    /// `None` for the control group and the shared state group.
+    shard: Option<u64>,
     leader: Option<u64>,
     members: Vec<Replica>,
+}
+
+impl Group {
+    /// Returns the IDs of the voters in ascending order.
+    fn voters(&self) -> Vec<u64> {
+        let voters = self.members.iter().filter(|replica| replica.votes);
+        let mut ids: Vec<u64> = voters.map(|replica| replica.node).collect();
+        ids.sort_unstable();
+        ids
+    }
+
+    /// Returns the voter to which the reconciler moves the leadership of a shard.
+    fn preferred_leader(&self) -> Option<u64> {
+        let voters = self.voters();
+        let turn = usize::try_from(self.shard?).ok()?.checked_rem(voters.len())?;
+        voters.get(turn).copied()
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -73,6 +92,37 @@ impl Status {
         self.groups.iter().filter_map(|group| self.number(group.leader?)).collect()
     }
 
+    /// Returns the node that leads the control group.
+    pub(crate) fn control_leader(&self) -> Option<Number> {
+        self.number(self.groups.iter().find(|group| group.name == "control")?.leader?)
+    }
+
+    /// Returns the node that leads a shard.
+    pub(crate) fn shard_leader(&self, shard: u64) -> Option<Number> {
+        self.number(self.of_shard(shard)?.leader?)
+    }
+
+    fn of_shard(&self, shard: u64) -> Option<&Group> {
+        self.groups.iter().find(|group| group.shard == Some(shard))
+    }
+
+    /// Whether a shard has a majority of voters outside the nodes `affected`.
+    pub(crate) fn has_quorum(&self, shard: u64, affected: &[Number]) -> bool {
+        let voters = self.of_shard(shard).map(Group::voters).unwrap_or_default();
+        let spared = voters.iter().filter_map(|id| self.number(*id)).filter(|node| !affected.contains(node));
+        spared.count() * 2 > voters.len()
+    }
+
+    /// Returns the names of the groups that have lost the leader they had `before`. A return to the
+    /// preferred leader does not count, because it may follow from an earlier fault.
+    pub(crate) fn displaced_leaders(&self, before: &Status) -> Vec<String> {
+        let is_displaced = |old: &&Group| {
+            let leader = self.groups.iter().find(|new| new.name == old.name).and_then(|new| new.leader);
+            leader.is_none() || (leader != old.leader && leader != old.preferred_leader())
+        };
+        before.groups.iter().filter(is_displaced).map(|group| group.name.clone()).collect()
+    }
+
     /// Returns the ID of a node. If it was wiped and has several, returns the newest.
     pub(crate) fn id(&self, number: Number) -> Option<u64> {
         self.nodes.iter().filter(|node| node.number == number).map(|node| node.id).max()
@@ -87,13 +137,14 @@ impl Status {
     pub(crate) fn has_share(&self, number: Number) -> bool {
         let Some(id) = self.id(number) else { return false };
         let votes = |group: &Group| group.members.iter().any(|replica| replica.node == id && replica.votes);
-        self.groups.iter().any(|group| group.is_of_shard && votes(group))
+        self.groups.iter().any(|group| group.shard.is_some() && votes(group))
     }
 
     /// Returns the leader of a shard in which node `id` is a lagging learner.
     pub(crate) fn leader_of_learner(&self, id: u64) -> Option<Number> {
         let learns = |replica: &Replica| replica.node == id && !replica.votes && replica.lag > Some(0);
-        let group = self.groups.iter().find(|group| group.is_of_shard && group.members.iter().any(learns))?;
+        let group =
+            self.groups.iter().find(|group| group.shard.is_some() && group.members.iter().any(learns))?;
         self.number(group.leader?)
     }
 
@@ -124,7 +175,8 @@ impl Status {
 fn node(value: &Value) -> Option<Node> {
     let address: &str = value.get("address")?.as_str()?;
     let host: Ipv4Addr = address.rsplit_once(':')?.0.parse().ok()?;
-    let number = (1..=net::NODES_MAX).find(|number| net::front(*number) == host)?;
+    let number =
+        (1..=net::NODES_MAX).find(|number| [net::front(*number), net::own(*number)].contains(&host))?;
     let is = |key: &str| value.get(key).and_then(Value::as_bool);
     Some(Node {
         id: value.get("id")?.as_u64()?,
@@ -145,7 +197,8 @@ fn group(value: &Value) -> Group {
         lag: replica.get("lag").and_then(Value::as_u64),
     };
     Group {
-        is_of_shard: name.starts_with("shard"),
+        name: name.to_owned(),
+        shard: name.strip_prefix("shard-").and_then(|number| number.parse().ok()),
         leader: value.get("leader").and_then(Value::as_u64),
         members: members.iter().map(replica).collect(),
     }
@@ -199,17 +252,16 @@ pub(crate) async fn token(program: &Path, data: &Path) -> Result<String, Stop> {
     cluster(program, data, &["token"], ANSWER_WAIT).await.map_err(finding("token"))
 }
 
-/// The usernames of all accounts that have mailboxes.
-pub(crate) async fn usernames(program: &Path, data: &Path) -> Result<Vec<String>, Stop> {
+/// Returns the shard of each account that has mailboxes.
+pub(crate) async fn shards_by_username(program: &Path, data: &Path) -> Result<BTreeMap<String, u64>, Stop> {
     let mut command = Command::new(program);
     command.args(["account", "list", "--json", "--data"]).arg(data);
     let text = finish(command, ANSWER_WAIT).await.map_err(finding("account list"))?;
     let list: Vec<Value> = serde_json::from_str(&text).unwrap_or_default();
-    let name = |account: &Value| {
-        account.get("shard")?.as_u64()?;
-        Some(account.get("username")?.as_str()?.to_owned())
+    let entry = |account: &Value| {
+        Some((account.get("username")?.as_str()?.to_owned(), account.get("shard")?.as_u64()?))
     };
-    Ok(list.iter().filter_map(name).collect())
+    Ok(list.iter().filter_map(entry).collect())
 }
 
 /// Starts moving an account to the emptiest other shard, unless it is already moving.
@@ -309,6 +361,28 @@ mod tests {
         assert!(status.settled());
         assert!(!parse("3").settled());
         assert!(Status::parse("cluster of one").is_none());
+    }
+
+    fn shard_led_by(leader: &str) -> Status {
+        let text = TEXT.replace("control", "shard-1").replace("LAG", "0");
+        Status::parse(&text.replace(r#""leader":7"#, &format!(r#""leader":{leader}"#))).unwrap()
+    }
+
+    #[test]
+    fn a_quorum_is_a_majority_of_the_spared_voters() {
+        let status = shard_led_by("7");
+        assert!(status.has_quorum(1, &[3]));
+        assert!(!status.has_quorum(1, &[2]));
+    }
+
+    #[test]
+    fn a_return_to_the_preferred_leader_displaces_none() {
+        let preferred = shard_led_by("7");
+        let other = shard_led_by("4");
+        assert_eq!(other.displaced_leaders(&preferred), ["shard-1"]);
+        assert_eq!(shard_led_by("null").displaced_leaders(&other), ["shard-1"]);
+        assert!(preferred.displaced_leaders(&other).is_empty());
+        assert!(other.displaced_leaders(&other).is_empty());
     }
 
     #[test]

@@ -38,6 +38,9 @@ pub(crate) struct Manner {
     pub(crate) mesh: bool,
     /// Whether the nodes begin with the first cluster format.
     pub(crate) holds_format: bool,
+    /// Whether times are measured. The nodes then keep their default settings and bypass the proxies,
+    /// which would accept connections for a dead node.
+    pub(crate) is_measured: bool,
     pub(crate) planted: Option<Planted>,
     /// Present if the load includes outgoing mail.
     pub(crate) outbound: Option<Arc<Outbound>>,
@@ -98,9 +101,8 @@ impl Member {
         self.disk.data()
     }
 
-    /// Plans the next start, with random settings that exercise rare code paths.
-    fn plan(&mut self, random: &mut Random) -> Plan {
-        self.starts += 1;
+    /// Returns random settings that exercise rare code paths, by section.
+    fn unusual_settings(&self, random: &mut Random) -> BTreeMap<&'static str, Vec<String>> {
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
         // Local copies would hide the faults of the cold tier.
         let collect = if self.manner.bucket.is_some() { 5 } else { pick(&[5, 3600]) };
@@ -119,16 +121,24 @@ impl Member {
         // Deferred mail goes through another shard's queue. Retry soon, so that the test can wait
         // for it.
         let queue = vec!["min_backoff = \"1s\"".to_owned(), "max_backoff = \"4s\"".to_owned()];
-        let mut settings = BTreeMap::from([("storage", storage), ("raft", raft), ("queue", queue)]);
+        BTreeMap::from([("storage", storage), ("raft", raft), ("queue", queue)])
+    }
+
+    /// Plans the next start.
+    fn plan(&mut self, random: &mut Random) -> Plan {
+        self.starts += 1;
+        let is_measured = self.manner.is_measured;
+        let mut settings = if is_measured { BTreeMap::new() } else { self.unusual_settings(random) };
         settings.extend(self.manner.outbound.iter().flat_map(|outbound| outbound.settings()));
         settings.extend(self.manner.bucket.iter().flat_map(|_| bucket::settings(&self.manner.folder)));
         if self.manner.mesh {
             let address = |address| format!("\"{address}:{MESH_PORT}\"");
+            let advertised = if is_measured { net::own(self.number) } else { net::front(self.number) };
             settings.insert(
                 "cluster",
                 vec![
                     format!("listen = {}", address(net::own(self.number))),
-                    format!("advertise = {}", address(net::front(self.number))),
+                    format!("advertise = {}", address(advertised)),
                     format!("zone = \"place{}\"", self.number),
                 ],
             );

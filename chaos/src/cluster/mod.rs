@@ -5,11 +5,16 @@
 //! faults are then reverted, and every node is verified against the responses that clients received
 //! ([`verify`]). A fault locks the node that it changes. Two faults never affect the process or disk
 //! of one node at the same time.
+//!
+//! The first fault of a round also strikes alone, while service is checked ([`watch`]). The same
+//! clients measure the time without service ([`failover`]).
 
+mod balancer;
 mod bucket;
 mod control;
 mod disk;
 mod enter;
+mod failover;
 mod faults;
 mod gaps;
 mod member;
@@ -20,9 +25,12 @@ mod proxy;
 mod repairs;
 mod report;
 mod rounds;
+mod traffic;
 mod verify;
+mod watch;
 
 pub(crate) use enter::enter;
+pub(crate) use failover::Failover;
 pub(crate) use report::{ClusterReport, name as fault_name, names as fault_names};
 pub(crate) use rounds::{Order, run};
 
@@ -32,6 +40,7 @@ use crate::load::Target;
 use crate::node;
 use crate::outbound::Outbound;
 use crate::random::Random;
+use balancer::Balancer;
 use control::Status;
 use member::{Accounts, Manner, Member};
 use net::{Net, Number};
@@ -43,11 +52,12 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::sync::{Mutex, MutexGuard};
 
-/// The clients' response timeout, which is longer than any fault.
+/// The clients' response timeout, which is longer than most faults.
 const PATIENCE: Duration = Duration::from_secs(25);
 
 /// Timeout for the shards of a new cluster to be replicated across its nodes.
 const SPREAD_WAIT: Duration = Duration::from_secs(180);
+const READINESS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The nodes and the network between them.
 #[derive(Debug)]
@@ -146,6 +156,24 @@ impl Cluster {
     /// node is standalone.
     async fn status(&self) -> Option<Status> {
         self.status_but(0).await
+    }
+
+    /// Returns the status of a healthy cluster. It is a finding if no node responds.
+    async fn required_status(&self) -> Result<Status, Stop> {
+        let command = "estafette cluster status".to_owned();
+        let status = self.status().await;
+        Ok(status.ok_or(Finding::Command { command, output: "no node responds".to_owned() })?)
+    }
+
+    /// Waits until all nodes are ready. Returns false on timeout.
+    async fn await_readiness(&self, wait: Duration) -> bool {
+        let balancer = Balancer::start(self.nodes).await;
+        let all_ready = async {
+            while balancer.ready().len() < self.nodes {
+                tokio::time::sleep(READINESS_POLL_INTERVAL).await;
+            }
+        };
+        tokio::time::timeout(wait, all_ready).await.is_ok()
     }
 
     /// Returns the cluster status from any node except `number`.

@@ -2,11 +2,12 @@
 //! and packet filter rules for partitions.
 //!
 //! Everything is created inside the harness's namespaces ([`super::enter()`]). Requests and responses
-//! between nodes pass through proxies ([`super::proxy`]). A partition blocks both proxy addresses
-//! of the peer, in the sender's namespace. Clients connect to nodes directly and are never
-//! partitioned.
+//! between nodes pass through proxies ([`super::proxy`]). A partition blocks the peer's own address
+//! and both of its proxy addresses, in the sender's namespace. Clients connect to nodes directly and
+//! are never partitioned.
 
 use super::enter::{tool, tool_with};
+use super::proxy::MESH_PORT;
 use crate::error::ChaosError;
 use std::fmt::Write;
 use std::net::Ipv4Addr;
@@ -24,6 +25,8 @@ pub(crate) const NODES_MAX: usize = 40;
 const OWN: usize = 10;
 const FRONT: usize = 100;
 const BEHIND: usize = 200;
+/// The largest packet that passes a link which loses large ones, as a tunnel with a wrong MTU does.
+const SMALL_PACKET_BYTES: usize = 1400;
 
 fn address(base: usize, number: Number) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, 0, u8::try_from(base + number.min(NODES_MAX)).unwrap_or(0))
@@ -59,6 +62,10 @@ pub(crate) fn namespace(number: Number) -> PathBuf {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Way {
     pub(crate) cut: bool,
+    /// Packets to the receiver's mesh port are dropped. Responses to the receiver's own calls pass.
+    pub(crate) drops_calls: bool,
+    /// Packets above [`SMALL_PACKET_BYTES`] are dropped.
+    pub(crate) drops_large: bool,
     /// Packet loss in percent.
     pub(crate) lost_percent: u8,
 }
@@ -112,11 +119,13 @@ impl Net {
 
     /// Partitions a node from all others, or reconnects it.
     pub(crate) fn isolate(&self, node: Number, cut: bool) -> Result<(), ChaosError> {
-        for other in self.others(node) {
-            self.change(node, other, |way| way.cut = cut)?;
-            self.change(other, node, |way| way.cut = cut)?;
-        }
-        Ok(())
+        self.others(node).try_for_each(|other| self.cut_link(node, other, cut))
+    }
+
+    /// Cuts both directions of the link between two nodes, or restores them.
+    pub(crate) fn cut_link(&self, one: Number, other: Number, cut: bool) -> Result<(), ChaosError> {
+        self.change(one, other, |way| way.cut = cut)?;
+        self.change(other, one, |way| way.cut = cut)
     }
 
     /// All nodes but one.
@@ -145,11 +154,17 @@ fn rules(ways: &[Way]) -> String {
     let mut rules = String::from("table ip chaos {}\ndelete table ip chaos\n");
     rules.push_str("table ip chaos {\nchain out {\ntype filter hook output priority 0;\n");
     for (to, way) in ways.iter().enumerate().skip(1) {
-        let addresses = format!("ip daddr {{ {}, {} }}", front(to), behind(to));
+        let addresses = format!("ip daddr {{ {}, {}, {} }}", own(to), front(to), behind(to));
         if way.cut {
             let _ = writeln!(rules, "{addresses} drop");
         } else if way.lost_percent > 0 {
             let _ = writeln!(rules, "{addresses} numgen random mod 100 < {} drop", way.lost_percent);
+        }
+        if way.drops_calls {
+            let _ = writeln!(rules, "{addresses} tcp dport {MESH_PORT} drop");
+        }
+        if way.drops_large {
+            let _ = writeln!(rules, "{addresses} meta length > {SMALL_PACKET_BYTES} drop");
         }
     }
     rules.push_str("}\n}\n");
@@ -169,11 +184,12 @@ mod tests {
     }
 
     #[test]
-    fn both_addresses_of_a_pair_are_cut() {
-        let cut = Way { cut: true, lost_percent: 5 };
-        let rules = rules(&[Way::default(), Way::default(), cut, Way { cut: false, lost_percent: 7 }]);
-        assert!(rules.contains("ip daddr { 10.77.0.102, 10.77.0.202 } drop\n"), "{rules}");
-        assert!(rules.contains("{ 10.77.0.103, 10.77.0.203 } numgen random mod 100 < 7 drop\n"), "{rules}");
+    fn all_addresses_of_a_node_are_cut() {
+        let cut = Way { cut: true, lost_percent: 5, ..Way::default() };
+        let lossy = Way { lost_percent: 7, ..Way::default() };
+        let rules = rules(&[Way::default(), Way::default(), cut, lossy]);
+        assert!(rules.contains("ip daddr { 10.77.0.12, 10.77.0.102, 10.77.0.202 } drop\n"), "{rules}");
+        assert!(rules.contains("10.77.0.103, 10.77.0.203 } numgen random mod 100 < 7 drop\n"), "{rules}");
         assert!(!rules.contains("10.77.0.101"), "{rules}");
     }
 }

@@ -31,7 +31,7 @@ pub(super) async fn replace_damaged(cluster: &Arc<Cluster>, random: &mut Random)
 
 async fn replace(cluster: &Arc<Cluster>, victim: Number, random: &mut Random) -> Result<(), Stop> {
     cluster.replaced.fetch_add(1, Ordering::SeqCst);
-    let mut scene = Scene { cluster: Arc::clone(cluster), victim, random: random.fork() };
+    let mut scene = Scene::new(cluster, victim, random.fork());
     empty_and_join(&mut scene).await
 }
 

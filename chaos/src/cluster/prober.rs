@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 const PAUSE: Duration = Duration::from_millis(250);
 const PAUSE_FAILED: Duration = Duration::from_millis(50);
 /// The response timeout, after which a client opens another session.
-const PATIENCE: Duration = Duration::from_secs(3);
+pub(super) const PATIENCE: Duration = Duration::from_secs(3);
 /// Inverse probability that a probe message is kept in the mailbox.
 const KEPT_ONE_IN: u64 = 8;
 
@@ -112,10 +112,10 @@ struct Client {
 }
 
 /// An open session.
-struct Reading {
-    imap: Imap,
+pub(super) struct Reading {
+    pub(super) imap: Imap,
     /// The first UID that has not been examined.
-    from: u32,
+    pub(super) from: u32,
 }
 
 impl Client {
@@ -185,14 +185,7 @@ impl Client {
     async fn deliver(&mut self) -> io::Result<Option<MessageId>> {
         let mut connection = match self.delivery.take() {
             Some(connection) => connection,
-            None => {
-                let mut connection =
-                    Connection::open_with(&self.endpoint(self.reported)?.lmtp, PATIENCE).await?;
-                connection.reply().await?;
-                connection.send(b"LHLO probe.test\r\n").await?;
-                connection.reply().await?;
-                connection
-            }
+            None => greet(&self.endpoint(self.reported)?.lmtp, PATIENCE).await?,
         };
         let id = MessageId(self.target.next_id.fetch_add(1, Ordering::Relaxed));
         let text = message::make(id, 400, &mut self.random);
@@ -248,7 +241,21 @@ impl Client {
 /// The number of recent UIDs that a new session searches for the delivered message.
 const LOOK_BACK: u32 = 300;
 
-async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) -> io::Result<ClientOutcome> {
+/// Opens an LMTP session.
+pub(super) async fn greet(endpoint: &str, patience: Duration) -> io::Result<Connection> {
+    let mut connection = Connection::open_with(endpoint, patience).await?;
+    connection.reply().await?;
+    connection.send(b"LHLO probe.test\r\n").await?;
+    connection.reply().await?;
+    Ok(connection)
+}
+
+/// Sends one message to `address` in an LMTP session.
+pub(super) async fn transaction(
+    connection: &mut Connection,
+    address: &str,
+    text: &[u8],
+) -> io::Result<ClientOutcome> {
     let envelope = format!("MAIL FROM:<a@probe.test>\r\nRCPT TO:<{address}>\r\nDATA\r\n");
     connection.send(envelope.as_bytes()).await?;
     let _mail = connection.reply().await?;
@@ -272,7 +279,7 @@ async fn transaction(connection: &mut Connection, address: &str, text: &[u8]) ->
 }
 
 /// Searches the unexamined messages for `wanted` and returns its UID.
-async fn find(session: &mut Reading, wanted: MessageId) -> io::Result<Option<u32>> {
+pub(super) async fn find(session: &mut Reading, wanted: MessageId) -> io::Result<Option<u32>> {
     let mut found = None;
     let mut highest = 0;
     // Unlike `X-Chaos-Id`, this field can be read while the store of the cold tier is down.

@@ -40,6 +40,8 @@ pub(crate) struct ClusterReport {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct OfFault {
     pub(crate) rounds: u64,
+    /// The number of rounds in which service was checked while it lasted.
+    pub(crate) watched: u64,
     /// The number of rounds in which it was the only fault.
     pub(crate) alone: u64,
     /// Percentiles of the longest outage per account in the rounds without other faults.
@@ -55,6 +57,8 @@ pub(crate) struct OfFault {
 pub(crate) struct OfRound {
     pub(crate) round: u64,
     pub(crate) faults: Vec<Fault>,
+    /// The fault during which service was checked.
+    pub(crate) watched: Option<Fault>,
     /// Whether the round passed verification.
     pub(crate) verified: bool,
     pub(crate) seconds: u64,
@@ -107,6 +111,7 @@ impl ClusterReport {
         for fault in &round.faults {
             let of = self.faults.entry(*fault).or_default();
             of.rounds += 1;
+            of.watched += u64::from(round.watched == Some(*fault));
             of.gap_max_ms = of.gap_max_ms.max(round.longest_gap_ms());
             if round.faults.len() == 1 {
                 of.alone += 1;
@@ -135,9 +140,11 @@ impl ClusterReport {
 
 impl fmt::Display for ClusterReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut table = crate::report::table(&["fault", "rounds", "alone", "gap p50 ms", "p99", "longest"]);
+        let mut table =
+            crate::report::table(&["fault", "rounds", "watched", "alone", "gap p50 ms", "p99", "longest"]);
         for (fault, of) in &self.faults {
-            let cells = [of.rounds, of.alone, of.alone_gap_p50_ms, of.alone_gap_p99_ms, of.gap_max_ms];
+            let cells =
+                [of.rounds, of.watched, of.alone, of.alone_gap_p50_ms, of.alone_gap_p99_ms, of.gap_max_ms];
             table.add_row([name(*fault)].into_iter().chain(cells.map(|cell| cell.to_string())));
         }
         writeln!(f, "{table}")?;

@@ -1,5 +1,7 @@
 //! Runs the rounds of a cluster test. Each round starts the load and the probes, injects one to
 //! three overlapping faults, reverts them, and checks every node with the oracle.
+//!
+//! Before the faults overlap, the first of them strikes alone and for longer, while service is checked.
 
 use super::faults::{Claim, Fault, Scene, cold};
 use super::gaps;
@@ -8,11 +10,13 @@ use super::prober::{Probes, Seen};
 use super::repairs;
 use super::report::{ClusterReport, OfRound};
 use super::verify::{Sight, Verifier};
+use super::watch::Watch;
 use super::{Cluster, bucket, enter, net, operator};
 use crate::error::{ChaosError, Stop};
 use crate::faults::Planted;
 use crate::finding::Finding;
 use crate::load::{Load, Tally};
+use crate::oracle::Sent;
 use crate::outbound::Outbound;
 use crate::random::Random;
 use crate::report::Report;
@@ -26,8 +30,8 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::sleep;
 
-/// The maximum number of faults in one round.
-const FAULTS_MAX: u64 = 3;
+/// The smallest cluster that keeps its quorum during a fault of one node.
+const WATCHED_NODES_MIN: usize = 3;
 /// The delay from the start of the load to the start of a fault.
 const BEGIN_MS: std::ops::Range<u64> = 100..2500;
 /// Timeout for accounts to become available after the faults have ended.
@@ -48,6 +52,10 @@ pub(crate) struct Order {
     pub(crate) accounts: usize,
     pub(crate) probed: usize,
     pub(crate) load_ms_max: u64,
+    /// The time from the start of a watched fault by which service must have returned.
+    pub(crate) allowance: Duration,
+    /// The maximum number of faults in one round.
+    pub(crate) overlap: u64,
     /// The number of bits that each flip fault flips.
     pub(crate) flips: u64,
     /// Whether the load includes outgoing mail.
@@ -63,6 +71,8 @@ impl Order {
         let can_recover = self.nodes == super::faults::quorum::RECOVERABLE_NODES;
         let all =
             Fault::value_variants().iter().copied().filter(|fault| can_recover || *fault != Fault::Recover);
+        let can_split = self.nodes >= super::faults::cut::PARTIAL_NODES_MIN;
+        let all = all.filter(|fault| can_split || *fault != Fault::CutPartial);
         let all = all.filter(|fault| self.cold_tier || !fault.is_cold());
         let possible: Vec<Fault> = all.filter(|fault| self.nodes > 1 || !fault.needs_others()).collect();
         let mut faults = crate::run::named(&possible, &self.faults)?;
@@ -93,6 +103,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
         accounts: order.accounts,
         mesh: order.nodes > 1,
         holds_format: faults.contains(&Fault::Upgrade),
+        is_measured: false,
         planted: order.planted,
     };
     report.cluster = Some(ClusterReport { nodes: order.nodes, ..ClusterReport::default() });
@@ -100,7 +111,7 @@ pub(crate) async fn run(order: &Order, folder: &Path, seed: u64, report: &mut Re
     let bar = crate::run::bar(order.rounds);
     let mut verifier = Verifier::default();
     for number in 1..=order.rounds {
-        let round = draw(&cluster, &faults, number, &mut random).await;
+        let round = draw(&cluster, &faults, number, order.overlap, &mut random).await;
         bar.set_message(format!("{}, {} acknowledged", round.names(), report.reported.acknowledged));
         let mut of_round = OfRound { round: number, faults: round.faults(), ..OfRound::default() };
         let result = round.run(order, &cluster, &mut verifier, &mut random, &mut of_round).await;
@@ -154,12 +165,12 @@ struct Round {
     drawn: Vec<(Fault, usize)>,
 }
 
-/// Picks one to three faults. The first fault of a round is chosen in rotation.
-async fn draw(cluster: &Cluster, from: &[Fault], round: u64, random: &mut Random) -> Round {
+/// Picks up to `overlap` faults. The first fault of a round is chosen in rotation.
+async fn draw(cluster: &Cluster, from: &[Fault], round: u64, overlap: u64, random: &mut Random) -> Round {
     let mut drawn: Vec<(Fault, usize)> = Vec::new();
     let turn = usize::try_from(round - 1).unwrap_or(0) % from.len().max(1);
     let leaders = cluster.status().await.map(|status| status.leaders()).unwrap_or_default();
-    for at in 0..random.within(1..FAULTS_MAX + 1) {
+    for at in 0..random.within(1..overlap + 1) {
         let fault = if at == 0 { from.get(turn) } else { random.pick(from) };
         let Some(&fault) = fault else { break };
         let claimed = |claim: Claim| drawn.iter().any(|(other, _)| other.claim() == claim);
@@ -213,7 +224,9 @@ impl Round {
         let begin = Instant::now();
         let load = Load::start(&target, order.sessions, random);
         let probes = Probes::start(&target, first, &cluster.accounts.logins, random);
-        let struck = self.strike(cluster, random).await;
+        let mut watched = Vec::new();
+        let struck = self.strike(order, cluster, &mut watched, random).await;
+        of_round.watched = self.watched(cluster).map(|(fault, _)| fault);
         let ms = random.within(0..order.load_ms_max.max(1));
         sleep(Duration::from_millis(ms)).await;
         // After a finding, leave the nodes untouched to preserve the evidence.
@@ -223,6 +236,7 @@ impl Round {
         };
         let end = Instant::now();
         let mut history = load.stop().await;
+        history.sent.append(&mut watched);
         if self.drawn.iter().any(|(fault, _)| *fault == Fault::Recover) {
             history.allow_forgotten_states();
         }
@@ -273,13 +287,48 @@ impl Round {
         self.drawn.iter().filter(|(fault, _)| fault.flips()).map(|(_, victim)| *victim)
     }
 
+    /// Returns the fault during which service is checked, with its victim.
+    fn watched(&self, cluster: &Cluster) -> Option<(Fault, usize)> {
+        let first = self.drawn.first().copied();
+        first.filter(|(fault, _)| fault.is_watched() && cluster.nodes >= WATCHED_NODES_MIN)
+    }
+
+    /// Injects and reverts the watched fault, and then all faults together. Adds the messages of the
+    /// check to `sent`.
+    async fn strike(
+        &self,
+        order: &Order,
+        cluster: &Arc<Cluster>,
+        sent: &mut Vec<Sent>,
+        random: &mut Random,
+    ) -> Result<(), Stop> {
+        if let Some((fault, victim)) = self.watched(cluster) {
+            let watch = Arc::new(Watch::prepare(cluster, order.allowance, fault.may_slow_down()).await?);
+            let mut scene = Scene::new(cluster, victim, random.fork());
+            scene.watch = Some(Arc::clone(&watch));
+            sleep(Duration::from_millis(random.within(BEGIN_MS))).await;
+            let struck = Box::pin(fault.strike(scene)).await;
+            let (messages, findings) = watch.finish();
+            sent.extend(messages);
+            struck?;
+            if !findings.is_empty() {
+                return Err(Stop::Found(findings));
+            }
+            if self.drawn.len() == 1 {
+                return Ok(());
+            }
+            heal(cluster, random).await?;
+        }
+        self.strike_together(cluster, random).await
+    }
+
     /// Injects each fault at its scheduled time and waits until all are reverted. The faults run on
     /// this thread, because some block (when copying a disk) and must not stall the load.
-    async fn strike(&self, cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
+    async fn strike_together(&self, cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
         let mut under_way = JoinSet::new();
         let here = LocalSet::new();
         for (fault, victim) in self.drawn.iter().copied() {
-            let scene = Scene { cluster: Arc::clone(cluster), victim, random: random.fork() };
+            let scene = Scene::new(cluster, victim, random.fork());
             let begin = Duration::from_millis(random.within(BEGIN_MS));
             let strike = async move {
                 sleep(begin).await;
@@ -301,7 +350,7 @@ impl Round {
 }
 
 /// Reverts all faults, waits until every node serves, and rebuilds corrupt nodes.
-async fn heal(cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
+pub(super) async fn heal(cluster: &Arc<Cluster>, random: &mut Random) -> Result<(), Stop> {
     cluster.net.heal()?;
     cluster.links.heal();
     for number in 1..=cluster.nodes {
@@ -342,6 +391,5 @@ fn count(
     let probes: Vec<_> = seen.iter().flat_map(|client| client.sent.iter().cloned()).collect();
     of_round.reported += Tally::of(&crate::load::History { sent: probes, ..Default::default() });
     of_round.probes = seen.iter().map(|client| client.successes.len() as u64).sum();
-    let ms = |gap: Duration| u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
-    of_round.gaps_ms = gaps::longest(seen, begin, end).into_iter().map(ms).collect();
+    of_round.gaps_ms = gaps::longest(seen, begin, end).into_iter().map(crate::run::ms).collect();
 }

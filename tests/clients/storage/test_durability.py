@@ -24,6 +24,8 @@ from conftest import PROGRAM, Server, beside, needs
 from mail import bodies, imap, lmtp, without_added
 
 SECONDS_MAX = 240
+# The time by which service must have returned during a fault. It only bounds the wait.
+ALLOWANCE_SECONDS = 90
 
 pytestmark = [pytest.mark.tier("full", "any_driver", "slow"), needs("estafette-chaos", "gcc", "mount", "umount")]
 
@@ -32,7 +34,7 @@ def chaos(folder, faults, rounds, *options, sessions=8):
     """Runs the given number of rounds. Returns the report and the exit status."""
     command = [beside("estafette-chaos", "ESTAFETTE_CHAOS"), "run", "--program", PROGRAM, "--faults", ",".join(faults), "--rounds", str(rounds),
                "--accounts", "6", "--sessions", str(sessions), "--load-ms-max", "500", "--folder", str(folder / "chaos"),
-               "--json", *options]
+               "--allowance", str(ALLOWANCE_SECONDS), "--json", *options]
     done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX)
     assert done.stdout, done.stderr
     return json.loads(done.stdout), done.returncode
@@ -266,9 +268,34 @@ def test_three_nodes(tmp_path):
     assert report["findings"] == [], (report["seed"], report["cluster"]["failed"], report["findings"][:5], report["folder"])
     assert status == 0 and report["holds"]
     assert report["reported"]["acknowledged"] > 0 and report["cluster"]["probes"] > 0
+    assert [one["watched"] for one in report["cluster"]["rounds"]] == ["kill", "cut", "power-loss"]
     assert report["reported"]["resynced"] > 0
     assert report["outbound"]["relayed"] > 0 and report["outbound"]["bounced"] > 0
     shutil.rmtree(tmp_path / "chaos")
+
+
+HALF_ALIVE = ["stalled-disk", "slow-disk", "all-disks-slow", "closed-port", "blocked-calls", "cut-link", "flap-link", "large-packets",
+              "clock-ahead", "clock-behind", "rolling"]
+
+
+@pytest.mark.tier("long", "serial", "any_driver")
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+@needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
+@pytest.mark.parametrize("nodes, fault", [(3, fault) for fault in HALF_ALIVE] + [(5, "cut-partial"), (5, "rolling")])
+def test_ready_nodes_serve_during_a_fault(tmp_path, nodes, fault):
+    report = run(tmp_path, [fault], 1, "--nodes", str(nodes), "--probed", "2", sessions=2)
+    assert report["cluster"]["faults"][fault]["watched"] == 1
+
+
+@pytest.mark.tier("long", "serial", "any_driver")
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+@needs("nft", "ip", "unshare", "nsenter", "mkfs.ext4")
+def test_the_time_without_service_can_be_measured():
+    command = [beside("estafette-chaos", "ESTAFETTE_CHAOS"), "failover", "--program", PROGRAM, "--faults", "kill", "--repeat", "1", "--json"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX)
+    assert done.returncode == 0, done.stdout + done.stderr
+    [trial] = json.loads(done.stdout)["trials"]
+    assert trial["outage_ms"] > 0 and trial["refused"] > 0, "the killed node was never missed"
 
 
 @pytest.mark.tier("long", "serial", "any_driver")

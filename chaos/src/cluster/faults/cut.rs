@@ -4,13 +4,26 @@
 //! data, and fails requests promptly (4xx, NO). After the partition heals, the nodes converge
 //! without intervention.
 
-use super::Scene;
-use crate::error::Stop;
+use super::{Number, Scene};
+use crate::error::{ChaosError, Stop};
+use std::ops::Range;
 
-/// The number of state changes of a flapping link, and the duration of each state.
-const CHANGES: std::ops::Range<u64> = 4..24;
-const CHANGE_MS: std::ops::Range<u64> = 50..900;
-const LOST_PERCENT: std::ops::Range<u64> = 3..35;
+const LOST_PERCENT: Range<u64> = 3..35;
+/// The smallest cluster in which a connected majority remains during a partial partition.
+pub(crate) const PARTIAL_NODES_MIN: usize = 5;
+
+/// The rhythm of flapping links.
+struct Rhythm {
+    /// The number of times that the links go down, unless the fault is watched.
+    cycles: Range<u64>,
+    down_ms: Range<u64>,
+    up_ms: Range<u64>,
+}
+
+/// The links return before they count as broken.
+const FAST: Rhythm = Rhythm { cycles: 2..12, down_ms: 50..900, up_ms: 50..900 };
+/// The links count as broken in each cycle.
+const SLOW: Rhythm = Rhythm { cycles: 1..4, down_ms: 3500..6000, up_ms: 500..3000 };
 
 pub(super) async fn whole(mut scene: Scene) -> Result<(), Stop> {
     let victim = scene.victim;
@@ -41,15 +54,71 @@ pub(super) async fn one_way(mut scene: Scene) -> Result<(), Stop> {
     Ok(())
 }
 
-pub(super) async fn flapping(mut scene: Scene) -> Result<(), Stop> {
+/// Kills a node, and leaves the leader of the control group a link to only one other node. That
+/// follower still gets heartbeats, and the connected majority needs its vote.
+pub(super) async fn partial(mut scene: Scene) -> Result<(), Stop> {
+    let status = scene.cluster.status().await;
+    let leader = status.and_then(|status| status.control_leader()).unwrap_or(scene.victim);
+    if leader == scene.victim {
+        scene.victim = scene.other();
+    }
     let victim = scene.victim;
-    for _ in 0..scene.random.within(CHANGES) / 2 {
-        scene.cluster.net.isolate(victim, true)?;
-        scene.pause_ms(CHANGE_MS).await;
-        scene.cluster.net.isolate(victim, false)?;
-        scene.pause_ms(CHANGE_MS).await;
+    let mut unreachable: Vec<Number> = scene.others().into_iter().filter(|node| *node != leader).collect();
+    let follower = scene.random.pick(&unreachable).copied();
+    unreachable.retain(|node| Some(*node) != follower);
+    scene.member().await?.kill();
+    cut_links(&scene, leader, &unreachable, true)?;
+    scene.hold_with(&[victim, leader]).await;
+    cut_links(&scene, leader, &unreachable, false)?;
+    let mut random = scene.random.fork();
+    scene.member().await?.launch(&mut random)?;
+    Ok(())
+}
+
+/// Partitions and reconnects the victim in quick succession.
+pub(super) async fn flapping(scene: Scene) -> Result<(), Stop> {
+    let others = scene.others();
+    flap(scene, &others, &FAST).await
+}
+
+/// Cuts and restores one link of the victim, for seconds at a time.
+pub(super) async fn flapping_link(mut scene: Scene) -> Result<(), Stop> {
+    let other = scene.other();
+    flap(scene, &[other], &SLOW).await
+}
+
+async fn flap(mut scene: Scene, others: &[Number], rhythm: &Rhythm) -> Result<(), Stop> {
+    let cluster = scene.cluster.clone();
+    let affected = [scene.victim];
+    let Some(watch) = scene.watch.take() else {
+        let cycles = scene.random.within(rhythm.cycles.clone());
+        return Ok(repeat_cuts(&mut scene, others, rhythm, cycles).await?);
+    };
+    // The check ends within its allowance.
+    tokio::select! {
+        _ = watch.require_service(&cluster, &affected) => {}
+        result = repeat_cuts(&mut scene, others, rhythm, u64::MAX) => result?,
+    }
+    Ok(cut_links(&scene, scene.victim, others, false)?)
+}
+
+async fn repeat_cuts(
+    scene: &mut Scene,
+    others: &[Number],
+    rhythm: &Rhythm,
+    cycles: u64,
+) -> Result<(), ChaosError> {
+    for _ in 0..cycles {
+        cut_links(scene, scene.victim, others, true)?;
+        scene.pause_ms(rhythm.down_ms.clone()).await;
+        cut_links(scene, scene.victim, others, false)?;
+        scene.pause_ms(rhythm.up_ms.clone()).await;
     }
     Ok(())
+}
+
+fn cut_links(scene: &Scene, node: Number, others: &[Number], cut: bool) -> Result<(), ChaosError> {
+    others.iter().try_for_each(|other| scene.cluster.net.cut_link(node, *other, cut))
 }
 
 pub(super) async fn loss(mut scene: Scene) -> Result<(), Stop> {

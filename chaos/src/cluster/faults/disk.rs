@@ -10,6 +10,8 @@ use crate::error::Stop;
 /// Free space on a nearly full disk.
 const LEFT_BYTES: u64 = 90 * 1024 * 1024;
 const SYNC_MS: std::ops::Range<u64> = 20..1500;
+/// The delay of each fsync, in milliseconds, at which a node must give way.
+pub(crate) const SLOW_SYNC_MS: u64 = 2000;
 /// Log messages that show that a node needs a restart.
 const NO_MORE: [&str; 1] = ["the store is read-only"];
 
@@ -29,7 +31,7 @@ pub(super) async fn full(mut scene: Scene) -> Result<(), Stop> {
 }
 
 pub(super) async fn slow(mut scene: Scene) -> Result<(), Stop> {
-    let ms = scene.random.within(SYNC_MS);
+    let ms = if scene.watch.is_some() { SLOW_SYNC_MS } else { scene.random.within(SYNC_MS) };
     scene.member().await?.slow_disk(ms)?;
     scene.hold().await;
     scene.member().await?.slow_disk(0)?;

@@ -4,9 +4,10 @@
 mod clock;
 pub(super) mod cold;
 mod compact;
-mod cut;
-mod disk;
+pub(super) mod cut;
+pub(super) mod disk;
 mod flip;
+pub(super) mod half_alive;
 mod kill;
 mod membership;
 mod moves;
@@ -23,6 +24,7 @@ use super::Cluster;
 use super::bucket::Failure;
 use super::member::Member;
 use super::net::Number;
+use super::watch::Watch;
 use crate::error::{ChaosError, Stop};
 use crate::random::Random;
 use clap::ValueEnum;
@@ -50,8 +52,20 @@ pub(crate) enum Fault {
     Cut,
     /// Drop packets in one direction only.
     CutOneWay,
+    /// Cut the link between two nodes.
+    CutLink,
+    /// Kill one of five nodes, and cut the leader of the control group off from all but one other.
+    CutPartial,
+    /// Drop the packets to a node's mesh port. Its own calls work.
+    ClosedPort,
+    /// Drop a node's packets to the mesh ports of the others. Their calls to it work.
+    BlockedCalls,
+    /// Drop the large packets to and from a node.
+    LargePackets,
     /// Partition and reconnect a node repeatedly.
     Flap,
+    /// Cut and restore one link repeatedly, for seconds at a time.
+    FlapLink,
     /// Drop a fraction of the packets.
     Loss,
     /// Add latency to links and limit their bandwidth.
@@ -60,6 +74,10 @@ pub(crate) enum Fault {
     DiskFull,
     /// Delay every fsync.
     SlowDisk,
+    /// Let no fsync return.
+    StalledDisk,
+    /// Delay every fsync on all nodes.
+    AllDisksSlow,
     /// Make every fsync fail.
     SyncFails,
     /// Flip bits in SST files. `--flips` sets their number.
@@ -70,6 +88,10 @@ pub(crate) enum Fault {
     FlipWal,
     /// Step the wall clock of a node, and later correct it.
     Clock,
+    /// Set the wall clock of a node days ahead.
+    ClockAhead,
+    /// Set the wall clock of a node days behind.
+    ClockBehind,
     /// Simulate power loss on one node.
     PowerLoss,
     /// Simulate power loss on all nodes at once.
@@ -119,7 +141,9 @@ impl Fault {
     pub(crate) fn claim(self) -> Claim {
         match self {
             Fault::Cut | Fault::CutOneWay | Fault::Flap | Fault::Loss | Fault::SlowLink => Claim::Nothing,
-            Fault::Membership | Fault::Moves => Claim::Nothing,
+            Fault::CutLink | Fault::FlapLink | Fault::LargePackets => Claim::Nothing,
+            Fault::ClosedPort | Fault::BlockedCalls | Fault::Membership | Fault::Moves => Claim::Nothing,
+            Fault::AllDisksSlow | Fault::CutPartial => Claim::All,
             Fault::PowerLossAll | Fault::Rolling | Fault::Snapshot => Claim::All,
             Fault::Upgrade | Fault::QuorumLoss | Fault::Recover | Fault::ColdCrash => Claim::All,
             _ if self.is_cold() => Claim::Nothing,
@@ -168,7 +192,22 @@ impl Fault {
     pub(crate) fn needs_others(self) -> bool {
         let network = self.claim() == Claim::Nothing && !self.is_cold();
         let copies = matches!(self, Fault::Wipe | Fault::Snapshot | Fault::Rollback);
-        network || copies || self.flips() || self == Fault::QuorumLoss
+        let comparison = matches!(self, Fault::AllDisksSlow | Fault::ClockAhead | Fault::ClockBehind);
+        network || copies || comparison || self.flips() || self == Fault::QuorumLoss
+    }
+
+    /// Whether service is checked during the fault. The others take the quorum away, concern the object
+    /// store or the placement, or look to clients like `Kill` or `Rolling`.
+    pub(crate) fn is_watched(self) -> bool {
+        let takes_quorum = matches!(self, Fault::PowerLossAll | Fault::QuorumLoss | Fault::Recover);
+        let moves_data = matches!(self, Fault::Membership | Fault::Moves | Fault::Snapshot);
+        let is_alike = matches!(self, Fault::Wipe | Fault::Rollback | Fault::Compact | Fault::Upgrade);
+        !(takes_quorum || moves_data || is_alike || self.flips() || self.is_cold())
+    }
+
+    /// Whether a ready node may respond slowly during the fault, because it need not give way.
+    pub(crate) fn may_slow_down(self) -> bool {
+        matches!(self, Fault::Flap | Fault::Loss | Fault::SlowLink | Fault::AllDisksSlow)
     }
 
     /// Whether all messages on the victim must be verified byte for byte afterwards.
@@ -184,16 +223,26 @@ impl Fault {
             Fault::Stop => stop::stop(scene).await,
             Fault::Cut => cut::whole(scene).await,
             Fault::CutOneWay => cut::one_way(scene).await,
+            Fault::CutPartial => cut::partial(scene).await,
+            Fault::CutLink
+            | Fault::ClosedPort
+            | Fault::BlockedCalls
+            | Fault::LargePackets
+            | Fault::StalledDisk => half_alive::steady(scene, self).await,
             Fault::Flap => cut::flapping(scene).await,
+            Fault::FlapLink => cut::flapping_link(scene).await,
             Fault::Loss => cut::loss(scene).await,
             Fault::SlowLink => slow::slow_link(scene).await,
             Fault::DiskFull => disk::full(scene).await,
             Fault::SlowDisk => disk::slow(scene).await,
+            Fault::AllDisksSlow => half_alive::all_disks_slow(scene).await,
             Fault::SyncFails => disk::sync_fails(scene).await,
             Fault::FlipSst => flip::flip(scene, "sst").await,
             Fault::FlipBlob => flip::flip(scene, "blob").await,
             Fault::FlipWal => flip::flip(scene, "log").await,
             Fault::Clock => clock::jump(scene).await,
+            Fault::ClockAhead => clock::long_jump(scene, 1).await,
+            Fault::ClockBehind => clock::long_jump(scene, -1).await,
             Fault::PowerLoss => power::one(scene).await,
             Fault::PowerLossAll => power::all(scene).await,
             Fault::Membership => membership::joins_and_leaves(scene).await,
@@ -219,9 +268,16 @@ pub(crate) struct Scene {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) victim: Number,
     pub(crate) random: Random,
+    /// Present if service is yet to be checked during this fault.
+    pub(crate) watch: Option<Arc<Watch>>,
 }
 
 impl Scene {
+    /// Creates the context of a fault that is not watched.
+    pub(crate) fn new(cluster: &Arc<Cluster>, victim: Number, random: Random) -> Scene {
+        Scene { cluster: Arc::clone(cluster), victim, random, watch: None }
+    }
+
     async fn member(&self) -> Result<MutexGuard<'_, Member>, ChaosError> {
         self.cluster.member(self.victim).await
     }
@@ -236,10 +292,18 @@ impl Scene {
         (1..=self.cluster.nodes).filter(|other| *other != self.victim).collect()
     }
 
-    /// Keeps the fault in effect for a random time.
+    /// Keeps a fault of the victim in effect.
     async fn hold(&mut self) {
-        let ms = self.random.within(HOLD_MS);
-        tokio::time::sleep(Duration::from_millis(ms)).await;
+        self.hold_with(&[self.victim]).await;
+    }
+
+    /// Keeps a fault of the nodes `affected` in effect until service has been checked, or else for a
+    /// random time.
+    async fn hold_with(&mut self, affected: &[Number]) {
+        match self.watch.take() {
+            Some(watch) => drop(watch.require_service(&self.cluster, affected).await),
+            None => self.pause_ms(HOLD_MS).await,
+        }
     }
 
     async fn pause_ms(&mut self, ms: std::ops::Range<u64>) {

@@ -13,7 +13,8 @@ const ACCOUNTS: usize = 3;
 pub(super) async fn there_and_on(mut scene: Scene) -> Result<(), Stop> {
     let program = scene.cluster.program().to_owned();
     let data = scene.cluster.data(1);
-    let names = patiently(async || control::usernames(&program, &data).await).await?;
+    let shards = patiently(async || control::shards_by_username(&program, &data).await).await?;
+    let names: Vec<String> = shards.into_keys().collect();
     for _ in 0..ACCOUNTS {
         let Some(name) = scene.random.pick(&names).cloned() else { return Ok(()) };
         patiently(async || control::move_account(&program, &data, &name).await).await?;

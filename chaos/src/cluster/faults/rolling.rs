@@ -1,7 +1,7 @@
 //! Performs a rolling restart, as for an upgrade.
 //!
 //! Expected: the cluster status reports each node as safe to stop, each node shuts down cleanly,
-//! and clients of the other nodes are barely affected.
+//! and no client that follows readiness is refused.
 
 use super::{Scene, patiently};
 use crate::cluster::control;
@@ -13,11 +13,23 @@ use tokio::time::Instant;
 
 /// Timeout for the status to report a node as safe to stop.
 const SAFE_WAIT: Duration = Duration::from_secs(90);
+/// How long the operator waits for all nodes to be ready after a restart.
+const READY_WAIT: Duration = Duration::from_secs(20);
 const LOOK_PAUSE: Duration = Duration::from_millis(300);
 
 pub(super) async fn restart(mut scene: Scene) -> Result<(), Stop> {
+    let cluster = scene.cluster.clone();
+    match scene.watch.take() {
+        Some(watch) => watch.require_no_refusals(&cluster, restart_each(&mut scene)).await,
+        None => restart_each(&mut scene).await,
+    }
+}
+
+async fn restart_each(scene: &mut Scene) -> Result<(), Stop> {
     for number in 1..=scene.cluster.nodes {
-        restart_one(&mut scene, number, None).await?;
+        restart_one(scene, number, None).await?;
+        // An overlapping fault may keep a node unready. The status still decides what is safe.
+        scene.cluster.await_readiness(READY_WAIT).await;
     }
     Ok(())
 }
