@@ -27,7 +27,7 @@ use crate::proposer::{Response, Waiting};
 use crate::snapshot;
 use crate::state::{Rows, StateMachine};
 use crate::types::{BoxedResult, Raft, Types};
-use crate::{GroupId, NodeId, Proposal, References};
+use crate::{GroupId, NodeId, Proposal, References, TRANSFER_TIME_MAX, until_moving_deadline};
 
 /// A Raft group with a replica on this node. It is cheap to clone.
 #[derive(Clone)]
@@ -53,8 +53,9 @@ pub(crate) struct Limits {
     pub(crate) read_index_timeout: Duration,
 }
 
-/// How long a follower waits to apply a proposal that the leader has committed. After this, the
-/// call still succeeds, although the write is not yet readable on this node.
+/// How long a follower waits to apply a proposal that the leader has committed, counted from the last
+/// progress of the group's transfers. After this, the call still succeeds, although the write is not yet
+/// readable on this node.
 const READABLE_WAIT: Duration = Duration::from_secs(30);
 /// How long a forwarded proposal's blobs stay pinned while its entry has not yet reached this node.
 const PIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -64,6 +65,10 @@ const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a request still waits for a leader that has been replaced. One that handed over its
 /// leadership responds within this time, and a frozen one never does.
 const REPLACED_LEADER_WAIT: Duration = Duration::from_millis(150);
+
+/// How long a leader that has resigned still waits for its proposals. They complete within this time,
+/// unless its disk has stalled or it has no quorum.
+const RESIGNED_LEADER_WAIT: Duration = Duration::from_secs(1);
 
 /// The stage that a proposal must reach before the call returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -204,13 +209,25 @@ impl Group {
     /// not fail the call.
     async fn wait_readable(&self, index: u64) {
         let mut left = self.0.shared.left.subscribe();
+        let mut readable = self.0.shared.readable.subscribe();
+        let applied = async { readable.wait_for(|readable| *readable >= index).await.is_ok() };
+        let began = Instant::now();
+        let deadline = || {
+            let latest = self.advanced_at().map_or(began, |at| at.max(began));
+            (latest + READABLE_WAIT).min(began + TRANSFER_TIME_MAX)
+        };
         tokio::select! {
-            readable = self.readable(index, READABLE_WAIT) => if !readable {
+            applied = until_moving_deadline(deadline, applied) => if applied != Some(true) {
                 let group = self.id();
                 tracing::warn!(%group, index, "replica is lagging; a committed write is not yet readable on this node");
             },
             _ = left.wait_for(|left| *left) => {}
         }
+    }
+
+    /// Returns the time at which a transfer of the group last advanced.
+    pub(crate) fn advanced_at(&self) -> Option<Instant> {
+        self.0.client.transfers.advanced_at(self.id())
     }
 
     /// Queues a proposal on this node as the leader, and returns its index and response. `by` is
@@ -227,6 +244,9 @@ impl Group {
         if this.shared.store.health() == Health::Full && !proposal.is_small() {
             return Err(Error::Full);
         }
+        if this.leader_state.has_resigned() {
+            return Err(Error::NotLeader { group: self.id(), leader: None });
+        }
         if self.has_failed_commands() {
             self.screen(&proposal).await?;
         }
@@ -235,7 +255,24 @@ impl Group {
         let group = self.id();
         this.queue.send(waiting).await.map_err(|_| self.fault().unwrap_or(Error::Unavailable { group }))?;
         this.group_commit.arrived(|| this.queue.max_capacity() - this.queue.capacity());
-        wait.await.unwrap_or_else(|_| Err(self.fault().unwrap_or(Error::Interrupted { group })))
+        let response = if this.leader_state.is_alone() {
+            wait.await.ok()
+        } else {
+            tokio::select! {
+                biased;
+                response = wait => response.ok(),
+                () = self.resigned() => None,
+            }
+        };
+        response.unwrap_or_else(|| Err(self.fault().unwrap_or(Error::Interrupted { group })))
+    }
+
+    /// Resolves shortly after this node has given up the leadership.
+    async fn resigned(&self) {
+        let state = &self.0.leader_state;
+        // This cannot fail, because `state` owns the sender.
+        let _ = state.changes().wait_for(|()| state.has_resigned()).await;
+        tokio::time::sleep(RESIGNED_LEADER_WAIT).await;
     }
 
     /// Waits until entry `index` has been applied here. Returns false on timeout.

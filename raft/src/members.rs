@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::leader_state::Leader;
 use crate::peers::wire::{Done, Refused, Reply, Rpc};
 use crate::peers::{PeerClient, serve};
-use crate::{Channel, Failure, Group, GroupId, NodeId};
+use crate::{Channel, Failure, Group, GroupId, NodeId, Standing};
 
 /// A replica that lags by at most this many entries counts as caught up.
 const CAUGHT_UP_LAG_MAX: u64 = 64;
@@ -55,6 +55,8 @@ pub struct Status {
     #[n(14)] pub failure: Option<Failure>,
     /// The evidence that the node started from an old copy of its store, until it is rebuilt.
     #[n(15)] pub rollback: Option<String>,
+    /// How fit the node is to lead. Version 0.1.0 does not report it.
+    #[n(16)] pub standing: Option<Standing>,
 }
 
 /// The status of one member of a group.
@@ -90,7 +92,14 @@ impl Status {
     /// Returns whether the reporting replica could serve proposals as the leader.
     #[must_use]
     pub fn can_lead(&self) -> bool {
-        !self.full && self.failure.is_none() && self.rollback.is_none()
+        let is_fit = self.standing != Some(Standing::Unfit);
+        is_fit && !self.full && self.failure.is_none() && self.rollback.is_none()
+    }
+
+    /// Returns whether the reporting replica may be given the leadership although the leader is healthy.
+    #[must_use]
+    pub fn should_lead(&self) -> bool {
+        self.can_lead() && self.standing.is_none_or(|standing| standing == Standing::Well)
     }
 
     /// Returns the IDs of all voters.
@@ -121,6 +130,7 @@ impl Group {
     pub fn status(&self) -> Status {
         // openraft's metrics are updated only after callers have received their responses.
         let readable = Some(*self.0.shared.readable.borrow()).filter(|index| *index > 0);
+        let standing = self.0.client.health.report().standing;
         let metrics = self.0.raft.metrics();
         let now = metrics.borrow_watched();
         let membership = now.membership_config.membership();
@@ -136,10 +146,13 @@ impl Group {
             is_voter: voters.contains(&node),
             match_index: match_index(node),
         };
-        let is_leader = now.state == ServerState::Leader;
+        // A stalled disk keeps openraft from learning of the next leader.
+        let has_resigned =
+            now.state == ServerState::Leader && self.0.leader_state.has_resigned_in(now.current_term);
+        let is_leader = now.state == ServerState::Leader && !has_resigned;
         Status {
             group: self.id(),
-            leader: now.current_leader.map(NodeId),
+            leader: now.current_leader.filter(|_| !has_resigned).map(NodeId),
             is_leader,
             term: now.current_term,
             last,
@@ -147,6 +160,7 @@ impl Group {
             applied: readable.or(now.last_applied.as_ref().map(|_| 0)),
             failure: self.0.shared.containment.failure(),
             rollback: self.0.client.generations.evidence(),
+            standing: Some(standing),
             snapshot: now.snapshot.as_ref().map(|id| id.index),
             purged: now.purged.as_ref().map(|id| id.index),
             voters: voters.len(),

@@ -18,11 +18,13 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::blocking::blocking;
+use crate::clock::Clock;
 use crate::containment::{rebuild, resolve};
 use crate::erase;
 use crate::error::Error;
 use crate::group::{Group, Inner, Limits};
 use crate::group_commit::GroupCommit;
+use crate::health::monitor;
 use crate::keys::{self, Meta};
 use crate::leader_state::{self, LeaderState};
 use crate::log::{Alive, LogBounds, LogStore, Shared};
@@ -35,8 +37,8 @@ use crate::runtime;
 use crate::state::StateMachine;
 use crate::types::{BoxedResult, NO_VOTE, Raft, Types, Vote};
 use crate::{
-    Channel, Checksum, GroupId, Machine, NoTransport, NodeId, Reconfiguration, RemoteGroup, Settings, Status,
-    Transport, codec,
+    Channel, Checksum, GroupId, HealthReport, Machine, NoTransport, NodeId, Reconfiguration, RemoteGroup,
+    Settings, Status, Transport, codec,
 };
 
 /// Hosts all Raft groups of one node, on the dedicated [`crate::Threads`] or else on the current runtime.
@@ -45,8 +47,12 @@ pub struct Node {
     id: NodeId,
     client: Arc<PeerClient>,
     settings: Settings,
-    groups: Mutex<BTreeMap<GroupId, Opened>>,
+    groups: Arc<Groups>,
+    /// The task of the health monitor, which runs from the opening of a group until the shutdown.
+    monitor: Mutex<Option<JoinHandle<()>>>,
 }
+
+type Groups = Mutex<BTreeMap<GroupId, Opened>>;
 
 /// An entry in the table of groups. It is `None` while the group is being opened.
 struct Opened(Option<Running>);
@@ -58,10 +64,6 @@ struct Running {
     gone: mpsc::Receiver<Infallible>,
 }
 
-/// How long a candidate for a leadership transfer may take to report its status.
-const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(300);
-/// The interval between checks whether a leadership transfer has completed.
-const TRANSFER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a group may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -101,7 +103,7 @@ impl Node {
         }
         let client = Arc::new(PeerClient::new(id, store.clone(), transport, settings.snapshots.clone()));
         client.generations.load(&store)?;
-        Ok(Self { store, id, client, settings, groups: Mutex::default() })
+        Ok(Self { store, id, client, settings, groups: Arc::default(), monitor: Mutex::default() })
     }
 
     /// Opens a group. A new group is initialized with this node as its only voter.
@@ -141,6 +143,7 @@ impl Node {
                 Ok(running) => {
                     let opened = running.group.clone();
                     self.groups.lock().insert(group, Opened(Some(running)));
+                    self.monitor.lock().get_or_insert_with(|| self.start_monitor());
                     Ok(opened)
                 }
                 Err(error) => {
@@ -180,7 +183,9 @@ impl Node {
             limits: self.limits(),
         }));
         lead(&opened, bootstrap).await?;
-        let proposer = Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, &self.settings);
+        let clock = Arc::clone(self.clock());
+        let proposer =
+            Proposer::new(raft.clone(), Arc::clone(&shared), queue, group_commit, clock, &self.settings);
         let control = self.group(GroupId::CONTROL).unwrap_or_else(|| opened.clone());
         let mut tasks = vec![
             crate::spawn(rollback::survey::run(opened.clone(), control, bootstrap)),
@@ -194,6 +199,31 @@ impl Node {
             tasks.push(crate::spawn(rollback::announce(opened.clone())));
         }
         Ok(Running { group: opened, tasks, gone })
+    }
+
+    fn start_monitor(&self) -> JoinHandle<()> {
+        let groups = Arc::downgrade(&self.groups);
+        let groups = move || Some(open_groups(&*groups.upgrade()?));
+        let lease = Duration::from_millis(lease_ms(&self.settings));
+        crate::spawn(monitor::run(Arc::clone(&self.client), lease, groups))
+    }
+
+    /// Returns the health of this node. The call is cheap, and does not touch the disk.
+    #[must_use]
+    pub fn health(&self) -> HealthReport {
+        self.client.health.report()
+    }
+
+    /// Returns the health of `node`, which may be this node. Returns `None` if no report has arrived in
+    /// the last seconds, because the node is unreachable or runs version 0.1.0.
+    #[must_use]
+    pub fn health_of(&self, node: NodeId) -> Option<HealthReport> {
+        if node == self.id { Some(self.health()) } else { self.client.health.report_of(node) }
+    }
+
+    /// Makes this node unready and unfit for the rest of its run, so that it gives up its leaderships.
+    pub fn begin_stop(&self) {
+        self.client.health.begin_stop();
     }
 
     fn limits(&self) -> Limits {
@@ -213,6 +243,27 @@ impl Node {
         Raft::new(self.id.0, Arc::new(config), network, log, state).await.map_err(|fatal| {
             shared.fault.seen().unwrap_or_else(|| Error::Stopped { group, cause: Arc::new(fatal) })
         })
+    }
+
+    /// Returns this node's clock.
+    #[must_use]
+    pub fn clock(&self) -> &Arc<Clock> {
+        &self.client.clock
+    }
+
+    /// Records the time on disk, so that the next start can notice a jump of the clock. A simulation
+    /// records nothing, because the record includes the uptime of the real machine.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    #[crate::boxed]
+    pub async fn save_clock(&self) -> std::io::Result<()> {
+        if self.store.is_manual() {
+            return Ok(());
+        }
+        let clock = Arc::clone(self.clock());
+        let store = self.store.clone();
+        blocking(&self.store, move || clock.save(&store)).await.map_err(std::io::Error::other)?
     }
 
     /// Returns the evidence that this node started from an old copy of its store, until it is rebuilt.
@@ -350,8 +401,7 @@ impl Node {
     /// Returns all groups that are open on this node.
     #[must_use]
     pub fn groups(&self) -> Vec<Group> {
-        let groups = self.groups.lock();
-        groups.values().filter_map(|opened| opened.0.as_ref()).map(|running| running.group.clone()).collect()
+        open_groups(&self.groups)
     }
 
     /// Returns whether this node has a log for the group, whether or not the group is open.
@@ -381,39 +431,12 @@ impl Node {
     }
 
     /// Transfers the leadership of all groups to caught-up voters, and waits at most `within`. Call
-    /// this before shutdown to avoid an election timeout, or when the disk is full.
+    /// this before shutdown to avoid an election timeout.
     #[crate::boxed]
     pub async fn transfer_leadership(&self, within: Duration) {
-        let led = self.groups().into_iter().filter(|group| group.status().is_leader);
-        let all = join_all(led.map(async |group| {
-            // The groups are handled concurrently, so an unresponsive successor delays only its own
-            // group.
-            let Some(successor) = self.successor(&group).await else { return };
-            if let Err(error) = group.reconfigure(Reconfiguration::TransferLeadership(successor)).await {
-                tracing::debug!(group = %group.id(), %error, "leadership transfer failed");
-            }
-            while group.status().is_leader {
-                tokio::time::sleep(TRANSFER_POLL_INTERVAL).await;
-            }
-        }));
+        let groups = self.groups();
         // Groups that were not transferred in time fall back to an election.
-        let _ = tokio::time::timeout(within, all).await;
-    }
-
-    /// Returns the first candidate that responds and can lead.
-    async fn successor(&self, group: &Group) -> Option<NodeId> {
-        for successor in group.successors() {
-            let response = self.status_at(successor, group.id());
-            if tokio::time::timeout(SUCCESSOR_TIMEOUT, response)
-                .await
-                .ok()
-                .flatten()
-                .is_some_and(|status| status.can_lead())
-            {
-                return Some(successor);
-            }
-        }
-        None
+        let _ = tokio::time::timeout(within, join_all(groups.iter().map(Group::hand_over))).await;
     }
 
     /// Stops all groups, without waiting for space on a full disk. Acknowledged proposals are
@@ -421,11 +444,22 @@ impl Node {
     #[crate::boxed]
     pub async fn shutdown(&self) {
         self.store.set_waiting(false);
+        let monitor = self.monitor.lock().take();
+        if let Some(monitor) = monitor {
+            monitor.abort();
+            // The task holds the store, which the caller may be about to close.
+            let _ = monitor.await;
+        }
         let groups = std::mem::take(&mut *self.groups.lock());
         for running in groups.into_values().filter_map(|opened| opened.0) {
             stop(running).await;
         }
     }
+}
+
+fn open_groups(groups: &Groups) -> Vec<Group> {
+    let groups = groups.lock();
+    groups.values().filter_map(|opened| opened.0.as_ref()).map(|running| running.group.clone()).collect()
 }
 
 /// Initializes a new group if `bootstrap` is set, and starts an election if this node is the
@@ -476,6 +510,11 @@ fn heartbeat_ms(settings: &Settings) -> u64 {
     settings.heartbeat_ms.max(50)
 }
 
+/// The leader's lease, which is also the longest election timeout.
+fn lease_ms(settings: &Settings) -> u64 {
+    heartbeat_ms(settings).saturating_mul(11) / 5
+}
+
 fn config(group: GroupId, settings: &Settings) -> Config {
     let heartbeat = heartbeat_ms(settings);
     Config {
@@ -487,7 +526,7 @@ fn config(group: GroupId, settings: &Settings) -> Config {
         // plus their election timeout. Two heartbeats may thus be lost. With the defaults, failover
         // takes about two seconds.
         election_timeout_min: heartbeat.saturating_mul(6) / 5,
-        election_timeout_max: heartbeat.saturating_mul(11) / 5,
+        election_timeout_max: lease_ms(settings),
         // A sole member needs no timer. `leader_state::track` enables ticks when there are more
         // members.
         enable_tick: false,

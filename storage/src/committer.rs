@@ -10,6 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll, Waker};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -73,6 +74,12 @@ struct Queue {
     abandoned: Vec<Abandoned>,
     bytes: usize,
     closed: bool,
+    /// Since when a commit has been waiting or in progress without any commit ending.
+    busy_since: Option<Instant>,
+    /// When the last group commit ended, and how long it took.
+    last_commit: Option<(Instant, Duration)>,
+    /// The task that drives a manual committer, while it waits for a commit.
+    driver: Option<Waker>,
 }
 
 /// The state that the committer shares with the store.
@@ -185,6 +192,38 @@ impl Shared {
         !self.queue.lock().commits.is_empty()
     }
 
+    /// See [`crate::Store::poll_queued_commits`].
+    pub(crate) fn poll_commits(&self, context: &Context<'_>) -> Poll<()> {
+        let mut queue = self.queue.lock();
+        if !queue.commits.is_empty() {
+            return Poll::Ready(());
+        }
+        queue.driver = Some(context.waker().clone());
+        Poll::Pending
+    }
+
+    /// See [`crate::Store::commit_latency`].
+    pub(crate) fn commit_latency(&self) -> Duration {
+        let queue = self.queue.lock();
+        let present = queue.busy_since.map(|since| since.elapsed());
+        present.max(queue.last_commit.map(|(_, took)| took)).unwrap_or_default()
+    }
+
+    /// See [`crate::Store::idle_for`].
+    pub(crate) fn idle_for(&self) -> Option<Duration> {
+        let queue = self.queue.lock();
+        let idle = queue.last_commit.map_or(Duration::MAX, |(ended, _)| ended.elapsed());
+        queue.busy_since.is_none().then_some(idle)
+    }
+
+    /// Records the end of a group commit.
+    fn committed(&self) {
+        let now = Instant::now();
+        let mut queue = self.queue.lock();
+        queue.last_commit = queue.busy_since.map(|since| (now, now.saturating_duration_since(since)));
+        queue.busy_since = (!queue.commits.is_empty()).then_some(now);
+    }
+
     /// Returns whether a commit that hit a full disk should be retried.
     fn waits(&self) -> bool {
         self.waiting.load(Ordering::Relaxed) && !self.queue.lock().closed
@@ -211,8 +250,13 @@ impl Shared {
             return done(Err(Error::Closed));
         }
         queue.bytes += bytes;
+        queue.busy_since.get_or_insert_with(Instant::now);
         queue.commits.push_back(Commit { batch, marks, done, bytes });
+        let driver = queue.driver.take();
         drop(queue);
+        if let Some(driver) = driver {
+            driver.wake();
+        }
         self.filled.notify_one();
     }
 
@@ -371,6 +415,7 @@ impl Committer {
             thread::sleep(SPACE_RETRY_INTERVAL);
             result = self.write(&commits);
         }
+        self.shared.committed();
         notify(commits, &result);
     }
 

@@ -254,6 +254,27 @@ impl Store {
         self.0.shared.has_commits()
     }
 
+    /// Is ready while a commit waits for the committer, and otherwise wakes the caller when one is
+    /// queued. It is meant for the one task that calls [`Store::commit_step`].
+    pub fn poll_queued_commits(&self, context: &std::task::Context<'_>) -> std::task::Poll<()> {
+        self.0.shared.poll_commits(context)
+    }
+
+    /// Returns how long the last group commit took, or how long the present one has taken if that is
+    /// longer. The time that a commit waits behind earlier ones does not count, so the result shows the
+    /// speed of the disk and not the load. The call does not touch the disk.
+    #[must_use]
+    pub fn commit_latency(&self) -> Duration {
+        self.0.shared.commit_latency()
+    }
+
+    /// Returns the time since the last commit ended, or `None` while one is waiting or in progress. The
+    /// time is [`Duration::MAX`] before the first commit.
+    #[must_use]
+    pub fn idle_for(&self) -> Option<Duration> {
+        self.0.shared.idle_for()
+    }
+
     /// Returns whether the store is in [`CommitMode::Manual`].
     #[must_use]
     pub fn is_manual(&self) -> bool {

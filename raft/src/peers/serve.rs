@@ -52,11 +52,18 @@ pub(crate) async fn serve(
             let answer = survey::answer(&client.store, crate::GroupId(request.group), group.as_ref());
             reply(answer.map_err(|error| refused(&error)))
         }
-        (Rpc::BlobPart(part), _) => reply(client.take_part(from, part, tail).await),
+        (Rpc::BlobPart(part), group) => {
+            let taken = client.take_part(from, part, tail).await;
+            if let Some(group) = group.filter(|group| taken.is_ok() && group.remote_leader() == Some(from)) {
+                client.transfers.record(group.id(), tokio::time::Instant::now());
+            }
+            reply(taken)
+        }
         (Rpc::BlobRead { hash, chunk }, _) => {
             reply(client.part_of(estafette_storage::BlobHash(hash), chunk).await)
         }
         (Rpc::BlobsRead { hashes }, _) => reply(client.small_blobs(hashes).await),
+        (Rpc::Probe(report), _) => reply(Ok(client.probed(from, report))),
         (Rpc::HasAllBlobs, _) => reply(client.has_all_blobs().await),
         (call, None) => closed(&call),
         (call, Some(group)) => of_group(client, &group, from, call, tail).await,
@@ -110,6 +117,7 @@ fn of_group<'a>(
                 reply(index.map_err(|error| refused(&error)))
             }
             Rpc::Rebuild { applied } => reply(group.accept_rebuild(from, applied)),
+            Rpc::Progress => reply(Ok(client.transfers.idle_ms(group.id()))),
             Rpc::Status => reply(Ok(group.status())),
             Rpc::Checksum => reply(group.checksum().await.map_err(|error| refused(&error))),
             Rpc::Members(change) => reply(reconfigure_as_leader(group, change).await),
@@ -119,6 +127,7 @@ fn of_group<'a>(
             | Rpc::BlobsRead { .. }
             | Rpc::HasAllBlobs
             | Rpc::Generation(_)
+            | Rpc::Probe(_)
             | Rpc::Survey => reply::<()>(Err(Refused::Unknown)),
         }
     })

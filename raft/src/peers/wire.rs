@@ -8,8 +8,8 @@
 use bytes::Bytes;
 use estafette_record::{Decode, Encode, Record, as_bytes};
 
-use crate::Reconfiguration;
 use crate::codec::{LogIdRow, Undecodable, VoteRow};
+use crate::{HealthReport, Reconfiguration};
 
 /// The head of a request.
 #[rustfmt::skip]
@@ -71,6 +71,19 @@ pub(crate) enum Rpc {
     #[n(14)] Generation(#[n(0)] u64),
     /// Requests the receiver's vote and the end of its log. → [`Reply<crate::rollback::survey::Answer>`]
     #[n(15)] Survey,
+    /// Tests the link, and carries the sender's health. The tail is padding. → [`Reply<Probed>`]
+    #[n(16)] Probe(#[n(0)] HealthReport),
+    /// Requests the milliseconds since a transfer of the group last advanced. → [`Reply<Option<u64>>`]
+    #[n(17)] Progress,
+}
+
+/// The answer to [`Rpc::Probe`].
+#[rustfmt::skip]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Probed {
+    #[n(0)] pub(crate) report: HealthReport,
+    /// The receiver's own wall clock, in milliseconds since the Unix epoch.
+    #[n(1)] pub(crate) time_ms: u64,
 }
 
 /// The head of [`Rpc::Append`].
@@ -318,6 +331,7 @@ mod tests {
             full: true,
             failure: None,
             rollback: None,
+            standing: None,
         };
         let requests =
             calls.map(|call| fixture::record(&call.clone(), &Request { group: 16, call, remembered: None }));

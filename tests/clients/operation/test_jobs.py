@@ -50,16 +50,16 @@ def test_the_node_works_although_the_first_run_of_every_job_panics(tmp_path):
 
 
 def test_a_job_that_keeps_failing_is_shown_and_does_not_flood_the_log(tmp_path):
-    with with_failpoints(Node(tmp_path), {"disk-check": "return"}) as node:
+    with with_failpoints(Node(tmp_path), {"quorum-check": "return"}) as node:
         def metric(name):
-            return metrics(node)[f'estafette_job_{name}{{name="disk-check"}}']
+            return metrics(node)[f'estafette_job_{name}{{name="quorum-check"}}']
         wait_for(lambda: metric("consecutive_failures") >= 3, "three failures")
         assert metric("panics_total") == 0
         for name in ("last_run_timestamp_seconds", "last_error_timestamp_seconds"):
             assert abs(time.time() - metric(name)) < 30
-        row, = (line for line in node.command("job", "list").stdout.splitlines() if "disk-check" in line)
+        row, = (line for line in node.command("job", "list").stdout.splitlines() if "quorum-check" in line)
         assert "failpoint" in row
-        assert node.whole_log().count("disk-check") == 1
+        assert node.whole_log().count("quorum-check") == 1
 
 
 def test_a_failed_mail_listener_stops_the_node(tmp_path):

@@ -1,22 +1,13 @@
-//! Decides what a node does when its store has failed or is full.
+//! Decides what a node does when its store has failed.
 //!
 //! A failed node exits if the others have a quorum without it, because they can serve its clients
 //! and it cannot. Otherwise it stays up and serves the data that is still readable.
-//!
-//! A node with a full disk stays up and transfers its leaderships, because a full leader would
-//! reject the mail of all nodes.
 
 use estafette_mailstore::MailStore;
-use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Group, NodeId};
 use estafette_storage::{Health, Store};
 use futures_util::future::join_all;
 use std::sync::Arc;
-use std::time::Duration;
-
-const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// The timeout of a leadership transfer, and the least time between two attempts.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The kind of failure of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,21 +54,6 @@ impl StoreFailure {
             StoreFailure::Disk => "Its disk failed: check the disk and restart the node.",
         }
     }
-}
-
-pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
-    jobs.add(Job::every("disk-check", DISK_CHECK_INTERVAL), mail, yield_leadership_when_full);
-}
-
-/// Transfers all leaderships if the disk is full.
-async fn yield_leadership_when_full(mail: Arc<MailStore>) -> JobResult {
-    if mail.peers().is_joined() && mail.store().health() == Health::Full {
-        tokio::join!(
-            mail.peers().raft().transfer_leadership(TRANSFER_TIMEOUT),
-            tokio::time::sleep(TRANSFER_TIMEOUT)
-        );
-    }
-    Ok(Done)
 }
 
 /// Whether every group of this node has a quorum of running voters without it.

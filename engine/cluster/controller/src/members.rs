@@ -134,6 +134,7 @@ mod tests {
             quorum_ms: None,
             failure: None,
             rollback: None,
+            standing: None,
             running: true,
         }
     }

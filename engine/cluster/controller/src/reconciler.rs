@@ -281,7 +281,8 @@ async fn remove_drained_nodes(
     }
 }
 
-/// Spreads the leaderships: the shard's number selects its preferred leader among the voters.
+/// Spreads the leaderships: the shard's number selects its preferred leader among the voters. A node that
+/// has been ill lately is passed over.
 async fn balance(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) {
     for (shard, replicas) in placements {
         let group = GroupId::shard(shard.0);
@@ -294,7 +295,7 @@ async fn balance(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec
         if wanted == leader || !status.is_caught_up(wanted) || !cluster.peers.reaches(wanted) {
             continue;
         }
-        if cluster.peers.raft().status_at(wanted, group).await.is_some_and(|there| there.can_lead()) {
+        if cluster.peers.raft().status_at(wanted, group).await.is_some_and(|there| there.should_lead()) {
             let order = cluster
                 .peers
                 .raft()

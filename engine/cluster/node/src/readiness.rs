@@ -1,4 +1,5 @@
-//! Tracks whether the local directory is current, which logins and `/health/ready` require.
+//! Decides whether this node serves. Logins require a current directory, and `/health/ready` also requires
+//! that the node's health shows no [`Obstacle`].
 //!
 //! A node remembers its last leader, and its own connections may work although no leader reaches it.
 //! A job therefore passes a read barrier every second, so that a login needs none. A node has no
@@ -6,7 +7,7 @@
 
 use crate::job::{Done, Job, Jobs};
 use crate::{CallError, Channel, NodeId, PeerCall, Peers};
-use estafette_raft::{Error, GroupId};
+use estafette_raft::{Error, GroupId, Obstacle};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -46,9 +47,16 @@ impl Peers {
         self.names_mesh_address && !self.is_joined() && self.directory.read().is_unused()
     }
 
-    /// Whether new mail is deferred at once, because this node is partitioned or is being rebuilt.
+    /// Whether new mail is deferred at once, because this node is partitioned, is being rebuilt, or has a
+    /// slow disk or a wrong clock.
     pub fn defers_mail(&self) -> bool {
-        self.is_partitioned() || self.raft.rollback().is_some()
+        let is_ill = || {
+            matches!(
+                self.raft.health().obstacle,
+                Some(Obstacle::SlowDisk { .. } | Obstacle::WrongClock { .. })
+            )
+        };
+        self.is_partitioned() || self.raft.rollback().is_some() || (self.is_joined() && is_ill())
     }
 
     /// Asks `node` for [`Peers::has_current_directory`]. An older program gets the benefit of the doubt.
@@ -110,7 +118,12 @@ impl Peers {
     /// Describes why this node does not serve, as the object of "waits for".
     pub fn waiting_for(&self) -> Option<String> {
         let is_current = self.has_current_directory();
-        if let Some(rebuild) = self.describe_rebuild() {
+        let obstacle = self.raft.health().obstacle;
+        // The loss of the quorum explains more than one of its broken links does.
+        let is_link = matches!(obstacle, Some(Obstacle::LinkToLeader { .. }));
+        if let Some(obstacle) = obstacle.filter(|_| !is_link) {
+            Some(describe_obstacle(obstacle))
+        } else if let Some(rebuild) = self.describe_rebuild() {
             Some(rebuild)
         } else if self.awaits_cluster() {
             Some(AWAITED_CLUSTER.to_owned())
@@ -118,6 +131,8 @@ impl Peers {
             || (!is_current && self.lacks_control_quorum())
         {
             Some(self.describe_quorum())
+        } else if let Some(obstacle) = obstacle {
+            Some(describe_obstacle(obstacle))
         } else {
             (!is_current)
                 .then(|| "a leader to reach it and to confirm that its directory is current".to_owned())
@@ -136,6 +151,16 @@ impl Peers {
         } else {
             format!("{text}; unreachable nodes: {}", missing.join(", "))
         })
+    }
+}
+
+/// Describes an obstacle, as the object of "waits for".
+fn describe_obstacle(obstacle: Obstacle) -> String {
+    match obstacle {
+        Obstacle::Stopping => format!("its sessions to end, because {obstacle}"),
+        Obstacle::SlowDisk { .. } => format!("its disk: {obstacle}"),
+        Obstacle::WrongClock { .. } => format!("the right time: {obstacle}"),
+        Obstacle::LinkToLeader { .. } => format!("the network: {obstacle}"),
     }
 }
 
