@@ -383,6 +383,42 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_cluster_link_broken{job="estafette", instance="a", peer="2", direction="out"}'
+        values: 0 0 1x30
+      - series: 'estafette_cluster_link_broken{job="estafette", instance="b", peer="1", direction="in"}'
+        values: 0 0 1x30
+      - series: 'estafette_storage_disk_latency_seconds{job="estafette", instance="a"}'
+        values: 0x9 2x20
+      - series: 'estafette_cluster_standing{job="estafette", instance="a"}'
+        values: 0 0 3 1 3 1 2x30
+    alert_rule_test:
+      - {alertname: EstafetteLinkBroken, eval_time: 6m, exp_alerts: []}
+      - alertname: EstafetteLinkBroken
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, peer: "2", direction: out}
+            exp_annotations:
+              summary: a cannot call node 2.
+              runbook_url: docs/guides/monitoring.md#estafettelinkbroken
+      - {alertname: EstafetteDiskSlow, eval_time: 11m, exp_alerts: []}
+      - alertname: EstafetteDiskSlow
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: The disk of a is slow or stalled.
+              runbook_url: docs/guides/monitoring.md#estafettediskslow
+      - {alertname: EstafetteNodeIll, eval_time: 16m, exp_alerts: []}
+      - alertname: EstafetteNodeIll
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a has not been fit to lead for 15 minutes.
+              runbook_url: docs/guides/monitoring.md#estafettenodeill
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_thread_stalls_total{job="estafette", instance="a", thread="session"}'
         values: 0 0 1x30
     alert_rule_test:
@@ -396,6 +432,30 @@ tests:
       - eval_time: 25m
         alertname: EstafetteThreadStalled
         exp_alerts: []
+
+  - interval: 1m
+    input_series:
+      - series: 'estafette_clock_in_doubt{job="estafette", instance="a"}'
+        values: 0 0 1x5 0x20
+      - series: 'estafette_log_time_ahead_seconds{job="estafette", instance="a"}'
+        values: 0x7 864000x20
+    alert_rule_test:
+      - alertname: EstafetteClockInDoubt
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: The clock of a is wrong or has jumped.
+              runbook_url: docs/guides/monitoring.md#estafetteclockindoubt
+      - {alertname: EstafetteClockInDoubt, eval_time: 15m, exp_alerts: []}
+      - {alertname: EstafetteLogTimeAhead, eval_time: 10m, exp_alerts: []}
+      - alertname: EstafetteLogTimeAhead
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: The time of a Raft group on a has run ahead.
+              runbook_url: docs/guides/monitoring.md#estafettelogtimeahead
 
   - interval: 1m
     input_series:

@@ -66,6 +66,33 @@ groups:
           summary: '{{ $labels.instance }} cannot reach all voters of its Raft groups.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettevoterunreachable'
 
+      - alert: EstafetteLinkBroken
+        expr: estafette_cluster_link_broken{direction="out"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot call node {{ $labels.peer }}.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettelinkbroken'
+
+      - alert: EstafetteDiskSlow
+        expr: quantile_over_time(0.5, estafette_storage_disk_latency_seconds[2m]) >= 0.5
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is slow or stalled.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettediskslow'
+
+      - alert: EstafetteNodeIll
+        expr: estafette_cluster_standing > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has not been fit to lead for 15 minutes.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettenodeill'
+
       - alert: EstafetteFrequentElections
         expr: max by (job, group) (changes(estafette_raft_term[15m])) > 5
         for: 5m
@@ -237,6 +264,24 @@ groups:
         annotations:
           summary: 'A {{ $labels.thread }} thread on {{ $labels.instance }} has stalled.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettethreadstalled'
+
+      - alert: EstafetteClockInDoubt
+        expr: estafette_clock_in_doubt == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} is wrong or has jumped.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafetteclockindoubt'
+
+      - alert: EstafetteLogTimeAhead
+        expr: estafette_log_time_ahead_seconds > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The time of a Raft group on {{ $labels.instance }} has run ahead.'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettelogtimeahead'
 
       - alert: EstafetteDiskSpaceLow
         expr: |

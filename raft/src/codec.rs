@@ -42,6 +42,8 @@ struct CommandsRow<'a> {
     #[cbor(n(1), with = "as_bytes")] seed: [u8; 16],
     #[b(2)] list: Vec<CommandRow<'a>>,
     #[n(3)] directive: Option<Directive>,
+    /// Absent unless it is true, which needs cluster format 4.
+    #[n(4)] time_in_doubt: Option<bool>,
 }
 
 #[rustfmt::skip]
@@ -72,7 +74,7 @@ pub(crate) struct LogIdRow {
 pub(crate) struct Applied {
     pub(crate) log_id: Option<LogId>,
     pub(crate) membership: StoredMembership,
-    /// The timestamp of the last entry. Later entries never get an earlier one.
+    /// The timestamp of the last entry. Later entries get no earlier one, except by a rewind.
     pub(crate) time_ms: u64,
 }
 
@@ -112,7 +114,14 @@ pub(crate) fn encode_entry(entry: &Entry) -> Vec<u8> {
             let commands = &data.commands;
             let list = commands.list.iter().map(CommandRow::from).collect();
             let directive = commands.directive.clone();
-            let row = CommandsRow { time_ms: commands.time_ms, seed: commands.seed, list, directive };
+            let time_in_doubt = commands.time_in_doubt.then_some(true);
+            let row = CommandsRow {
+                time_ms: commands.time_ms,
+                seed: commands.seed,
+                list,
+                directive,
+                time_in_doubt,
+            };
             (PayloadRow::Commands(row), commands.bytes())
         }
     };
@@ -130,6 +139,7 @@ pub(crate) fn decode_entry(index: u64, bytes: &[u8]) -> Result<Entry, Undecodabl
             let list = commands.list.iter().map(Command::from).collect();
             let commands = Commands {
                 time_ms: commands.time_ms,
+                time_in_doubt: commands.time_in_doubt == Some(true),
                 seed: commands.seed,
                 list,
                 directive: commands.directive,
@@ -269,7 +279,13 @@ mod tests {
             Command { payload: Bytes::from(vec![7; 1000]), blobs: vec![] },
         ];
         Payload::Normal(EntryData {
-            commands: Arc::new(Commands { time_ms: 1 << 40, seed: [3; 16], list, directive: None }),
+            commands: Arc::new(Commands {
+                time_ms: 1 << 40,
+                time_in_doubt: false,
+                seed: [3; 16],
+                list,
+                directive: None,
+            }),
             blobs: vec![],
         })
     }

@@ -12,6 +12,7 @@
 //! - A node refuses to start if its log or vote is older than what it acknowledged
 //!   ([`Node::start`]).
 //! - A node that runs on an old copy of its store is fenced and rebuilt ([`Node::rollback`]).
+//! - A node leads only while its writes complete and a majority can call it ([`Node::health`]).
 //!
 //! References such as "Raft §5.3" are to the extended version of the paper "In Search of an
 //! Understandable Consensus Algorithm".
@@ -43,6 +44,7 @@ mod counter;
 
 mod blocking;
 mod client;
+mod clock;
 mod codec;
 mod containment;
 mod declared_metrics;
@@ -51,6 +53,7 @@ mod error;
 mod gauges;
 mod group;
 mod group_commit;
+mod health;
 mod id;
 mod invariants;
 mod keys;
@@ -80,18 +83,21 @@ use estafette_boxed::boxed;
 
 pub use blocking::{Cancelled, blocking};
 pub use client::{Deadline, Fault, FaultInjector, GroupClient, GroupRoute, Retry, Timeouts};
+pub use clock::{Clock, ClockState};
 pub use containment::rows::{commands_set_aside, stalled_at};
 pub use containment::{Failure, Position, SetAside, Subject};
 pub use declared_metrics::METRICS;
 pub use error::{Class, Error, SnapshotError};
 pub use estafette_storage::NewBlob;
 pub use group::{Checksum, Group, Until};
+pub use health::{HealthReport, Obstacle, Standing};
 pub use id::{GroupId, NodeId};
 pub use machine::{Context, Machine, MachineError, Proposal, References, Walk};
 pub use members::{MemberStatus, Reconfiguration, Status};
 pub use node::Node;
+pub use peers::progress::{TRANSFER_TIME_MAX, until_moving_deadline};
 pub use remote::RemoteGroup;
 pub use settings::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX, Settings};
 pub use snapshot::is_installing;
 pub use threads::{Threads, spawn};
-pub use transport::{Call, Channel, NoTransport, Transport, TransportError};
+pub use transport::{Call, Channel, NoTransport, Progress, Transport, TransportError};

@@ -51,6 +51,8 @@ pub(crate) struct Shared {
     pub(crate) written: watch::Sender<u64>,
     /// The index of the last applied entry.
     pub(crate) readable: watch::Sender<u64>,
+    /// The log's time at the last applied entry, in milliseconds since the Unix epoch.
+    pub(crate) time_ms: AtomicU64,
     /// The highest index that a caller on a follower is known to wait for.
     pub(crate) awaited: watch::Sender<u64>,
     /// How long a commit notification waits for entries to piggyback on.
@@ -212,6 +214,7 @@ impl Shared {
             snapshot_lock: Mutex::default(),
             left: watch::Sender::new(false),
             has_peers: AtomicBool::new(false),
+            time_ms: AtomicU64::new(0),
             led_at: Mutex::default(),
             fence: Fence::new(
                 generations,

@@ -11,9 +11,12 @@ use crate::settings::SMALL_BYTES;
 /// The inputs of a command that are identical on all replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Context {
-    /// The leader's clock when it created the entry, in milliseconds since the Unix epoch. It never
-    /// decreases along the log.
+    /// The time at which the leader created the entry, in milliseconds since the Unix epoch. It
+    /// decreases along the log only by [`Machine::rewind`].
     pub time_ms: u64,
+    /// Whether `time_ms` is not confirmed. No data may then be dropped for its age, but credentials
+    /// still expire (decision 149).
+    pub time_in_doubt: bool,
     /// The index of the entry in the group's log.
     pub index: u64,
     /// The position of the command within its entry, starting at 0.
@@ -29,7 +32,7 @@ impl Context {
         /// The step is odd, so that different ordinals yield different seeds.
         const STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
         let moved = u128::from_le_bytes(entry_seed).wrapping_add(STEP.wrapping_mul(u128::from(ordinal)));
-        Self { time_ms, index, ordinal, seed: moved.to_le_bytes() }
+        Self { time_ms, time_in_doubt: false, index, ordinal, seed: moved.to_le_bytes() }
     }
 }
 
@@ -70,6 +73,16 @@ pub trait Machine: Send + 'static {
     /// enters the log and is set aside.
     fn scratch(&self, _command: &[u8]) -> Option<Box<dyn Machine>> {
         None
+    }
+
+    /// Called when the log's time has been set back to `time_ms`, after it had run ahead. Moves the times
+    /// in the rows that are later to `time_ms`, where they would delay something. Returns whether it has
+    /// stopped at a limit, and must be called again.
+    ///
+    /// # Errors
+    /// Any error is fatal for the group.
+    fn rewind(&mut self, _time_ms: u64, _tx: &mut Transaction) -> Result<bool, MachineError> {
+        Ok(false)
     }
 
     /// Called after the transaction of the preceding commands has been written. Implementations

@@ -8,6 +8,7 @@
 //! entry, the log store waits for free space instead.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
@@ -15,6 +16,7 @@ use estafette_storage::{BlobHash, Health};
 use openraft::error::ClientWriteError;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
+use crate::clock::{Clock, Stamp};
 use crate::error::Error;
 use crate::group_commit::{BatchBackoff, GroupCommit};
 use crate::log::Shared;
@@ -56,7 +58,7 @@ pub(crate) struct Proposer {
     most: usize,
     max_commands: usize,
     max_bytes: usize,
-    last_time_ms: u64,
+    clock: Arc<Clock>,
 }
 
 impl Proposer {
@@ -65,6 +67,7 @@ impl Proposer {
         shared: Arc<Shared>,
         queue: mpsc::Receiver<Waiting>,
         group_commit: Arc<GroupCommit>,
+        clock: Arc<Clock>,
         settings: &Settings,
     ) -> Self {
         let max_commands = settings.max_entry_commands.max(1);
@@ -85,7 +88,7 @@ impl Proposer {
             before: 0,
             max_commands,
             max_bytes: settings.max_entry_bytes,
-            last_time_ms: 0,
+            clock,
         }
     }
 
@@ -96,6 +99,7 @@ impl Proposer {
             let Ok(unanswered) = Arc::clone(&self.unanswered).acquire_owned().await else { return };
             let Ok(append) = Arc::clone(&self.appends).acquire_owned().await else { return };
             let Some(first) = self.first().await else { return };
+            self.clock.await_first_sample().await;
             let batch = self.gather(first);
             let batch = self.refuse_if_full(batch);
             self.before = batch.len();
@@ -179,15 +183,9 @@ impl Proposer {
             blobs.sort_unstable_by_key(|pending| (pending.blob.hash().0, pending.blob.is_absent()));
             blobs.dedup_by(|left, right| left.blob.hash() == right.blob.hash());
         }
-        let commands = Commands { time_ms: self.time_ms(), seed: seed(), list, directive: None };
+        let Stamp { time_ms, in_doubt } = self.clock.stamp(self.shared.time_ms.load(Ordering::Relaxed));
+        let commands = Commands { time_ms, time_in_doubt: in_doubt, seed: seed(), list, directive: None };
         (EntryData { commands: Arc::new(commands), blobs }, waiting)
-    }
-
-    /// Returns the wall-clock time, clamped so that it never decreases.
-    fn time_ms(&mut self) -> u64 {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        self.last_time_ms = self.last_time_ms.max(u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
-        self.last_time_ms
     }
 }
 

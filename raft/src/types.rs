@@ -80,6 +80,8 @@ pub(crate) struct PendingBlob {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Commands {
     pub(crate) time_ms: u64,
+    /// See [`crate::Context::time_in_doubt`].
+    pub(crate) time_in_doubt: bool,
     pub(crate) seed: [u8; 16],
     pub(crate) list: Vec<Command>,
     /// An entry with a directive has no commands.
@@ -94,6 +96,12 @@ pub(crate) struct Command {
 }
 
 impl Commands {
+    /// Returns the content of an entry that has only a directive, and leaves the log's time as it is.
+    pub(crate) fn of_directive(directive: Directive) -> Commands {
+        let directive = Some(directive);
+        Commands { time_ms: 0, time_in_doubt: false, seed: [0; 16], list: Vec::new(), directive }
+    }
+
     /// Returns the approximate memory use in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.list.iter().map(|command| command.payload.len() + command.blobs.len() * 32 + 64).sum()

@@ -125,6 +125,8 @@ pub(crate) enum Directive {
     #[n(0)] Verdict(#[n(0)] SetAside),
     /// Deletes a command that was set aside, and releases its blobs.
     #[n(1)] Discard(#[n(0)] Position),
+    /// Sets a log's time that is ahead back to that of the entry. It needs cluster format 4.
+    #[n(2)] Rewind,
 }
 
 /// The state that a replica's state machine shares with its other tasks.
@@ -171,5 +173,6 @@ mod tests {
         let bytes = b"\x82\x00\x82\x84\x82\x09\x02\x82\x61K\x81\x07\x61c\xf4\x80";
         assert_eq!(estafette_record::encode(&verdict), bytes);
         assert_eq!(estafette_record::encode(&Directive::Discard(position)), b"\x82\x01\x82\x09\x02");
+        assert_eq!(estafette_record::encode(&Directive::Rewind), b"\x81\x02");
     }
 }

@@ -209,7 +209,7 @@ impl Group {
 
     /// Commits a directive. It bypasses the proposer, whose limits a stall may have used up.
     async fn commit(&self, directive: Directive) -> Result<(), Error> {
-        let commands = Commands { time_ms: 0, seed: [0; 16], list: Vec::new(), directive: Some(directive) };
+        let commands = Commands::of_directive(directive);
         let data = EntryData { commands: Arc::new(commands), blobs: Vec::new() };
         match timeout(COMMIT_TIMEOUT, Box::pin(self.0.raft.client_write(data))).await {
             Ok(Ok(_)) => Ok(()),

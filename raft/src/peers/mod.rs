@@ -7,7 +7,8 @@
 //! - `forward` sends proposals and ReadIndex requests to the leader.
 //! - `blobs` and `files` transfer blobs and snapshots, and `blob_cache` keeps blobs until they are
 //!   used.
-//! - `fetching` retrieves missing blobs.
+//! - `fetching` retrieves missing blobs, and `probe` tests the link with a peer.
+//! - `progress` tracks whether transfers advance.
 
 pub(crate) mod batches;
 pub(crate) mod blob_cache;
@@ -17,6 +18,8 @@ pub(crate) mod files;
 pub(crate) mod forward;
 pub(crate) mod network;
 pub(crate) mod pipeline;
+mod probe;
+pub(crate) mod progress;
 pub(crate) mod serve;
 pub(crate) mod wire;
 
@@ -29,8 +32,11 @@ use estafette_storage::Store;
 
 use self::blob_cache::{BlobCache, PinnedBlobs};
 use self::files::Files;
+use self::progress::Transfers;
 use self::wire::{Refused, Request, Rpc};
 use crate::blocking::blocking;
+use crate::clock::Clock;
+use crate::health::NodeHealth;
 use crate::rollback::Generations;
 use crate::{Channel, GroupId, NodeId, Transport, TransportError};
 
@@ -41,7 +47,10 @@ pub(crate) struct PeerClient {
     pub(crate) blob_cache: BlobCache,
     pub(crate) pinned: Arc<PinnedBlobs>,
     pub(crate) files: Files,
+    pub(crate) transfers: Transfers,
     pub(crate) generations: Arc<Generations>,
+    pub(crate) clock: Arc<Clock>,
+    pub(crate) health: NodeHealth,
     transport: Arc<dyn Transport>,
 }
 
@@ -53,11 +62,14 @@ impl PeerClient {
         snapshots: PathBuf,
     ) -> PeerClient {
         PeerClient {
+            clock: Arc::new(Clock::open(&store)),
             id,
+            health: NodeHealth::new(store.clone()),
             store,
             blob_cache: BlobCache::default(),
             pinned: Arc::default(),
             files: Files::new(snapshots),
+            transfers: Transfers::default(),
             generations: Arc::default(),
             transport,
         }
@@ -82,8 +94,13 @@ impl PeerClient {
         tail: impl IntoIterator<Item = Bytes>,
     ) -> Result<T, TransportError> {
         let remembered = self.generations.of_peer(to);
+        let is_transfer = channel != Channel::Urgent
+            && matches!(call, Rpc::Append(_) | Rpc::Propose { .. } | Rpc::BlobPart(_));
         let request = wire::request(&Request { group: group.0, call, remembered }, tail);
-        let response = self.transport.call(to, channel, request).await?;
+        let response = match is_transfer {
+            true => self.transport.call_in_transfer(to, channel, request, self.transfers.of(group)).await?,
+            false => self.transport.call(to, channel, request).await?,
+        };
         wire::read_response(&response).map_err(|_| {
             tracing::warn!(%to, %group, "cannot decode response from peer");
             TransportError::NoResponse

@@ -5,8 +5,8 @@
 //! index after a crash. Responses are sent only after the transaction is written and the state
 //! machine has published it.
 //!
-//! A round holds a thread of Raft only for a few milliseconds of brief commands. All further work runs
-//! aside, while another thread serves the heartbeats and the other groups.
+//! A round holds a thread of Raft only for a few milliseconds of brief commands. All further work, and
+//! its write, run aside, while another thread serves the heartbeats and the other groups.
 
 mod stall;
 
@@ -15,8 +15,10 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use estafette_storage::{Batch, Family, Read, RowCache, Transaction, View};
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
@@ -26,6 +28,7 @@ use tokio::sync::oneshot;
 
 pub(crate) use self::stall::Standing;
 use crate::blocking::{Cancelled, blocking};
+use crate::clock::rewind;
 use crate::codec::{self, Applied};
 use crate::containment::trial::Suspects;
 use crate::containment::{self, Directive, Failure, Position, SetAside};
@@ -167,6 +170,7 @@ impl StateMachine {
         };
         aside_if(true, || self.guard(0, |machine| machine.load(&view)))?;
         self.load_suspects()?;
+        self.shared.time_ms.store(self.applied.time_ms, Ordering::Relaxed);
         self.shared.readable.send_replace(self.applied.log_id.map_or(0, |id| id.index));
         Ok(())
     }
@@ -267,6 +271,9 @@ impl StateMachine {
         index: u64,
         commands: &Commands,
     ) -> Result<Result<Responses, Failure>, Error> {
+        if commands.directive == Some(Directive::Rewind) {
+            return self.rewind(round, index, commands.time_ms).map(Ok);
+        }
         // A new leader's clock may be behind its predecessor's.
         self.applied.time_ms = self.applied.time_ms.max(commands.time_ms);
         let time_ms = self.applied.time_ms;
@@ -283,7 +290,10 @@ impl StateMachine {
                 responses.push(None);
                 continue;
             }
-            let context = Context::new(time_ms, index, ordinal, commands.seed);
+            let context = Context {
+                time_in_doubt: commands.time_in_doubt,
+                ..Context::new(time_ms, index, ordinal, commands.seed)
+            };
             let machine = &mut **self.machine.get_mut();
             let is_long = round.is_long() || !stall::is_brief(machine, &command.payload);
             let began = Instant::now();
@@ -306,6 +316,18 @@ impl StateMachine {
         Ok(Ok(Responses(responses)))
     }
 
+    /// Applies [`Directive::Rewind`] with the time of its entry.
+    fn rewind(&mut self, round: &mut Round, index: u64, entry_ms: u64) -> Result<Responses, Error> {
+        if entry_ms > self.applied.time_ms || rewind::is_ahead(self.applied.time_ms, entry_ms) {
+            self.applied.time_ms = entry_ms;
+        }
+        let time_ms = self.applied.time_ms;
+        let began = Instant::now();
+        let more = aside_if(true, || self.guard(index, |machine| machine.rewind(time_ms, &mut round.tx)))?;
+        round.spent += began.elapsed();
+        Ok(Responses(vec![more.then_some(Bytes::from_static(rewind::MORE))]))
+    }
+
     /// Writes the round, lets the state machine publish it, and sends the responses. Waits for free
     /// space if the disk is full. `round` is empty afterwards.
     async fn finish(&mut self, round: &mut Round) -> Result<(), Error> {
@@ -321,10 +343,11 @@ impl StateMachine {
             key
         };
         round.tx.put(Family::RaftMeta, key, codec::encode_applied(&self.applied));
-        let mut written = aside_if(round.is_long(), || self.shared.store.try_apply(&round.tx));
+        // Even a write without an fsync can hang, and the node must then still answer its peers.
+        let mut written = aside_if(true, || self.shared.store.try_apply(&round.tx));
         while self.shared.waits_for_space(&written) {
             tokio::time::sleep(SPACE_RETRY_INTERVAL).await;
-            written = self.shared.store.try_apply(&round.tx);
+            written = aside_if(true, || self.shared.store.try_apply(&round.tx));
         }
         written?;
         let round = std::mem::replace(round, Round::new(&self.shared, &self.row_cache));
@@ -338,6 +361,7 @@ impl StateMachine {
         } else if round.changes_suspects {
             self.load_suspects()?;
         }
+        self.shared.time_ms.store(self.applied.time_ms, Ordering::Relaxed);
         self.shared.applied(last.index);
         let callers = self.callers.get_mut();
         for (index, responses) in round.responses {

@@ -69,8 +69,13 @@ fn blob(term: u64, index: u64) -> NewBlob {
 fn entry(term: u64, index: u64) -> Entry {
     let blob = blob(term, index);
     let command = Command { payload: Bytes::copy_from_slice(&index.to_be_bytes()), blobs: vec![blob.hash()] };
-    let commands =
-        Commands { time_ms: 1_000_000 + index, seed: [7; 16], list: vec![command], directive: None };
+    let commands = Commands {
+        time_ms: 1_000_000 + index,
+        time_in_doubt: false,
+        seed: [7; 16],
+        list: vec![command],
+        directive: None,
+    };
     let payload = Payload::Normal(EntryData {
         commands: Arc::new(commands),
         blobs: vec![PendingBlob { blob, by: None }],

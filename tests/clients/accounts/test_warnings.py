@@ -80,7 +80,7 @@ def test_a_domain_warns_of_nearly_full_mailboxes_and_stuck_mail(server, clock):
 
     submit(ours.ann)
     submit(ours.bob)
-    clock.ahead(2 / 24)
+    clock.advance(2 / 24)
     submit(ours.ann)
     submit(theirs.ann)
     # This request measures the use of storage, which is otherwise sampled twice a minute.

@@ -131,7 +131,7 @@ def test_a_cluster_starts_after_its_certificates_expired(new_cluster, tmp_path):
     clock = Clock(tmp_path)
     cluster = new_cluster(environment=clock.environment)
     cluster.stop()
-    clock.ahead(days=100)
+    clock.advance(days=100)
     for node in cluster.start().nodes:
         assert "mesh certificate renewed" in node.whole_log()
         deliver(node, cluster.accounts[1], text(node.number))

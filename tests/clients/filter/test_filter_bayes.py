@@ -138,9 +138,9 @@ def test_ham_is_learned_from_mail_that_is_sent_answered_or_kept(new_server, tmp_
     store(node, leaver, [received("phishing", 1)], "$Junk")
     expect(node, 2, 1)
     node.command("account", "delete", leaver["username"], "--confirm", leaver["username"], "--purge")
-    clock.ahead(1)
+    clock.advance(1)
     store(node, reader, [received("news", 6)], r"\Seen")
-    clock.ahead(2.5)
+    clock.advance(2.5)
     # Of the mail that was only read, message 2 alone is old enough and free of suspicion.
     expect(node, 1, 2)
     with mail.imap(node, reader) as client:

@@ -279,9 +279,9 @@ def test_a_good_reputation_takes_three_days(tmp_path, names):
     try:
         trace(node, [send(node, node.accounts[:1], "a@young.test", unique_text()) for _ in range(21)][-1])
         assert score() is None
-        clock.ahead(2)
+        clock.advance(2)
         assert score() is None
-        clock.ahead(3.1)
+        clock.advance(3.1)
         assert score() == -1.5
     finally:
         node.stop()

@@ -85,7 +85,7 @@ def test_a_spamtrap_stops_its_message_and_its_client_for_a_day(new_server, tmp_p
         refused = client.sendmail("a@sender.test", [before["address"], "trap@demo.test", after["address"]], "Subject: trapped\n\ntext\n")
     assert refused[after["address"]][0] == 451 and count(node, before, "Junk") == 1
     trace_of(node, "trapped")
-    clock.ahead(1.01)
+    clock.advance(1.01)
     send(node, after["address"], "a day later", "text")
     assert count(node, after, "INBOX") == 1
 
@@ -107,17 +107,17 @@ def test_triplets_and_traces_expire(new_server, tmp_path):
     node = new_server(config=GREY, environment=clock.environment)
     person, senders = node.accounts[1], ["early@sender.test", "late@sender.test"]
     for minutes, waits in ((0, True), (10, True), (16, False)):
-        clock.ahead(minutes / 24 / 60)
+        clock.advance(minutes / 24 / 60)
         assert [is_greylisted(node, person, sender) for sender in senders] == [waits] * 2
         entries = 'estafette_greylist_entries{state="%s"}' % ("pending" if waits else "trusted")
         assert until(lambda: metrics(node).get(entries) == 2, 30)
     assert [metrics(node)[f'estafette_greylist_checks_total{{result="{state}"}}'] for state in ("new", "pending", "passed")] == [2] * 3
     assert "the unknown sender was greylisted" in node.command("trace", "--status", "greylisted").stdout
     for days, traces in ((29, 4), (35, 0)):
-        clock.ahead(days)
+        clock.advance(days)
         assert len(ask(node, "GET", "/traces")["items"]) == traces
     assert not is_greylisted(node, person, senders[0])
-    clock.ahead(37)
+    clock.advance(37)
     assert is_greylisted(node, person, senders[1])
 
 

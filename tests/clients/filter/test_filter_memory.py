@@ -122,11 +122,11 @@ def test_old_spam_is_removed_and_nothing_else(new_server, tmp_path):
     usual, careful = node.accounts[1:3]
     policy(node, careful, mode="quarantine")
     for days in (0, 2):
-        clock.ahead(days)
+        clock.advance(days)
         for person, text in ((usual, SPAM), (careful, SPAM), (usual, "See you at noon.")):
             send(node, person["address"], f"day {days}", text)
     assert (count(node, usual, "Junk"), quarantined(node, careful)) == (2, 2)
-    clock.ahead(31)
+    clock.advance(31)
     assert until(lambda: (count(node, usual, "Junk"), quarantined(node, careful)) == (1, 1), 30)
     assert count(node, usual, "INBOX") == 2
 

@@ -182,13 +182,13 @@ def test_junk_is_cleaned_by_policy_and_storage_is_kept_by_day(tmp_path, new_serv
     change(node, home(other), junk_days=50)
     console(node, "PUT", f"{home(other)}/files/note.txt", "An attachment of an auto-reply")
     kept = console(node, "GET", f"{home(other)}/mailboxes")["used_bytes"]
-    clock.ahead(35)
+    clock.advance(35)
     mail.wait_for(lambda: count(node, brief, "Junk") == 0, "expiry")
     # Only a day that has passed is answered from the samples, and a day's sample may be under way.
     send(node, brief["address"], "again", SPAM)
-    clock.ahead(38)
+    clock.advance(38)
     mail.wait_for(lambda: count(node, brief, "Junk") == 0, "the second expiry")
-    clock.ahead(39)
+    clock.advance(39)
     mail.wait_for(lambda: kept in list(storage(f"account={other['username']}").values())[:-1], "a storage sample")
     assert count(node, other, "Junk") == 1
     # Regression: these files expired with the quarantine.

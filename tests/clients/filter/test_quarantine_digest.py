@@ -49,7 +49,7 @@ def test_a_digest_lists_only_new_mail_and_stays_in_the_inbox(new_server, tmp_pat
         send(node, account["address"], "=?utf-8?q?First=0D=0Aoffer_https://evil.test/pay?=", SPAM)
     console(node, "PUT", f"{home(ann)}/forward", {"to": [target["address"]], "keep_copy": True})
     await_directory(node)
-    clock.ahead(1)
+    clock.advance(1)
     (digest,) = digests(node, ann, 1)
     text = digest.get_content()
     assert (digest.get_content_type(), digest["Auto-Submitted"]) == ("text/plain", "auto-generated")
@@ -60,7 +60,7 @@ def test_a_digest_lists_only_new_mail_and_stays_in_the_inbox(new_server, tmp_pat
     assert "quarantaine" in digests(node, carol, 1)[0]["Subject"]
 
     send(node, carol["address"], "Second offer", SPAM)
-    clock.ahead(2)
+    clock.advance(2)
     text = digests(node, carol, 2)[1].get_content()
     assert "Second offer" in text and "First" not in text
     assert [len(inbox(node, account)) for account in (ann, bob, carol, target)] == [1, 0, 2, 0]
@@ -81,7 +81,7 @@ def test_a_new_leader_repeats_no_digest(tmp_path):
         def pass_hours_until(look):
             """A node that has just become the leader first runs the job when the next hour begins."""
             for hour in itertools.islice(hours, 2):
-                clock.ahead(days + hour / 24)
+                clock.advance(days + hour / 24)
                 if until(look, HOUR_SECONDS):
                     return True
             return False

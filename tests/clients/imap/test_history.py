@@ -210,9 +210,9 @@ def test_expired_junk_is_kept_until_the_history_expires(tmp_path, new_server):
                       config='[storage]\nhistory_retention = "2d"\n[filter]\njunk_retention = "3d"\n')
     name = node.accounts[1]["username"]
     append(mail.imap(node, node.accounts[1]), "Junk", "spam")
-    clock.ahead(4)
+    clock.advance(4)
     mail.wait_for(lambda: command(node, "list", name), "the expiry of Junk")
-    clock.ahead(7)
+    clock.advance(7)
     assert command(node, "list", name) == []
     node.stop()
     assert json.loads(node.command("check", "--json").stdout)["good"]

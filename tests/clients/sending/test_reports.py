@@ -197,7 +197,7 @@ def test_a_report_on_a_hosted_domain_stays_inside(internet, node):
 @needs("gcc")
 def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(internet, tmp_path):
     clock, noon = Clock(tmp_path), (0.5 - time.time() % DAY / DAY) % 1
-    clock.ahead(noon)
+    clock.advance(noon)
     node = internet.server(CONFIG + 'retention = "2d"', public="192.0.2.100", hostname="day.provider.test",
                            environment=clock.environment)
     daily = dmarc_domain(internet, "daily.test", "p=none; rua=mailto:rua@daily.test")
@@ -206,7 +206,7 @@ def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(interne
         for one in node.nodes:
             send(one, "a@daily.test", node.accounts[1]["address"])
         node.stop()
-        clock.ahead(noon + days)
+        clock.advance(noon + days)
         node.start()
     content = parsed(daily.wait())
     assert [row["count"] for row in content["records"]] == [2 * len(node.nodes)]
@@ -214,7 +214,7 @@ def test_the_day_is_reported_once_across_restarts_and_old_reports_expire(interne
     assert len(report(node, "list", node.domain)) == 1
     wait_for(lambda: not console(node, "GET", "/queue")["items"], "the end of the delivery")
     node.stop()
-    clock.ahead(noon + 3)
+    clock.advance(noon + 3)
     node.start()
     assert report(node, "send")["sent"] == 0 and len(daily.messages) == 1
     assert report(node, "list", node.domain) == []

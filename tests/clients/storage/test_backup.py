@@ -537,7 +537,7 @@ def test_the_schedule_verifies_prunes_and_reports(start, repository, tmp_path):
     node = start(config=repository.settings(f'time = "{time_of_day}"\nkeep_daily = 2\nkeep_weekly = 0'),
                  environment=clock.environment)
     for day in range(3):
-        clock.ahead(day)
+        clock.advance(day)
         def done():
             return metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}') == day + 1
         wait_for(done, "the scheduled backup", 90)

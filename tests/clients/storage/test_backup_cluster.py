@@ -79,7 +79,7 @@ def test_one_node_runs_the_schedule_and_another_takes_over(tmp_path):
         return metrics(node).get('estafette_backup_jobs_total{kind="scheduled",result="done"}', 0)
 
     def night(days, node):
-        clock.ahead(days)
+        clock.advance(days)
         def is_new(one):
             return one["state"] == "verified" and one["time_ms"] > (time.time() + (days - 0.5) * 86400) * 1000
         def new():

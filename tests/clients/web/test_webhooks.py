@@ -310,7 +310,7 @@ def test_a_rejected_event_blocks_nothing_and_is_given_up_visibly(receiver, new_s
     attempts = len(endpoint.requests)
     node.start()
     wait_for(lambda: 400 in [one.status for one in endpoint.requests[attempts:]], "a retry after the restart")
-    clock.ahead(3.1)
+    clock.advance(3.1)
     (lost,) = endpoint.reaches(given_up=1, retrying=0)["recently_given_up"]
     assert (lost["id"], lost["event_type"]) == (endpoint.requests[0].headers["webhook-id"], "account.created")
     assert lost["id"] in node.command("webhook", "show", endpoint.id).stdout

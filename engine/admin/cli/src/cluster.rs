@@ -1,6 +1,7 @@
 //! `estafette cluster`: manages the cluster through a running node.
 
 use crate::client::Client;
+use crate::clocks::TimeCommand;
 use crate::failed_commands::{self, FailedCommands};
 use crate::output::{Column, joined, optional, print_json, yes_no};
 use crate::{CliError, Context, shard_move, units};
@@ -38,6 +39,9 @@ pub enum ClusterCommand {
     /// Show and resolve the commands that a Raft group cannot apply
     #[command(subcommand)]
     FailedCommands(FailedCommands),
+    /// Show the clocks of the nodes, confirm one, or repair the time of a Raft group
+    #[command(subcommand)]
+    Time(TimeCommand),
     /// Remove a node from the cluster, and wait until its replicas have moved
     Leave {
         /// The node ID [default: this node]
@@ -98,11 +102,12 @@ pub enum ClusterCommand {
     },
 }
 
-const NODES: [Column<wire::ClusterNode>; 7] = [
+const NODES: [Column<wire::ClusterNode>; 8] = [
     ("NODE", |v| v.id.to_string()),
     ("ADDRESS", |v| v.address.clone()),
     ("ZONE", |v| v.zone.clone()),
     ("STATE", |v| v.state.clone()),
+    ("STANDING", |v| optional(v.standing.map(wire::NodeStanding::as_str))),
     ("REACHABLE", |v| yes_no(v.reachable)),
     ("FORMAT", |v| optional(v.format)),
     ("SAFE TO STOP", |v| v.advice.clone()),
@@ -152,6 +157,7 @@ impl ClusterCommand {
             ClusterCommand::Status => status(context, client),
             ClusterCommand::Activity => crate::activity::nodes(context, client),
             ClusterCommand::FailedCommands(command) => command.run(context, client),
+            ClusterCommand::Time(command) => command.run(context, client),
             ClusterCommand::Compare => compare(context, client),
             ClusterCommand::Leave { node, no_wait } => leave(context, client, node, no_wait, was_removed),
             ClusterCommand::Migrate { account, abort: true, .. } => {
@@ -243,6 +249,12 @@ fn status(context: &Context, client: &mut Client) -> Result<(), CliError> {
     } else {
         context.output.list(&status.nodes, &NODES)?;
         context.output.line(&format!("Cluster format {} is active.", status.format))?;
+        context.output.line("")?;
+    }
+    for fault in &status.faults {
+        context.output.line(&fault.message)?;
+    }
+    if !status.faults.is_empty() {
         context.output.line("")?;
     }
     context.output.list(&status.groups, &GROUPS)?;

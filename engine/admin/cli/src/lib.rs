@@ -27,6 +27,7 @@ mod backup;
 mod branding;
 mod certificate;
 mod client;
+mod clocks;
 mod cluster;
 mod cold_tier;
 mod confirm;

@@ -26,10 +26,14 @@ pub(super) struct Report {
     pub(super) node: u64,
     pub(super) version: String,
     pub(super) accepts_mail: bool,
+    /// Why the node does not serve, as the object of "waits for".
+    pub(super) waiting_for: Option<String>,
     pub(super) is_writable: bool,
     pub(super) disk: Option<wire::DiskSpace>,
     /// The description of a current or recent stall of a shared thread.
     pub(super) stall: Option<String>,
+    /// `None` from a version that does not compare clocks.
+    pub(super) clock: Option<wire::NodeClock>,
     /// The groups of the node that have a leader, each with that leader.
     pub(super) leaders: Vec<(String, u64)>,
     /// The ID of each failed command, and whether it was set aside.
@@ -77,9 +81,11 @@ async fn report(health: &Arc<Health>) -> Report {
         node: health.peers.id().0,
         version: env!("CARGO_PKG_VERSION").to_owned(),
         accepts_mail: health.has_leaders() && health.mail.accepts_mail(),
+        waiting_for: health.waiting_for(),
         is_writable: health.mail.store().health() == estafette_storage::Health::Good,
         disk,
         stall: estafette_watchdog::recent_stall().map(|stall| stall.to_string()),
+        clock: Some(health.cluster.local_clock()),
         leaders: leaders.collect(),
         failed_commands: commands
             .map(|one| (one.id, one.state == wire::FailedCommandState::SetAside))

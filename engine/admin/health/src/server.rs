@@ -1,10 +1,10 @@
 //! The checks of the whole server. A check that depends on another is left out while that one fails.
 
 use super::nodes::{self, Report};
-use super::{List, Outcome, cold_tier, domain, integrations, queue};
+use super::{List, NAMES_MAX, Outcome, cold_tier, domain, integrations, queue};
 use crate::Health;
 use estafette_api_types::HealthSeverity::{Critical, Notice, Warning};
-use estafette_api_types::{self as wire, CertificateSource, CertificateState};
+use estafette_api_types::{self as wire, CertificateSource, CertificateState, FaultKind};
 use estafette_spam_filter::ScannerState;
 use estafette_storage::now_ms;
 use estafette_tickets::{Answer, Page, Query, Scope};
@@ -38,8 +38,9 @@ pub(super) struct Cluster {
 }
 
 pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
-    let ((reports, silent), stuck, certificates, tickets, cold) = tokio::join!(
+    let ((reports, silent), faults, stuck, certificates, tickets, cold) = tokio::join!(
         nodes::collect(health),
+        faults(health),
         queue::stuck(health),
         survey_certificates(health),
         tickets(health),
@@ -55,6 +56,8 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     let cluster = Cluster { reports, silent };
     let mut list = List::default();
     cluster.service(&mut list, &groups);
+    cluster.disks_and_links(&mut list, &faults);
+    cluster.clocks(&mut list);
     let waiting = Outcome::naming(&stuck.destinations).if_complete(stuck.is_complete);
     list.add("queue", Warning, "/operator/queue", waiting);
     list.add("senders", Warning, "/operator/queue?tab=busiest", Outcome::counting(held as u64));
@@ -97,7 +100,11 @@ impl Cluster {
             outcome.if_complete(self.reports.iter().all(|report| report.disk.is_some()))
         };
         let leaderless = groups.iter().filter(|group| self.leader(group).is_none());
-        list.add("mail-accepted", Critical, CLUSTER, self.nodes(|report| !report.accepts_mail));
+        let deferring = self.nodes(|report| !report.accepts_mail);
+        let reason = self.reports.iter().find_map(|report| {
+            Some(format!("node {} waits for {}", report.node, report.waiting_for.as_ref()?))
+        });
+        list.add("mail-accepted", Critical, CLUSTER, deferring.because(reason.as_ref()));
         list.add("leaders", Critical, CLUSTER, Outcome::naming(leaderless));
         list.add("replicas", Critical, CLUSTER, commands(false));
         list.add("stores", Critical, CLUSTER, self.nodes(|report| !report.is_writable));
@@ -117,6 +124,33 @@ impl Cluster {
             versions.clear();
         }
         list.add("versions", Warning, CLUSTER, Outcome::naming(versions).if_complete(self.silent.is_empty()));
+    }
+
+    pub(super) fn disks_and_links(&self, list: &mut List, faults: &[wire::NodeFault]) {
+        let outcome = |kind: FaultKind| {
+            let found = || faults.iter().filter(move |fault| fault.kind == kind);
+            let messages: Vec<&str> = found().take(NAMES_MAX).map(|fault| fault.message.as_str()).collect();
+            let detail = (!messages.is_empty()).then(|| messages.join(" "));
+            let outcome = Outcome::naming(found().map(|fault| fault.node));
+            outcome.because(detail.as_ref()).if_complete(self.silent.is_empty())
+        };
+        list.add("disk-latency", Critical, CLUSTER, outcome(FaultKind::SlowDisk));
+        list.add("links", Warning, CLUSTER, outcome(FaultKind::BrokenLink));
+    }
+
+    fn clocks(&self, list: &mut List) {
+        use wire::ClockState::{Comparing, Confirmed};
+        let clocks = || self.reports.iter().filter_map(|report| report.clock.as_ref());
+        let is_complete = self.silent.is_empty()
+            && clocks().filter(|clock| clock.state != Comparing).count() == self.reports.len();
+        let doubted = clocks().filter(|clock| !matches!(clock.state, Confirmed | Comparing));
+        let nodes = Outcome::naming(doubted.map(|clock| clock.node));
+        list.add("clocks", Warning, CLUSTER, nodes.if_complete(is_complete));
+        // Only a node with a confirmed time can tell, but any one replica of a group will do.
+        let ahead: BTreeSet<&String> =
+            clocks().flat_map(|clock| &clock.groups_ahead).map(|one| &one.group).collect();
+        let is_complete = is_complete && clocks().any(|clock| clock.state == Confirmed);
+        list.add("log-times", Warning, CLUSTER, Outcome::naming(ahead).if_complete(is_complete));
     }
 
     fn domains(&self, list: &mut List) {
@@ -160,6 +194,8 @@ impl Cluster {
         list.add("backup-recent", Warning, BACKUPS, recent).setup(condition.newest_ms.is_none());
         let intact = Outcome::fails_if(condition.is_damaged).if_complete(condition.is_listed);
         list.add("backup-intact", Warning, BACKUPS, intact);
+        let dates = Outcome::naming(&condition.future).if_complete(condition.is_listed);
+        list.add("backup-dates", Warning, BACKUPS, dates);
     }
 
     fn scanners(&self, list: &mut List) {
@@ -191,6 +227,14 @@ impl Cluster {
         let outcome = Outcome::naming(names).because(detail.as_ref()).if_complete(self.silent.is_empty());
         list.add("jobs", Warning, "/operator/jobs", outcome);
     }
+}
+
+/// The faults of the nodes that run. The check `nodes` names the others.
+async fn faults(health: &Health) -> Vec<wire::NodeFault> {
+    let reports = health.cluster.health_reports();
+    let mut faults = health.cluster.faults(&reports).await;
+    faults.retain(|fault| reports.is_heard(estafette_node::NodeId(fault.node)));
+    faults
 }
 
 async fn tickets(health: &Arc<Health>) -> Outcome {

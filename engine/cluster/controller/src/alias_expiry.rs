@@ -1,8 +1,7 @@
 //! Makes disposable aliases expire. The leader of the control group proposes each expiry.
 
 use estafette_node::Peers;
-use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_storage::now_ms;
+use estafette_node::job::{Done, Job, JobResult, Jobs, Postponed};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,8 +15,9 @@ pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
 }
 
 async fn expire(peers: Arc<Peers>) -> JobResult {
+    let Some(now_ms) = peers.confirmed_time_ms() else { return Ok(Postponed) };
     let mut result = Ok(Done);
-    let due: Vec<_> = peers.directory().read().due_expiries(now_ms()).take(EXPIRIES_MAX).collect();
+    let due: Vec<_> = peers.directory().read().due_expiries(now_ms).take(EXPIRIES_MAX).collect();
     for change in due {
         if let Err(error) = peers.system_change(change).await {
             result = Err(error.into());

@@ -61,6 +61,9 @@ pub enum Error {
     /// An order about a failed command was not carried out. The text says why.
     #[error("{0}")]
     FailedCommand(String),
+    /// An order about the time was not carried out. The text says why.
+    #[error("{0}")]
+    Time(String),
     /// `cluster recover` is not possible, or has failed.
     #[error("cannot recover: {0}")]
     Recovery(String),

@@ -131,9 +131,14 @@ impl ClusterController {
     fn parse_command_id(&self, id: &str) -> Option<(GroupId, Position)> {
         let (name, position) = id.split_once(':')?;
         let (index, ordinal) = position.split_once('.')?;
+        let position = Position { index: index.parse().ok()?, ordinal: ordinal.parse().ok()? };
+        Some((self.group_named(name)?, position))
+    }
+
+    /// Finds a Raft group by its name, such as `shard-1`.
+    pub(crate) fn group_named(&self, name: &str) -> Option<GroupId> {
         let mut groups = vec![GroupId::CONTROL, GroupId::SHARED_STATE];
         groups.extend(self.peers.directory().read().shards().iter().map(|shard| GroupId::shard(shard.0)));
-        let group = groups.into_iter().find(|group| name.eq_ignore_ascii_case(&group.to_string()))?;
-        Some((group, Position { index: index.parse().ok()?, ordinal: ordinal.parse().ok()? }))
+        groups.into_iter().find(|group| name.eq_ignore_ascii_case(&group.to_string()))
     }
 }

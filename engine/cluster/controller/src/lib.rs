@@ -31,6 +31,7 @@ mod declared_metrics;
 mod error;
 mod failed_commands;
 mod failure;
+mod faults;
 mod groups;
 mod init;
 mod join;
@@ -45,6 +46,7 @@ mod report;
 mod shard_move;
 mod shutdown;
 mod throttle;
+mod time;
 mod token;
 mod upgrade;
 
@@ -53,6 +55,7 @@ pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use failed_commands::FailedCommandAction;
 pub use failure::{StoreFailure, is_dispensable};
+pub use faults::HealthReports;
 pub use init::{Membership, TOKEN_VALID_MS};
 pub use join::{Joined, join};
 pub use shard_move::rebalance::{Planned, plan as plan_rebalance};
@@ -110,6 +113,8 @@ impl ClusterController {
     /// Starts the jobs of all controllers.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         failed_commands::serve(self);
+        faults::serve(self);
+        time::serve(self);
         groups::start(self, jobs);
         reconciler::start(self, jobs);
         self.start_shard_moves(jobs);
@@ -118,7 +123,6 @@ impl ClusterController {
         purges::start(&self.mail, jobs);
         alias_expiry::start(&self.peers, jobs);
         repair::start(&self.mail, self.settings, jobs);
-        failure::start(&self.mail, jobs);
     }
 
     /// Starts only the shard move scheduler.

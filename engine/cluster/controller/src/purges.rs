@@ -5,8 +5,7 @@
 
 use estafette_directory::{Change, Reply};
 use estafette_mailstore::MailStore;
-use estafette_node::job::{Done, Job, JobResult, Jobs, Pause};
-use estafette_storage::now_ms;
+use estafette_node::job::{Done, Job, JobResult, Jobs, Pause, Postponed};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +20,8 @@ pub(crate) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
 
 /// Makes one deletion final. A purge that fails does not hold up the following ones.
 async fn purge_next(mail: Arc<MailStore>) -> JobResult {
-    let due: Vec<_> = mail.directory().read().due_purges(now_ms()).take(ATTEMPTS_MAX).collect();
+    let Some(now_ms) = mail.peers().confirmed_time_ms() else { return Ok(Postponed) };
+    let due: Vec<_> = mail.directory().read().due_purges(now_ms).take(ATTEMPTS_MAX).collect();
     let mut result = Ok(Done);
     for change in due {
         match mail.peers().system_change(Change::Hosting(change)).await {

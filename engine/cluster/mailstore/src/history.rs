@@ -6,8 +6,7 @@
 use crate::session::blocking;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountState, Action, HistoryAction, HistoryOutcome, Response, read};
-use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
-use estafette_storage::now_ms;
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue, Postponed};
 use estafette_types::ShardId;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +26,9 @@ impl MailStore {
 
     /// Drops what has outlived `storage.history_retention`.
     async fn expire_if_due(self: Arc<Self>, shard: ShardId, due: &mut Due) -> JobResult {
+        if self.peers.confirmed_time_ms().is_none() {
+            return Ok(Postponed);
+        }
         let retention = self.locator().history_retention();
         if !due.begin((), if retention.is_zero() { SCAN_INTERVAL } else { retention.min(SCAN_INTERVAL) }) {
             return Ok(NotDue);
@@ -59,9 +61,10 @@ impl MailStore {
     }
 
     async fn expire_account(&self, at: AccountRef) -> Result<(), Error> {
+        let Some(now_ms) = self.peers.confirmed_time_ms() else { return Ok(()) };
         let store = self.store.clone();
         let retention = self.locator().retention(at.account);
-        if !blocking(move || Ok(retention.is_exceeded(&store, at, now_ms())?)).await? {
+        if !blocking(move || Ok(retention.is_exceeded(&store, at, now_ms)?)).await? {
             return Ok(());
         }
         for _ in 0..BATCHES_MAX {

@@ -5,7 +5,7 @@
 use crate::{Error, MailStore};
 use estafette_directory::Removed;
 use estafette_mailbox::AccountRef;
-use estafette_node::job::{Done, Job, Jobs};
+use estafette_node::job::{Done, Job, Jobs, Postponed};
 use estafette_storage::Store;
 use futures_util::StreamExt;
 use std::sync::Arc;
@@ -88,6 +88,9 @@ impl MailStore {
     ) {
         let job = Job::every("blob-garbage-collection", GC_INTERVAL);
         jobs.add(job, &(Arc::clone(self), is_paused), |(mail, is_paused)| async move {
+            if mail.peers.confirmed_time_ms().is_none() {
+                return Ok(Postponed);
+            }
             let run = mail.in_background(move |store, stop| {
                 collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
             });
@@ -106,8 +109,9 @@ impl MailStore {
         for shard in self.shards.led() {
             self.expire_shard(shard).await?;
         }
+        let is_in_doubt = self.peers.confirmed_time_ms().is_none();
         let collect = self.in_background(move |store, stop| {
-            collect_garbage(store, || is_paused() || stop.load(Ordering::Relaxed))
+            collect_garbage(store, || is_in_doubt || is_paused() || stop.load(Ordering::Relaxed))
         });
         let deleted = collect.await?;
         if let Err(error) = self.peers.raft().purge_logs().await {

@@ -79,7 +79,11 @@ impl ShardMachine {
     ) -> Result<(AccountId, Response), MachineError> {
         let command = Command::decode(command).map_err(|error| fatal(error.into()))?;
         estafette_watchdog::describe("apply", Some(command.account));
-        let context = MailboxContext { shard: self.shard, time_ms: context.time_ms };
+        let context = MailboxContext {
+            shard: self.shard,
+            time_ms: context.time_ms,
+            time_in_doubt: context.time_in_doubt,
+        };
         let response = estafette_mailbox::apply(&context, &command, tx, &mut self.notifications)
             .map_err(|error| fatal(error.into()))?;
         Ok((command.account, response))
@@ -193,6 +197,11 @@ impl Machine for ShardMachine {
             }
             other => Err(MachineError::BadCommand { tag: other.map_or(0, |(part, _)| *part) }),
         }
+    }
+
+    fn rewind(&mut self, time_ms: u64, tx: &mut Transaction) -> Result<bool, MachineError> {
+        let more = queue::rewind(self.shard, time_ms, tx).map_err(|error| fatal(error.into()))?;
+        Ok(more || estafette_mailbox::rewind(self.shard, time_ms, tx).map_err(|error| fatal(error.into()))?)
     }
 
     fn is_brief(&self, command: &[u8]) -> bool {
@@ -370,6 +379,12 @@ impl Shards {
     /// [`Error::NoShard`] if the shard is not local.
     pub fn group(&self, shard: ShardId) -> Result<Group, Error> {
         self.client(shard).map(|client| client.group().clone())
+    }
+
+    /// The time on which the work for a local shard may destroy data, in milliseconds since the Unix
+    /// epoch. `None` while the time is in doubt, or if the shard is not local.
+    pub fn confirmed_time_ms(&self, shard: ShardId) -> Option<u64> {
+        self.group(shard).ok()?.confirmed_time_ms()
     }
 
     /// Returns the deadline for an operation that starts now, covering all of its proposals.

@@ -18,6 +18,7 @@
 mod addresses;
 pub mod admission;
 mod call;
+mod clock;
 mod declared_metrics;
 mod dispatch;
 mod error;
@@ -30,6 +31,8 @@ mod quorum;
 mod readiness;
 mod sealing;
 mod settings;
+mod stop;
+mod streams;
 mod transport;
 
 pub use call::{AsJson, CallError, PeerCall, PeerStream, StreamHead, StreamTask};
@@ -44,6 +47,7 @@ pub use network::{Handlers, JoinHandler, Network, RAFT_PREFIX};
 pub use old_server::OldServerLease;
 pub use sealing::{KeyError, Sealing, bind_store, write_private};
 pub use settings::Settings;
+pub use stop::{RequestGuard, Stop};
 pub use transport::MeshNetwork;
 
 use admission::{ChangeLimits, Claimant};
@@ -95,6 +99,7 @@ pub struct Peers {
     jobs: job::Registry,
     changes: ChangeLimits,
     leases: Arc<old_server::Leases>,
+    stop: Stop,
 }
 
 impl Peers {
@@ -122,7 +127,9 @@ impl Peers {
             jobs: job::Registry::default(),
             changes: ChangeLimits::new(),
             leases: Arc::default(),
+            stop: Stop::default(),
         });
+        clock::follow_format(&peers);
         addresses::serve(&peers);
         old_server::serve(&peers);
         readiness::serve(&peers);
@@ -135,6 +142,7 @@ impl Peers {
     /// Starts the jobs that announce this node and watch its quorum and its directory.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
         addresses::start(self, jobs);
+        clock::start(self, jobs);
         old_server::start(self, jobs);
         readiness::start(self, jobs);
         jobs.add(Job::every("directory-trim", TRIM_INTERVAL), &self.directory, |directory| async move {
@@ -142,6 +150,7 @@ impl Peers {
             Ok(Done)
         });
         quorum::start(self, jobs);
+        streams::start(self, jobs);
     }
 
     /// The status of this node's background jobs.
@@ -167,6 +176,12 @@ impl Peers {
     /// The Raft groups of this node.
     pub fn raft(&self) -> &Arc<RaftNode> {
         &self.raft
+    }
+
+    /// The time on which the destruction of data may rely, in milliseconds since the Unix epoch.
+    /// `None` means that the time is in doubt, and that such work must be postponed (decision 149).
+    pub fn confirmed_time_ms(&self) -> Option<u64> {
+        self.raft.clock().confirmed_ms()
     }
 
     /// The control group, which replicates the directory.
@@ -201,22 +216,30 @@ impl Peers {
         self.network.nodes().into_iter().filter(|node| self.reaches(*node)).collect()
     }
 
-    /// The other connected nodes that hold `shard`, rotated on each call to spread the load.
+    /// The other connected nodes that hold `shard`, rotated on each call to spread the load. Those that
+    /// are ill come last.
     pub fn replicas_of(&self, shard: ShardId) -> Vec<NodeId> {
         let mut placed = self.directory.read().placement(shard);
         let turn = self.next_replica.fetch_add(1, Ordering::Relaxed).checked_rem(placed.len());
         placed.rotate_left(turn.unwrap_or(0));
         placed.retain(|node| *node != self.id() && self.reaches(*node));
+        placed.sort_by_cached_key(|node| self.is_ill(*node));
         placed
     }
 
-    /// Like [`Peers::replicas_of`], with the nodes in this node's zone first.
+    /// Whether another node says that it is not ready, or answers none of this node's probes.
+    pub fn is_ill(&self, node: NodeId) -> bool {
+        let has_obstacle = self.raft.health_of(node).is_some_and(|report| report.obstacle.is_some());
+        has_obstacle || self.raft.health().cannot_call.contains(&node)
+    }
+
+    /// Like [`Peers::replicas_of`], with the healthy nodes of this node's zone first.
     pub fn nearest_replicas_of(&self, shard: ShardId) -> Vec<NodeId> {
         let mut replicas = self.replicas_of(shard);
         let own = self.id();
         let directory = self.directory.read();
         let zone = |id| directory.node(id).map(|node| &node.zone);
-        replicas.sort_by_key(|node| zone(*node) != zone(own));
+        replicas.sort_by_cached_key(|node| (self.is_ill(*node), zone(*node) != zone(own)));
         replicas
     }
 

@@ -20,6 +20,8 @@ use std::time::{Duration, Instant};
 const TICK: Duration = Duration::from_millis(500);
 /// The longest time between two surveys.
 const SURVEY_INTERVAL_MS: u64 = 30 * 1000;
+/// A time that is further in the future stems from a clock that was ahead.
+const CLOCK_STEP_MS: u64 = 3_600_000;
 /// The job rests for at least this multiple of the time that a survey took.
 const REST_FACTOR: u32 = 20;
 /// The most orders in one round, which run concurrently.
@@ -53,6 +55,8 @@ struct State {
     seen: Option<(u64, bool, bool)>,
     /// The time of the next survey, unless one of these changes.
     next_ms: u64,
+    /// The time of the previous call.
+    called_ms: u64,
 }
 
 pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
@@ -61,6 +65,11 @@ pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
 }
 
 async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
+    if now_ms().saturating_add(CLOCK_STEP_MS) < state.called_ms {
+        // The pauses that began while the clock was ahead would last for as long.
+        *state = State::default();
+    }
+    state.called_ms = now_ms();
     let peers = &service.peers;
     // A member that has lost its disk would use up the CA's limits on the cluster's names.
     let leads = service.settings.enabled && peers.control().group().is_leader() && !peers.awaits_cluster();
@@ -112,7 +121,10 @@ impl Renewer {
     async fn round(&mut self, service: &CertificateService, survey: &Survey) -> u64 {
         let now = now_ms();
         self.delays.retain(|name, _| survey.contains_key(name));
-        remove_obsolete(service, survey, now).await;
+        // Orders do not wait for a confirmed time, because a certificate may expire during a long downtime.
+        if let Some(confirmed_ms) = service.peers.confirmed_time_ms() {
+            remove_obsolete(service, survey, confirmed_ms).await;
+        }
         let managed = || survey.iter().filter(|(_, host)| host.is_managed);
         let mut due: Vec<Entry<'_>> = managed().filter(|entry| self.attempt_ms(*entry, now) <= now).collect();
         if due.is_empty() {
@@ -139,7 +151,11 @@ impl Renewer {
             return now;
         }
         let delayed_ms = self.delays.get(name).map_or(0, |(until_ms, _)| *until_ms);
-        due_ms(host.record.as_deref()).max(delayed_ms).max(self.paused_until_ms)
+        let failure = host.record.as_ref().and_then(|record| record.failure.as_ref());
+        // A failure from the future, recorded under a wrong clock, must not delay a renewal.
+        let is_misdated = failure.is_some_and(|failure| failure.at_ms > now.saturating_add(CLOCK_STEP_MS));
+        let due_ms = if is_misdated && host.needs_order(now) { now } else { due_ms(host.record.as_deref()) };
+        due_ms.max(delayed_ms).max(self.paused_until_ms)
     }
 
     fn delay(&mut self, name: &str) {

@@ -257,7 +257,13 @@ mod tests {
             let mut machine = FailureMachine::default();
             let mut tx = store.transaction();
             for sample in script.iter().cycle().take(14) {
-                let context = Context { time_ms: case.time_ms(), index: 1, ordinal: 0, seed: [0; 16] };
+                let context = Context {
+                    time_ms: case.time_ms(),
+                    index: 1,
+                    ordinal: 0,
+                    seed: [0; 16],
+                    time_in_doubt: false,
+                };
                 machine.apply(&context, &case.vary(sample).encode(), &[], &mut tx).unwrap();
             }
             machine.load(&tx).unwrap();

@@ -54,12 +54,12 @@ impl Erased {
     }
 
     /// A backup reads its shards one after the other, so it can hold an object that is younger than its
-    /// start. The time of a backup without a manifest is unknown.
+    /// start. The time of a backup without a manifest or from the future is unknown.
     fn is_in(&self, backup: &Found) -> bool {
-        let wire::Backup { time_ms, duration_ms, .. } = backup.summary;
+        let wire::Backup { time_ms, duration_ms, future, .. } = backup.summary;
         let existed =
             self.members.values().any(|created_ms| *created_ms <= time_ms.saturating_add(duration_ms));
-        backup.manifest.is_err() || (existed && time_ms <= self.cleared_ms)
+        backup.manifest.is_err() || (existed && (future || time_ms <= self.cleared_ms))
     }
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn repeat(run: &Run, store: &Store) -> Result<bool, Error> {
         }
         let change = Change::Erasure(one.owner, ErasureStep::Begin(one.created_ms));
         let command = Command { actor: Actor::System, origin: Origin::Internal, change };
-        let at = At { time_ms: now_ms(), index: 0, seed: [0; 16] };
+        let at = At { time_ms: now_ms(), ..At::default() };
         let mut tx = store.transaction();
         let name = one.names.first().map_or("", String::as_str);
         let others = moved_away(&directory, one.owner, &erased).join(", ");
@@ -197,7 +197,7 @@ fn remains(
     let all = repository.backups()?;
     let readable = all
         .iter()
-        .filter(|found| found.manifest.is_ok() && !found.summary.continuous)
+        .filter(|found| found.manifest.is_ok() && !found.summary.continuous && !found.summary.future)
         .map(|found| found.summary.clone());
     let expiries = expiries(settings, readable.collect());
     let backups = all.into_iter().filter(|found| erased.is_in(found)).map(|Found { summary, .. }| {

@@ -82,8 +82,12 @@ fn begin_turns(services: &Arc<Services>, Senders { all, turns }: &mut Senders) {
     all.retain(|id, idle| idle.is_none() || directory.webhook(id).is_some());
     let (next_sequence, _) = directory.audit_bounds();
     let now_ms = now_ms();
+    let log_ms = services.peers.control().group().time_ms().max(now_ms);
     for webhook in directory.webhooks().filter(|webhook| is_served(&directory, webhook)) {
         let place = all.entry(webhook.id.clone()).or_insert_with(|| Some(Sender::new(webhook)));
+        if let Some(misplaced) = place.as_mut().filter(|idle| idle.is_past(log_ms)) {
+            *misplaced = Sender::new(webhook);
+        }
         // A change may have repaired the webhook, so it ends all pauses.
         if let Some(outdated) = place.as_mut().filter(|idle| idle.revision != webhook.revision) {
             outdated.follow(webhook);

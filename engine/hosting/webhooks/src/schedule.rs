@@ -64,13 +64,15 @@ pub(crate) struct Schedule {
     outage: Option<(u64, Pause)>,
     /// The time of the first failure of the event at the cursor.
     blocked_ms: Option<u64>,
-}
-
-fn age_ms(at: EventPosition, now_ms: u64) -> u64 {
-    now_ms.saturating_sub(at.time_ms)
+    /// Whether the time is in doubt, so that no event is given up for its age.
+    pub(crate) time_in_doubt: bool,
 }
 
 impl Schedule {
+    fn age_ms(&self, at: EventPosition, now_ms: u64) -> u64 {
+        if self.time_in_doubt { 0 } else { now_ms.saturating_sub(at.time_ms) }
+    }
+
     pub(crate) fn new(progress: &WebhookProgress) -> Schedule {
         Schedule { progress: progress.clone(), saved: progress.clone(), ..Schedule::default() }
     }
@@ -104,13 +106,13 @@ impl Schedule {
     pub(crate) fn has_room(&self, now_ms: u64) -> bool {
         let retries = &self.progress.retries;
         retries.len() < RETRIES_MAX
-            || retries.keys().next().is_some_and(|at| age_ms(*at, now_ms) >= DISPLACE_MS)
+            || retries.keys().next().is_some_and(|at| self.age_ms(*at, now_ms) >= DISPLACE_MS)
     }
 
     /// Whether an event is given up without an attempt, so that a long outage leaves no endless backlog.
     pub(crate) fn has_expired(&self, at: EventPosition, now_ms: u64) -> bool {
         let is_long = self.outage.is_some_and(|(since_ms, _)| now_ms.abs_diff(since_ms) >= BLOCKING_MAX_MS);
-        is_long && age_ms(at, now_ms) >= GIVE_UP_MS
+        is_long && self.age_ms(at, now_ms) >= GIVE_UP_MS
     }
 
     /// Moves the cursor forward to a position.
@@ -167,7 +169,7 @@ impl Schedule {
         if keeps_its_place {
             return;
         }
-        if age_ms(at, now_ms) >= GIVE_UP_MS {
+        if self.age_ms(at, now_ms) >= GIVE_UP_MS {
             self.give_up(at, Some(kind));
         } else {
             self.retry_later(at, kind, now_ms);

@@ -41,6 +41,12 @@ impl Sender {
         self.is_gone = false;
     }
 
+    /// Whether the cursor is well past the time of the log, which has then been set back.
+    pub(crate) fn is_past(&self, log_ms: u64) -> bool {
+        const MARGIN_MS: u64 = 60_000;
+        self.schedule.progress().cursor.time_ms > log_ms.saturating_add(MARGIN_MS)
+    }
+
     /// Whether a turn is due, given the sequence number of the next audit entry.
     pub(crate) fn has_work(&self, next_sequence: u64, now_ms: u64) -> bool {
         let schedule = &self.schedule;
@@ -50,6 +56,7 @@ impl Sender {
     }
 
     pub(crate) async fn take_turn(&mut self, services: &Services) -> Result<(), Error> {
+        self.schedule.time_in_doubt = services.peers.confirmed_time_ms().is_none();
         let given_up = self.schedule.progress().given_up;
         let sent = self.send_due(services).await;
         let progress = self.schedule.progress();

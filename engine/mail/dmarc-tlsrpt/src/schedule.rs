@@ -3,7 +3,7 @@
 use crate::state::{Command, id_of, incoming, outgoing};
 use crate::{DAY_SECONDS, Error, Reports};
 use estafette_api_types::SentReports;
-use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
+use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue, Postponed};
 use estafette_node::{AsJson, Channel, PeerCall};
 use estafette_storage::now_ms;
 use estafette_types::DomainId;
@@ -76,7 +76,9 @@ impl Reports {
     }
 
     async fn send_due(self: Arc<Self>, delay_seconds: u64, retry_ms: &mut u64) -> JobResult {
-        let until = (now_ms() / 1000).saturating_sub(delay_seconds) / DAY_SECONDS * DAY_SECONDS;
+        // A period ends at the log's time, so a clock that has jumped would end it before midnight.
+        let estimated_ms = self.mail.peers().raft().clock().estimated_ms();
+        let until = (estimated_ms / 1000).saturating_sub(delay_seconds) / DAY_SECONDS * DAY_SECONDS;
         let periods = outgoing::periods(self.mail.store())?;
         // A period that was closed on request a moment ago gets its round from that request.
         let is_left_over =
@@ -96,10 +98,13 @@ impl Reports {
 
     /// Removes old reports, and those of deleted domains.
     async fn expire(self: Arc<Self>, next_ms: &mut u64) -> JobResult {
-        if now_ms() < *next_ms {
+        let Some(now_ms) = self.mail.peers().confirmed_time_ms() else { return Ok(Postponed) };
+        // A time that is further away stems from a clock that was ahead.
+        if (now_ms + 1..=now_ms + EXPIRY_MS).contains(next_ms) {
             return Ok(NotDue);
         }
-        *next_ms = now_ms() + EXPIRY_MS;
+        *next_ms = now_ms + EXPIRY_MS;
+        let retained_ms = now_ms.saturating_sub(self.settings.load().retention.millis());
         let store = self.mail.store().clone();
         let domains = tokio::task::spawn_blocking(move || incoming::domains(&store)).await??;
         if domains.is_empty() {
@@ -109,7 +114,7 @@ impl Reports {
         self.mail.peers().directory_barrier().await?;
         for (domain, oldest_ms) in domains {
             let exists = self.mail.directory().read().domain(DomainId(domain)).is_some();
-            let before_ms = if exists { self.retained_since_ms() } else { u64::MAX };
+            let before_ms = if exists { retained_ms } else { u64::MAX };
             if oldest_ms < before_ms {
                 self.propose(Command::Expire { domain, before_ms }.encode()).await?;
             }

@@ -42,7 +42,8 @@ impl Reports {
         for period in outgoing::periods(self.mail.store())? {
             let Some(end) = period.end else { continue };
             let pending = outgoing::pending(self.mail.store(), period.begin)?;
-            let is_late = now_ms() / 1000 > end + GIVE_UP_SECONDS;
+            let confirmed_ms = self.mail.peers().confirmed_time_ms();
+            let is_late = confirmed_ms.is_some_and(|now_ms| now_ms / 1000 > end + GIVE_UP_SECONDS);
             if is_late && !pending.is_empty() {
                 tracing::warn!(
                     reports = pending.len(),

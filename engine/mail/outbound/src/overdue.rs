@@ -98,6 +98,7 @@ async fn scan(
     let mut after = None;
     loop {
         let on_disk = Arc::clone(context);
+        let is_confirmed = context.acceptor.shards().confirmed_time_ms(shard).is_some();
         let begin = Instant::now();
         let page = tokio::task::spawn_blocking(move || page(&on_disk, shard, after)).await;
         *reading += begin.elapsed();
@@ -109,7 +110,8 @@ async fn scan(
             Err(error) if error.is_set_aside() => tracing::warn!(%shard, %error, "cannot advance retries"),
             done => _ = done?,
         }
-        if (!late.is_empty() && scheduler.send(late).await.is_err()) || last.is_none() {
+        // While the time is in doubt, no deadline passes, and the entries wait for their turn.
+        if (is_confirmed && !late.is_empty() && scheduler.send(late).await.is_err()) || last.is_none() {
             return Ok(());
         }
         after = last;

@@ -12,9 +12,8 @@
 use crate::machine::Command as UsageCommand;
 use crate::{Limiter, Subject};
 use estafette_mailstore::{Error, PAGE_MAX, QueueClient};
-use estafette_node::job::{Done, Job, JobResult, Jobs};
+use estafette_node::job::{Done, Job, JobResult, Jobs, Postponed};
 use estafette_queue::{ACCOUNT_HOLD, Command, EntryId, EntryInfo, EntryKey, Filter, read};
-use estafette_storage::now_ms;
 use estafette_types::{AccountId, ShardId};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -67,6 +66,7 @@ pub(crate) fn start(limiter: &Arc<Limiter>, jobs: &mut Jobs) {
 
 /// Returns the mail that was held for too long. The hold itself stays.
 async fn expire(limiter: Arc<Limiter>, shard: ShardId, last: &mut Option<Instant>) -> JobResult {
+    let Some(now_ms) = limiter.mail.peers().confirmed_time_ms() else { return Ok(Postponed) };
     let settings = limiter.settings();
     if last.is_some_and(|last| last.elapsed() < EXPIRY_INTERVAL.min(settings.max_hold_time.get())) {
         return Ok(Done);
@@ -76,7 +76,7 @@ async fn expire(limiter: Arc<Limiter>, shard: ShardId, last: &mut Option<Instant
         let directory = limiter.directory().read();
         let hold = directory.sending_hold(AccountId(entry.submitter?))?;
         let own = entry.hold.as_ref().filter(|own| own.reason == ACCOUNT_HOLD)?;
-        let held_ms = now_ms().saturating_sub(hold.since_ms.max(own.since_ms).max(entry.created_ms));
+        let held_ms = now_ms.saturating_sub(hold.since_ms.max(own.since_ms).max(entry.created_ms));
         (held_ms >= settings.hold_time_ms(hold)?).then(|| Command::Cancel {
             id,
             domain: None,

@@ -10,7 +10,6 @@ use crate::usage::{SentCounts, Subject};
 use estafette_model::SendingOutcomes;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_raft::{Error, Proposal};
-use estafette_storage::now_ms;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -146,7 +145,9 @@ impl Limiter {
     async fn flush_in_turn(&self) -> Result<Vec<Subject>, Error> {
         let _flushing = self.flushing.lock().await;
         let node = self.mail.peers().id().0;
-        let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms()) else { return Ok(Vec::new()) };
+        // The time of a batch expires the counts of all nodes.
+        let now_ms = self.mail.peers().raft().clock().estimated_ms();
+        let Some(batch) = self.unreplicated.lock().next_batch(node, now_ms) else { return Ok(Vec::new()) };
         let subjects = batch.subjects().into_iter().collect();
         match self.propose(&Command::Add(batch)).await {
             // A batch that cannot be applied is dropped, so that it does not block later ones.

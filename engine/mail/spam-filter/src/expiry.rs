@@ -6,8 +6,7 @@
 use crate::SpamFilter;
 use estafette_mailbox::{AccountRef, Action, MailboxName, MailboxRef, SpecialUse, read};
 use estafette_mailstore::Error;
-use estafette_node::job::{Done, Job, JobResult, Jobs};
-use estafette_storage::now_ms;
+use estafette_node::job::{Done, Job, JobResult, Jobs, Postponed};
 use estafette_types::{Uid, UidSet};
 use std::sync::Arc;
 
@@ -21,11 +20,16 @@ pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
 }
 
 async fn run(spam_filter: Arc<SpamFilter>) -> JobResult {
+    let peers = spam_filter.mail.peers();
+    if peers.confirmed_time_ms().is_none() {
+        return Ok(Postponed);
+    }
     let mut result = Ok(Done);
     for at in spam_filter.mail.led_accounts().await {
         tokio::task::yield_now().await;
+        let Some(now_ms) = peers.confirmed_time_ms() else { return Ok(Postponed) };
         if spam_filter.mail.shards().leads(at.shard)
-            && let Err(error) = spam_filter.clean_account(at, now_ms()).await
+            && let Err(error) = spam_filter.clean_account(at, now_ms).await
         {
             result = Err(format!("account {}: {error}", at.account).into());
         }

@@ -42,7 +42,8 @@ impl Machine for StateMachine {
         tx: &mut Transaction,
     ) -> Result<Bytes, MachineError> {
         let batch = Batch::decode(command.get(1..).unwrap_or_default()).map_err(machine_error)?;
-        self.state.write().apply(context.time_ms, batch, &mut StateRows(tx));
+        let apply = if context.time_in_doubt { FilterState::apply_without_sweep } else { FilterState::apply };
+        apply(&mut self.state.write(), context.time_ms, batch, &mut StateRows(tx));
         Ok(Bytes::new())
     }
 

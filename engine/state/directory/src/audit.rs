@@ -205,6 +205,25 @@ pub(crate) fn index_key(scope: AuditScope, at: Position) -> Vec<u8> {
     period_key(at.0 / PERIOD_MS, scope, at)
 }
 
+/// The scope and the position that the key of an index row names. `None` for an identity.
+pub(crate) fn listing(key: &[u8]) -> Option<(AuditScope, Position)> {
+    let (_period, rest) = key.strip_prefix(audit_index_key(&[]).as_slice())?.split_first_chunk::<8>()?;
+    let (kind, rest) = rest.split_first()?;
+    let id = u64::from_be_bytes(*rest.first_chunk()?);
+    let scope = match kind {
+        1 => AuditScope::Domain(DomainId(id)),
+        2 => AuditScope::Account(AccountId(id)),
+        _ => return None,
+    };
+    Some((scope, position(key)?))
+}
+
+/// The index rows of the period of `time_ms`, and of all later ones.
+pub(crate) fn index_since(time_ms: u64) -> Range<Vec<u8>> {
+    let all = estafette_storage::prefix_range(&audit_index_key(&[]));
+    audit_index_key(&period_of(time_ms).to_be_bytes())..all.end
+}
+
 pub(crate) fn period_of(time_ms: u64) -> u64 {
     time_ms / PERIOD_MS
 }

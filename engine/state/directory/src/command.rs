@@ -34,8 +34,10 @@ use std::net::IpAddr;
 /// The position of a command in the Raft log, which is the same on all nodes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct At {
-    /// Log time: the leader's clock, in milliseconds since the Unix epoch. It never decreases.
+    /// Log time: the leader's clock, in milliseconds since the Unix epoch. Only a rewind decreases it.
     pub time_ms: u64,
+    /// Whether the time is not confirmed, so that nothing may be dropped for its age.
+    pub time_in_doubt: bool,
     /// The index of the log entry.
     pub index: u64,
     /// Random bytes from the log entry.

@@ -53,6 +53,7 @@ mod openid;
 mod policy;
 mod refusal;
 mod resolve;
+mod rewind;
 mod roles;
 mod seal;
 mod store;
@@ -75,7 +76,7 @@ pub use account::scripts::{RULES_SCRIPT, SCRIPTS_MAX, SCRIPTS_MAX_BYTES, ScriptC
 pub use account::send_as::SenderPattern;
 pub use account::user_rules::{AutoReplyRule, SieveScript, TRACKED_MAX, UserRules};
 pub use audit::{AUDIT_PAGE_MAX, AuditEntry, AuditField, AuditPage, AuditQuery, AuditScope, audit};
-pub use authorship::LeftSetting;
+pub use authorship::{LeftSetting, SettingHolder};
 pub use budget::{BudgetRefusal, CustomerBudgets};
 pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
 pub use cluster::decide::nodes::check_node_address;

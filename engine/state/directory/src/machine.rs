@@ -61,12 +61,24 @@ impl Machine for DirectoryMachine {
     ) -> Result<Bytes, MachineError> {
         let bad = |_| MachineError::BadCommand { tag: command.first().copied().unwrap_or(0) };
         let command = Command::decode(command).map_err(bad)?;
-        let at = At { time_ms: context.time_ms, index: context.index, seed: context.seed };
+        let Context { time_ms, time_in_doubt, index, seed, .. } = *context;
+        let at = At { time_ms, time_in_doubt, index, seed };
         let applied = self.view.apply(&at, &command, &mut TransactionRows(tx)).map_err(machine_error)?;
         if applied.is_ok() {
             self.view.notify(|observer, directory| notify(observer, directory, &command.change));
         }
         Ok(Bytes::from(Reply::encode_applied(&applied)))
+    }
+
+    fn rewind(&mut self, time_ms: u64, tx: &mut Transaction) -> Result<bool, MachineError> {
+        let moves = crate::rewind::audit_moves(&StoreRows(&*tx), time_ms).map_err(machine_error)?;
+        for (old, (key, value)) in moves {
+            tx.delete(Family::Directory, old);
+            tx.put(Family::Directory, key, value);
+        }
+        let rewound = self.view.change(|directory| directory.rewind(time_ms, &mut TransactionRows(tx)));
+        rewound.map_err(machine_error)?;
+        Ok(false)
     }
 
     fn subject(&self, command: &[u8], _: &dyn Read) -> Subject {

@@ -159,7 +159,7 @@ impl Reopening {
 /// [`Error`] if the store fails or a row is corrupt.
 pub fn reopen(tx: &mut Transaction, at: AccountRef, how: Reopening) -> Result<(), Error> {
     if read::account_row(&*tx, at)?.is_none() {
-        let context = Context { shard: at.shard, time_ms: how.now_ms };
+        let context = Context { shard: at.shard, time_ms: how.now_ms, time_in_doubt: false };
         crate::apply(&context, &Command::new(at.account, Action::Ensure), tx, &mut Vec::new())?;
     }
     let Some(mut account) = read::account(&*tx, at)? else { return Ok(()) };

@@ -45,8 +45,10 @@ pub const INSTALL_BYTES_MAX: usize = 1 << 20;
 pub struct Context {
     /// The shard that the log belongs to.
     pub shard: ShardId,
-    /// The leader's time in ms since 1970. It never decreases within a log.
+    /// The leader's time in ms since 1970. It decreases within a log only by [`crate::rewind`].
     pub time_ms: u64,
+    /// Whether the time is not confirmed, so that nothing may be dropped for its age.
+    pub time_in_doubt: bool,
 }
 
 /// The idempotency key of a delivery: an accepted message and one of its recipients.

@@ -27,7 +27,7 @@
 //! let dir = tempfile::tempdir()?;
 //! let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() })?;
 //! let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
-//! let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+//! let context = Context { shard: at.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
 //! let mut tx = store.transaction();
 //! apply(&context, &Command::new(at.account, Action::Ensure), &mut tx, &mut Vec::new())?;
 //! store.apply(tx)?;
@@ -100,7 +100,7 @@ pub use export::{Content, describe_row};
 pub use flags::{Flags, KEYWORDS_MAX, KeywordSet, KeywordTable, SystemFlags};
 pub use history::{
     CurrentLocation, HISTORY_ITEMS_MAX, History, HistoryAction, HistoryOutcome, HistoryPage, HistoryUsage,
-    PastDocument, PastMailbox, PastMessage, Retention, Source,
+    PastDocument, PastMailbox, PastMessage, Retention, Source, rewind,
 };
 pub use key::{AccountRef, MailboxRef, shard_range};
 pub use log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, DataType, Event, Logged, States};

@@ -111,7 +111,7 @@ mod tests {
         let create = Action::Create { name: name("a/b"), special_use: None };
         let orphan = Action::Delete { name: name("a") };
         for action in [create, orphan, annotate(None, "server"), annotate(Some(MailboxId(1)), "inbox")] {
-            let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+            let context = Context { shard: at.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
             crate::apply(&context, &Command::new(at.account, action), &mut tx, &mut Vec::new()).unwrap();
         }
         assert_eq!(answers(&tx), ["", "Junk", "-", "", "server", "inbox", "-"]);

@@ -136,7 +136,7 @@ mod tests {
         let mut tx = store.transaction();
         let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
         let mut run = |action| {
-            let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+            let context = Context { shard: at.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
             crate::apply(&context, &Command::new(at.account, action), &mut tx, &mut Vec::new()).unwrap();
             read::sign_ins(&tx, at).unwrap()
         };

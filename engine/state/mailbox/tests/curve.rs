@@ -25,7 +25,7 @@ const ROUNDS: u32 = 200;
 fn run(store: &Store, action: Action) {
     let command = Command::new(AT.account, action);
     let mut tx = store.transaction();
-    let context = Context { shard: AT.shard, time_ms: 1_790_000_000_000 };
+    let context = Context { shard: AT.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
     apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
     store.apply(tx).unwrap();
 }

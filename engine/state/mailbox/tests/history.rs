@@ -6,7 +6,7 @@ use estafette_mailbox::{
     AccountRef, Action, Command, Context, CurrentLocation, DeliveryId, Edit, FlagChange, Flags, History,
     HistoryAction, HistoryOutcome, HistoryUsage, MailboxName, Mirror, MirrorFolder, MirrorMessage,
     MirrorStep, NewMessage, PastMessage, Refusal, Response, Retention, Source, SystemFlags, Target, apply,
-    check, read,
+    check, read, rewind,
 };
 use estafette_storage::{BlobHash, Direction, Family, Read, Settings, Store, rows_read};
 use estafette_types::{AccountId, EmailId, MailboxId, ShardId, Uid, UidSet, UidValidity};
@@ -61,7 +61,7 @@ impl Node {
     fn run(&mut self, action: Action) -> Response {
         self.time_ms += 1000;
         let command = Command { retention: Some(self.retention), ..Command::new(AT.account, action) };
-        let context = Context { shard: AT.shard, time_ms: self.time_ms };
+        let context = Context { shard: AT.shard, time_ms: self.time_ms, time_in_doubt: false };
         let mut tx = self.store.transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
@@ -281,6 +281,35 @@ fn a_large_deleted_mailbox_is_whole_while_it_is_purged() {
         assert_eq!(history.page(0..=u64::MAX, Direction::Backward, 9999).unwrap().messages.len(), 2200);
     }
     assert_eq!((node.usage().messages, node.references()), (2200, 2200));
+}
+
+#[test]
+fn nothing_expires_at_a_time_that_is_in_doubt() {
+    let mut node = Node::new(1000, 1000);
+    node.append_and_expunge(1, 1);
+    let expire = Command::new(AT.account, Action::History(HistoryAction::Expire));
+    let command = Command { retention: Some(node.retention), ..expire };
+    let context = Context { shard: AT.shard, time_ms: node.time_ms + 10 * DAY_MS, time_in_doubt: true };
+    let response = apply(&context, &command, &mut node.store.transaction(), &mut Vec::new());
+    assert_eq!(response.unwrap(), outcome(0, false));
+}
+
+#[test]
+fn records_from_the_future_expire_after_a_rewind() {
+    let mut node = Node::new(1000, 1000);
+    node.append_and_expunge(1, 1);
+    let now_ms = node.time_ms + DAY_MS / 2;
+    node.time_ms += 400 * DAY_MS;
+    node.append_and_expunge(200, 1);
+    node.time_ms = now_ms;
+    let mut tx = node.store.transaction();
+    assert!(!rewind(AT.shard, now_ms, &mut tx).unwrap());
+    node.store.apply(tx).unwrap();
+    assert_eq!(node.references(), 201);
+    for expired in [1, 200] {
+        node.time_ms += DAY_MS / 2;
+        assert_eq!(node.run(Action::History(HistoryAction::Expire)), outcome(expired, false));
+    }
 }
 
 #[test]

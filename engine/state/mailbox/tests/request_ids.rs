@@ -33,7 +33,7 @@ impl Node {
         let command = Command { request, ..Command::new(AT.account, action) };
         assert_eq!(Command::decode(&command.encode()).unwrap(), command);
         let mut tx = self.store.transaction();
-        let context = Context { shard: AT.shard, time_ms: self.time_ms };
+        let context = Context { shard: AT.shard, time_ms: self.time_ms, time_in_doubt: false };
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
         assert_eq!(check(&self.store.view(), AT.shard, &mut |_, _| {}).unwrap().problems, []);

@@ -33,7 +33,7 @@ impl Node {
     pub(crate) fn run(&mut self, action: Action) -> Response {
         let mut tx = self.store.transaction();
         let command = Command::new(AT.account, action);
-        let context = Context { shard: SHARD, time_ms: self.time_ms };
+        let context = Context { shard: SHARD, time_ms: self.time_ms, time_in_doubt: false };
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();
         response
@@ -372,7 +372,7 @@ fn changes_notify_watchers() {
     let _inbox = watchers.watch(Topic::Mailbox(AT.account, INBOX), count.clone(), 1);
     let _list = watchers.watch(Topic::Mailboxes(AT.account), count.clone(), 100);
     let mut notifications = Vec::new();
-    let context = Context { shard: SHARD, time_ms: node.time_ms };
+    let context = Context { shard: SHARD, time_ms: node.time_ms, time_in_doubt: false };
     let mut step = |action| {
         let mut tx = node.store.transaction();
         apply(&context, &Command::new(AT.account, action), &mut tx, &mut notifications).unwrap();

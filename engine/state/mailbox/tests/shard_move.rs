@@ -59,7 +59,7 @@ impl Node {
         let command = Command { request, retention: Some(RETENTION), ..Command::new(at.account, action) };
         let command = Command::decode(&command.encode()).unwrap();
         let mut tx = self.store.transaction();
-        let context = Context { shard: at.shard, time_ms: self.time_ms };
+        let context = Context { shard: at.shard, time_ms: self.time_ms, time_in_doubt: false };
         let response = apply(&context, &command, &mut tx, &mut self.notifications).unwrap();
         assert!(tx.is_empty() || !matches!(response, Response::Refused(_)), "{command:?}");
         self.store.apply(tx).unwrap();

@@ -21,6 +21,9 @@ use estafette_types::ShardId;
 pub const KNOWN_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The maximum number of destinations of one entry whose transcripts are stored.
 const TRANSCRIPTS_MAX: usize = 32;
+/// The number of entries that [`rewind`] reads at once, and the number after which it stops.
+const REWIND_PAGE: usize = 1000;
+const REWOUND_MAX: usize = 20_000;
 /// The reason for a cancellation if the operator gave none.
 const REMOVED: &str = "removed from the queue by an operator";
 /// The value of rows that consist only of a key.
@@ -52,6 +55,30 @@ pub fn apply(
         command => work.execute(command)?,
     };
     Ok(response.encode().into())
+}
+
+/// Redates the entries whose lifetime or hold begins after `time_ms`, to which the log's time has been
+/// set back. Returns whether it has stopped at a limit, and must be called again.
+///
+/// # Errors
+/// Fails if a row cannot be decoded, or if the store cannot be read.
+pub fn rewind(shard: ShardId, time_ms: u64, tx: &mut Transaction) -> Result<bool, Error> {
+    let mut after = None;
+    let mut rewound = 0;
+    while rewound < REWOUND_MAX {
+        let page = read::list(&*tx, shard, after, REWIND_PAGE)?;
+        let Some((last, _)) = page.last() else { return Ok(false) };
+        after = Some(*last);
+        for (id, before) in page {
+            let mut entry = before.clone();
+            edit::redate(&mut entry, time_ms);
+            if entry != before {
+                tx.put(Family::Queue, key::entry(shard, id), entry.encode());
+                rewound += 1;
+            }
+        }
+    }
+    Ok(true)
 }
 
 struct Work<'a> {

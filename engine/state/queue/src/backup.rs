@@ -25,7 +25,7 @@ pub fn blob_of(key: &[u8], value: &[u8]) -> Option<BlobHash> {
 /// # Errors
 /// If the store fails or a row is corrupt.
 pub fn hold_all(store: &Store, shard: ShardId, backup_ms: u64) -> Result<u64, Error> {
-    let context = Context { time_ms: backup_ms, index: 0, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms: backup_ms, index: 0, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     let mut after = None;
     let mut count = 0_u64;
     loop {

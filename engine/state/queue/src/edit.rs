@@ -84,6 +84,19 @@ pub(crate) fn unhold(entry: &mut Entry, time_ms: u64) -> Vec<u32> {
     retry_now(entry, None)
 }
 
+/// Moves the times that are later than `time_ms` back to it. The times of the next attempts stay, because
+/// the due rows depend on them; the sender corrects those that are too far ahead.
+pub(crate) fn redate(entry: &mut Entry, time_ms: u64) {
+    entry.created_ms = entry.created_ms.min(time_ms);
+    entry.control.held_ms = entry.control.held_ms.min(time_ms.saturating_sub(entry.created_ms));
+    if let Some(hold) = &mut entry.control.hold {
+        hold.since_ms = hold.since_ms.min(time_ms);
+    }
+    for recipient in &mut entry.recipients {
+        recipient.last_ms = recipient.last_ms.min(time_ms);
+    }
+}
+
 pub(crate) fn reroute(entry: &mut Entry, domain: Option<&Domain>, host: Option<&str>) -> Vec<u32> {
     let remote: Vec<u32> =
         entry.pending().filter(|(_, recipient)| recipient.local.is_none()).map(|(index, _)| index).collect();

@@ -44,7 +44,7 @@ mod tests;
 mod waiting;
 mod wakeup;
 
-pub use apply::{KNOWN_MS, apply};
+pub use apply::{KNOWN_MS, apply, rewind};
 pub use change::{Cause, Change};
 pub use check::{PROBLEMS_MAX, Report, check};
 pub use command::{AttemptResult, Command, Response};

@@ -25,7 +25,7 @@ fn store(folder: &std::path::Path) -> Store {
 /// Applies one command as the group would.
 fn run(store: &Store, time_ms: u64, command: &Command) -> Response {
     let mut tx = store.transaction();
-    let context = Context { time_ms, index: 1, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms, index: 1, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     let bodies = [BlobHash([1; 32])];
     let response = apply(SHARD, &context, &command.encode(), &bodies, &mut tx, &mut Vec::new()).unwrap();
     store.apply(tx).unwrap();
@@ -164,7 +164,7 @@ fn invalid_entries_are_rejected() {
     assert_eq!(run(&store, 5, &settled), Response::Refused, "nothing is left to be done");
     assert!(rows(&store).is_empty());
     let mut tx = store.transaction();
-    let context = Context { time_ms: 1, index: 1, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms: 1, index: 1, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     assert!(apply(SHARD, &context, &[99], &[], &mut tx, &mut Vec::new()).is_err());
 }
 

@@ -32,6 +32,7 @@ mod backup;
 pub mod batch;
 mod branding;
 mod certificate;
+mod clocks;
 mod cluster;
 mod cold_tier;
 mod credential;
@@ -100,19 +101,20 @@ pub use backup::{
 };
 pub use branding::{Branding, BrandingFields, BrandingUpdate};
 pub use certificate::{Certificate, CertificateRequest, CertificateSource, CertificateState, NewCertificate};
+pub use clocks::{ClockState, ClusterTime, GroupAhead, NodeClock};
 pub use cluster::{
     AbandonData, AbandonedData, AbortedMigration, ClusterGroup, ClusterNode, ClusterStatus, ClusterUpdate,
-    Comparison, FailedCommand, FailedCommandState, GroupComparison, JoinToken, Migration, NewJoinToken,
-    NewMigration, NodeRef, NodeUpdate, PlannedMigration, RebalancePlan, RebalanceRequest, Replica,
-    ReplicaChecksum, StartedMigration,
+    Comparison, FailedCommand, FailedCommandState, FaultKind, GroupComparison, JoinToken, Migration,
+    NewJoinToken, NewMigration, NodeFault, NodeRef, NodeStanding, NodeUpdate, PlannedMigration,
+    RebalancePlan, RebalanceRequest, Replica, ReplicaChecksum, StartedMigration,
 };
 pub use cold_tier::{ColdShard, ColdTierRun, ColdTierState, ColdTierStatus};
 pub use credential::{
     AppPassword, CreatedAppPassword, CreatedSingleUseLink, CredentialStatus, ExternalStep, IssuedPassword,
     LoginName, NewAppPassword, NewSecondFactor, NoticeRecipient, Onboarding, OnboardingResult,
     OperatorByLink, PasswordByLink, PasswordConfirmation, PasswordResetRequest, PasswordUpdate, PendingLink,
-    RecoveryAddressUpdate, RecoveryCodes, ReviewedForward, SecondFactorPolicy, SecondFactorSecret,
-    SingleUseLink, SingleUseToken, TakenBack,
+    RecoveryAddressUpdate, RecoveryCodes, ReviewedForward, ReviewedWebhook, SecondFactorPolicy,
+    SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
 pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};

@@ -47,7 +47,8 @@ named_enum! {
         Running = (1, "running"),
         /// The last run failed, and the job waits for the next one.
         Failing = (2, "failing"),
-        /// The job needs a leadership that this node did not have at the last check.
+        /// The job needs a leadership that this node did not have at the last check, or waits until
+        /// the time is confirmed.
         Standby = (3, "standby"),
         /// A continuous job has ended, because the node is stopping.
         Finished = (4, "finished"),

@@ -87,7 +87,7 @@ pub(super) fn run(data: &[u8]) {
     let (_, mut rng, mut rest) = head(data);
     let mut directory = Directory::default();
     let mut rows = Memory::default();
-    let mut at = At { time_ms: 1_790_000_000_000, index: 1, seed: [7; 16] };
+    let mut at = At { time_ms: 1_790_000_000_000, time_in_doubt: false, index: 1, seed: [7; 16] };
     for change in initial_state() {
         let command = Command { actor: Actor::Console, origin: Origin::Internal, change };
         let applied = directory.apply(&at, &command, &mut rows).expect("rows in memory");

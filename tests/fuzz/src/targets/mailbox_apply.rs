@@ -47,7 +47,7 @@ fn initial_state() -> Vec<Command> {
 pub(super) fn run(data: &[u8]) {
     let (_, mut rng, mut rest) = head(data);
     let mut tx = store().transaction();
-    let mut context = Context { shard: ShardId(1), time_ms: 1_790_000_000_000 };
+    let mut context = Context { shard: ShardId(1), time_ms: 1_790_000_000_000, time_in_doubt: false };
     let mut topics = Vec::new();
     for command in initial_state() {
         apply(&context, &command, &mut tx, &mut topics).expect("rows contradict each other");

@@ -43,7 +43,7 @@ struct Account<'a> {
 
 impl Account<'_> {
     fn apply(&self, action: Action) {
-        let context = Context { shard: self.at.shard, time_ms: NOW_MS };
+        let context = Context { shard: self.at.shard, time_ms: NOW_MS, time_in_doubt: false };
         let mut tx = store().transaction();
         apply(&context, &Command::new(self.at.account, action), &mut tx, &mut Vec::new()).expect("rows");
         store().apply(tx).expect("a store that works");

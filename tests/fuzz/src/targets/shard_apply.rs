@@ -32,7 +32,8 @@ pub(super) fn run(data: &[u8]) {
     let mut machine =
         ShardMachine::new(SHARD, Arc::new(Watchers::default()), Arc::new(queue::Wakeup::default()));
     let mut tx = store().transaction();
-    let mut context = Context { time_ms: 1_790_000_000_000, index: 1, ordinal: 0, seed: [7; 16] };
+    let mut context =
+        Context { time_ms: 1_790_000_000_000, index: 1, ordinal: 0, seed: [7; 16], time_in_doubt: false };
     let bodies = [BlobHash([0; 32]), BlobHash([1; 32])];
     for command in commands.iter().take(COMMANDS_MAX) {
         context.time_ms += [0, 1, 1000, 604_800_000][rng.below(4)];

@@ -12,6 +12,7 @@ pub(crate) mod search_index;
 pub(crate) mod shard_moves;
 pub(crate) mod status;
 pub(crate) mod store;
+pub(crate) mod time;
 
 use crate::http::caller::Caller;
 use crate::http::extract::{JsonBody, PathParam};

@@ -303,6 +303,7 @@ fn cluster_status(error: &ClusterError) -> (StatusCode, &'static str) {
     match error {
         ClusterError::Peers(error) => peers_status(error),
         ClusterError::Raft(error) => raft_status(error),
+        ClusterError::Time(_) => (StatusCode::CONFLICT, "time-order-declined"),
         ClusterError::FailedCommand(_) => (StatusCode::CONFLICT, "command-unresolved"),
         ClusterError::Joined => (StatusCode::CONFLICT, "already-clustered"),
         ClusterError::Standalone => (StatusCode::CONFLICT, "not-clustered"),

@@ -43,6 +43,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     cluster::backups::routes,
     cluster::cold_tier::routes,
     cluster::failed_commands::routes,
+    cluster::time::routes,
     cluster::health::routes,
     cluster::jobs::routes,
     cluster::lost_data::routes,

@@ -6,7 +6,6 @@
 use crate::MailStore;
 use estafette_message_log::{Command, accounts, due_expiry};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
-use estafette_storage::now_ms;
 use estafette_types::{AccountId, ShardId};
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,16 +23,17 @@ pub(super) fn start(mail: &Arc<MailStore>, jobs: &mut Jobs) {
     jobs.add_per_shard(job, mail, |mail, shard, due| Box::pin(round(mail, shard, due)));
 }
 
-async fn round(mail: Arc<MailStore>, shard: ShardId, due: &mut Due<u64>) -> JobResult {
-    if !due.begin(mail.directory().revision(), ROUND_INTERVAL) {
+async fn round(mail: Arc<MailStore>, shard: ShardId, due: &mut Due<(u64, bool)>) -> JobResult {
+    let is_confirmed = mail.peers.confirmed_time_ms().is_some();
+    if !due.begin((mail.directory().revision(), is_confirmed), ROUND_INTERVAL) {
         return Ok(NotDue);
     }
     let shards = &mail.shards;
-    loop {
+    // Deleted accounts are removed even while the time is in doubt.
+    while let Some(now_ms) = mail.peers.confirmed_time_ms() {
         let view = mail.store.view();
         let settings = shards.recorder().settings();
-        let due =
-            estafette_raft::blocking(&mail.store, move || due_expiry(&view, shard, &settings, now_ms()));
+        let due = estafette_raft::blocking(&mail.store, move || due_expiry(&view, shard, &settings, now_ms));
         let Some(command) = due.await?? else { break };
         shards.log(shard, &command, shards.deadline()).await?;
     }

@@ -33,7 +33,7 @@ mod status;
 #[cfg(test)]
 mod tests;
 
-pub use Outcome::{Done, NotDue, Pause};
+pub use Outcome::{Done, NotDue, Pause, Postponed};
 pub use schedule::{Backlog, Due, Job};
 pub use status::Registry;
 
@@ -54,6 +54,9 @@ pub enum Outcome {
     Pause(Duration),
     /// The time for the work has not come. The run is not counted, and earlier failures stand.
     NotDue,
+    /// The work destroys data by its age, and [`crate::Peers::confirmed_time_ms`] has no time. As
+    /// [`NotDue`], but the job stands by and is called again soon, whatever its schedule.
+    Postponed,
 }
 
 /// The result of one run. The runner logs the error, and shows it to operators.

@@ -4,7 +4,7 @@
 
 use super::schedule::RESTART;
 use super::status::{Failure, Reporter};
-use super::{Done, Job, JobResult, Leadership, NotDue, Outcome, Pause};
+use super::{Done, Job, JobResult, Leadership, NotDue, Outcome, Pause, Postponed};
 use estafette_model::{JobSchedule, JobScope, JobState};
 use estafette_raft::{Cancelled, GroupId};
 use estafette_storage::now_ms;
@@ -44,6 +44,8 @@ struct Instance {
     failures: u32,
     /// Whether the latest call failed. Unlike `failures`, this ends with [`NotDue`].
     needs_retry: bool,
+    /// Whether the latest call returned [`Postponed`].
+    is_postponed: bool,
 }
 
 pub(super) struct Runner {
@@ -61,7 +63,11 @@ impl Runner {
         let mut hour = now_ms() / HOUR_MS;
         loop {
             let is_retry = instances.values().any(|instance| instance.needs_retry);
-            wait(&self.job, pause, is_retry, &mut hour).await;
+            if instances.values().any(|instance| instance.is_postponed) {
+                sleep(STANDBY_INTERVAL).await;
+            } else {
+                wait(&self.job, pause, is_retry, &mut hour).await;
+            }
             let keys = self.keys_in_scope();
             instances.retain(|key, _| keys.contains(key));
             let mut longest = None;
@@ -72,7 +78,7 @@ impl Runner {
             pause = longest.unwrap_or(standby);
             let failures = instances.values().map(|instance| instance.failures).max().unwrap_or(0);
             let state = match failures {
-                _ if instances.is_empty() => JobState::Standby,
+                _ if instances.values().all(|instance| instance.is_postponed) => JobState::Standby,
                 0 if self.job.schedule == JobSchedule::Continuous => break,
                 0 => JobState::Idle,
                 _ => JobState::Failing,
@@ -100,8 +106,9 @@ impl Runner {
         self.reporter.begin();
         let result = self.call(key, instance).await;
         instance.needs_retry = result.is_err();
+        instance.is_postponed = matches!(result, Ok(Postponed));
         match result {
-            Ok(NotDue) => self.job.interval,
+            Ok(NotDue | Postponed) => self.job.interval,
             Ok(outcome @ (Done | Pause(_))) => {
                 instance.failures = 0;
                 self.reporter.end(began, None);

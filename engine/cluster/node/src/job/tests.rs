@@ -72,6 +72,18 @@ async fn errors_back_off_until_a_run_succeeds() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_postponed_job_stands_by_and_does_not_wait_for_its_interval() {
+    let (node, mut jobs) = Node::start();
+    jobs.add(Job::every("a", SECOND * 100), &node, |node| async move {
+        Ok(if node.note(0) <= 3 { Postponed } else { Done })
+    });
+    let status = node.after(101).await;
+    assert_eq!((status.state, status.runs), (JobState::Standby, 0));
+    let status = node.after(50).await;
+    assert_eq!((status.state, status.runs, node.notes.lock().len()), (JobState::Idle, 1, 4));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_panic_and_a_lost_leadership_reset_the_state() {
     let (node, mut jobs) = Node::start();
     let job = Job::every("a", SECOND).on_control_leader();

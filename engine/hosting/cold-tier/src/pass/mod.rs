@@ -295,7 +295,11 @@ impl Pass<'_> {
         for (pack, since_ms) in retired {
             if !survey.packs.contains_key(pack)
                 && listed.contains_key(pack)
-                && now_ms().saturating_sub(*since_ms) >= millis(grace)
+                && tier
+                    .mail
+                    .peers()
+                    .confirmed_time_ms()
+                    .is_some_and(|now_ms| now_ms.saturating_sub(*since_ms) >= millis(grace))
             {
                 self.require_ready(at)?;
                 tier.objects()?.delete(tier.name(at.account, *pack)?).await?;

@@ -24,7 +24,8 @@ impl Bench {
     }
 
     fn apply(&self, command: &Command) -> Bytes {
-        let context = Context { time_ms: self.now * 1000, index: 1, ordinal: 0, seed: [7; 16] };
+        let context =
+            Context { time_ms: self.now * 1000, index: 1, ordinal: 0, seed: [7; 16], time_in_doubt: false };
         let mut tx = self.store.transaction();
         let response = StateMachine.apply(&context, &command.encode(), &[], &mut tx).unwrap();
         self.store.apply(tx).unwrap();
@@ -198,7 +199,13 @@ fn no_command_fails_at_the_boundaries() {
                 }),
                 Command::Expire { domain: u64::MAX, before_ms: 0 },
             ] {
-                let context = Context { time_ms: case.time_ms(), index: 1, ordinal: 0, seed: [7; 16] };
+                let context = Context {
+                    time_ms: case.time_ms(),
+                    index: 1,
+                    ordinal: 0,
+                    seed: [7; 16],
+                    time_in_doubt: false,
+                };
                 StateMachine.apply(&context, &case.vary(&sample).encode(), &[], &mut tx).unwrap();
             }
         }

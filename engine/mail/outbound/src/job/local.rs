@@ -4,7 +4,7 @@ use super::{End, Job, Results};
 use crate::Error;
 use crate::dsn::{self, Inputs, Returned};
 use estafette_delivery::{Author, Incoming, Problem};
-use estafette_directory::{Directory, FORMAT_V0_2};
+use estafette_directory::Directory;
 use estafette_mailbox::{AccountRef, Target, ThreadLinks};
 use estafette_node::admission::{offload, pace};
 use estafette_queue::{
@@ -61,7 +61,7 @@ impl Job<'_> {
         copy: &WaitingCopy,
     ) -> Result<(State, LastReply), Error> {
         let acceptor = &self.context.acceptor;
-        let is_over = estafette_storage::now_ms() >= self.context.settings.schedule.end_ms(entry);
+        let is_over = self.context.has_passed(self.key.shard, self.context.settings.schedule.end_ms(entry));
         let is_last = is_over || copy.is_excess;
         // A proposal carries the whole message, so only the last attempt makes one that seems futile.
         if !is_last && !acceptor.full_mailboxes(&[account], entry.size).await.is_empty() {
@@ -213,17 +213,13 @@ impl Job<'_> {
     /// Returns whether twice the queue lifetime has passed. An undeliverable DSN is then dropped.
     fn is_stale(&self, entry: &Entry) -> bool {
         let life = crate::settings::ms(self.context.settings.schedule.lifetime);
-        estafette_storage::now_ms() >= entry.start_ms().saturating_add(life.saturating_mul(2))
+        self.context.has_passed(self.key.shard, entry.start_ms().saturating_add(life.saturating_mul(2)))
     }
 }
 
 /// Returns the domain in whose customer's share a DSN on the recipients at `indexes` is sent: that of
 /// the message's author, or else that of the first hosted recipient.
 fn dsn_domain(directory: &Directory, entry: &Entry, indexes: &[u32]) -> Option<DomainId> {
-    // A replica that runs version 0.1 would drop the domain, and index the DSN differently.
-    if directory.format() < FORMAT_V0_2 {
-        return None;
-    }
     let of_account = |account: Option<AccountId>| directory.account(account?)?.domain;
     let of_recipient = |index: &u32| {
         let recipient = entry.recipients.get(usize::try_from(*index).ok()?)?;

@@ -22,6 +22,7 @@ use estafette_queue::{
     Command, Destination, Entry, EntryId, EntryKey, LastReply, LocalAction, Recipient, State,
 };
 use estafette_storage::{Blob, Store};
+use estafette_types::ShardId;
 use std::sync::Arc;
 
 /// The memory budget for outgoing messages across all connections, in KiB.
@@ -154,6 +155,11 @@ impl Context {
         Done { link: job.link.filter(|link| link.connection.is_open()), reach: job.reach, end }
     }
 
+    /// Whether the deadline of an entry in `shard` has passed. None does while the time is in doubt.
+    pub(crate) fn has_passed(&self, shard: ShardId, deadline_ms: u64) -> bool {
+        self.acceptor.shards().confirmed_time_ms(shard).is_some_and(|now_ms| now_ms >= deadline_ms)
+    }
+
     /// Returns the commands that record an attempt. Pending recipients expire once the entry's
     /// lifetime is over.
     pub(crate) fn commands(
@@ -165,11 +171,12 @@ impl Context {
         let Order { key, entry, .. } = order;
         let schedule = &self.settings.schedule;
         let now_ms = estafette_storage::now_ms();
+        let is_over = self.has_passed(key.shard, schedule.end_ms(entry));
         for (index, state, reply) in &mut results {
             let Some(recipient) = order.recipient(*index) else { continue };
             // A waiting copy expires in its attempt, which first tells the owner of the mailbox.
             let is_waiting = matches!(entry.local_actions.get(&*index), Some(LocalAction::Wait(_)));
-            if *state == State::Pending && !is_waiting && now_ms >= schedule.end_ms(entry) {
+            if *state == State::Pending && !is_waiting && is_over {
                 *state = State::Expired;
             }
             if matches!(state, State::Failed | State::Expired) && entry.owed(recipient, *state).is_none() {
@@ -188,7 +195,9 @@ impl Context {
         if let (Some(text), Destination::Remote { domain, .. }) = (transcript, &order.lane.lane.destination) {
             commands.push(Command::Transcribe { id: key.id, destination: domain.to_string(), text });
         }
-        if is_deferred && schedule.delay_ms(entry).is_some_and(|delay_ms| delay_ms <= now_ms) {
+        if is_deferred
+            && schedule.delay_ms(entry).is_some_and(|delay_ms| self.has_passed(key.shard, delay_ms))
+        {
             commands.push(Command::Delayed { id: key.id });
         }
         commands

@@ -190,13 +190,20 @@ pub struct FilterState {
 impl FilterState {
     /// Applies a batch at the log time `time_ms`, and writes the changes to `rows`.
     pub fn apply(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) {
-        let Batch { limits, events } = batch;
+        let limits = batch.limits;
         if self.swept != time_ms / DAY_MS {
             self.swept = time_ms / DAY_MS;
             self.grey.sweep(time_ms, &limits, rows);
             self.reputation.sweep(time_ms, rows);
             self.challenges.sweep(time_ms, &limits, rows);
         }
+        self.apply_without_sweep(time_ms, batch, rows);
+    }
+
+    /// Like [`FilterState::apply`], for a time that is in doubt. It keeps the greylist, the reputations and
+    /// the challenges whatever their age. Campaigns are short-lived, and their number must stay bounded.
+    pub fn apply_without_sweep(&mut self, time_ms: u64, batch: Batch, rows: &mut dyn Rows) {
+        let Batch { limits, events } = batch;
         self.campaigns.sweep(time_ms, &limits, rows);
         for event in events {
             match event {

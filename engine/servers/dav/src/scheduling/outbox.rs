@@ -235,8 +235,9 @@ impl Dav {
         epoch_ms: u64,
         blocked: &mut BTreeSet<String>,
     ) -> (Option<Entry>, Statuses) {
-        let is_over =
-            entry.epoch_ms != epoch_ms || now_ms() > entry.author.time_ms.saturating_add(LIFETIME_MS);
+        let end_ms = entry.author.time_ms.saturating_add(LIFETIME_MS);
+        let is_old = self.mail.peers().confirmed_time_ms().is_some_and(|now_ms| now_ms > end_ms);
+        let is_over = entry.epoch_ms != epoch_ms || is_old;
         let mut statuses = Statuses::new();
         for message in &mut entry.messages {
             let mut outcomes = Statuses::new();

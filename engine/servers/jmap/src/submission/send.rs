@@ -349,7 +349,8 @@ fn send_one(context: &mut Context, id: u64) -> Result<(), Error> {
         Ok(Some(record.put(id)))
     })?;
     let Stage::Sending { queue_id, .. } = record.stage else { return Ok(()) };
-    let is_last = now_ms() > record.send_ms.saturating_add(RETRY_MAX_MS);
+    let confirmed_ms = context.jmap.mail.peers().confirmed_time_ms();
+    let is_last = confirmed_ms.is_some_and(|now_ms| now_ms > record.send_ms.saturating_add(RETRY_MAX_MS));
     let reason = match obstacle(context, record.sender(context))? {
         Some(reply) if is_last || reply.starts_with('5') => reply.to_owned(),
         Some(_) => return Ok(()),

@@ -269,7 +269,9 @@ impl Directory {
         for scope in domains.chain(audit.account.map(AuditScope::Account)) {
             rows.put(index_key(scope, (entry.time_ms, entry.sequence)), Vec::new())?;
         }
-        self.expire_audit(at.time_ms, &mut counters, rows)?;
+        if !at.time_in_doubt {
+            self.expire_audit(at.time_ms, &mut counters, rows)?;
+        }
         self.put(Record::Counters(counters), rows)?;
         Ok(Ok(reply))
     }

@@ -122,7 +122,11 @@ mod tests {
         let limits = AutoReplyLimits { per_day: 3, interval_ms: 10 * MINUTE_MS, remembered: 2 };
         let mut ask = |minute: u64, to: u8, answer: u8| {
             let name = AutoReplyKey { by: [1; 16], to: [to; 16], reply_id: [answer; 16] };
-            let context = Context { shard: ShardId(1), time_ms: 1_790_000_000_000 + minute * MINUTE_MS };
+            let context = Context {
+                shard: ShardId(1),
+                time_ms: 1_790_000_000_000 + minute * MINUTE_MS,
+                time_in_doubt: false,
+            };
             let command = Command::new(AccountId(7), Action::AutoReply { name, limits });
             crate::apply(&context, &command, &mut tx, &mut Vec::new()).unwrap()
         };

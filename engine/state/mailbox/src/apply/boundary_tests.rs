@@ -16,7 +16,8 @@ const LEAVING: [AccountId; 2] = [AccountId(8), AccountId(9)];
 const RETENTION: Retention = Retention { keep_ms: 5, max_bytes: u64::MAX, max_records: 5 };
 
 fn run(tx: &mut Transaction, time_ms: u64, command: &Command) {
-    let response = apply(&Context { shard: AT.shard, time_ms }, command, tx, &mut Vec::new());
+    let response =
+        apply(&Context { shard: AT.shard, time_ms, time_in_doubt: false }, command, tx, &mut Vec::new());
     let response = response.unwrap_or_else(|error| panic!("{command:?}: {error}"));
     assert_eq!(Response::decode(&response.encode()).unwrap(), response);
 }

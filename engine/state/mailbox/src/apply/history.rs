@@ -282,7 +282,8 @@ impl Applier<'_> {
         match action {
             HistoryAction::Expire => {
                 let retention = self.retention;
-                let until_ms = retention.map(|retention| now_ms.saturating_sub(retention.keep_ms));
+                let by_age = retention.filter(|_| !self.context.time_in_doubt);
+                let until_ms = by_age.map(|retention| now_ms.saturating_sub(retention.keep_ms));
                 outcome.more = self.drop_records(&mut head, until_ms, retention.as_ref(), DROPPED_MAX)?;
             }
             HistoryAction::EraseAll => {

@@ -49,11 +49,16 @@ impl Applier<'_> {
         }
         self.account.log = head;
         self.notify(Notification::of_account(self.at, head.last));
-        let is_old = now_ms.saturating_sub(head.oldest_ms) > CHANGE_RETENTION_MS + SLACK_MS;
+        let is_old = self.age_ms(head.oldest_ms) > CHANGE_RETENTION_MS + SLACK_MS;
         if is_old || head.last.saturating_sub(head.floor) > CHANGES_MAX + SLACK_CHANGES {
             self.trim_log(TRIMMED_ROWS_MAX + changes.len() / per_row)?;
         }
         Ok(())
+    }
+
+    /// Nothing ages while the time is in doubt.
+    fn age_ms(&self, time_ms: u64) -> u64 {
+        if self.context.time_in_doubt { 0 } else { self.context.time_ms.saturating_sub(time_ms) }
     }
 
     /// Rows are deleted one by one, because range deletions slow down every read until a compaction.
@@ -63,7 +68,7 @@ impl Applier<'_> {
         for row in read::log_rows(&*self.tx, self.at, head.floor)? {
             let row = row?;
             head.oldest_ms = row.time_ms;
-            let is_old = self.context.time_ms.saturating_sub(row.time_ms) > CHANGE_RETENTION_MS;
+            let is_old = self.age_ms(row.time_ms) > CHANGE_RETENTION_MS;
             let is_excess = head.last.saturating_sub(row.last) >= CHANGES_MAX;
             if expired.len() == rows_max || !(is_old || is_excess) {
                 break;

@@ -392,7 +392,7 @@ mod tests {
     const AT: AccountRef = AccountRef { shard: ShardId(1), account: AccountId(7) };
 
     fn run(tx: &mut Transaction, action: Action) -> Result<Response, Error> {
-        let context = Context { shard: AT.shard, time_ms: 1_790_000_000_000 };
+        let context = Context { shard: AT.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
         apply(&context, &Command::new(AT.account, action), tx, &mut Vec::new())
     }
 

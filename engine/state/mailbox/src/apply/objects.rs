@@ -70,7 +70,9 @@ impl Applier<'_> {
     /// Destroys the objects whose time has passed.
     pub(super) fn expire_objects(&mut self) -> Result<(), Abort> {
         let now_ms = self.context.time_ms;
-        if self.account.next_expiry_ms.take_if(|time_ms| *time_ms < now_ms).is_none() {
+        if self.context.time_in_doubt
+            || self.account.next_expiry_ms.take_if(|time_ms| *time_ms < now_ms).is_none()
+        {
             return Ok(());
         }
         for kind in ObjectKind::ALL {

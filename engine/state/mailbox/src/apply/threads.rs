@@ -176,7 +176,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
         let at = AccountRef { shard: ShardId(1), account: AccountId(7) };
-        let context = Context { shard: at.shard, time_ms: 1_790_000_000_000 };
+        let context = Context { shard: at.shard, time_ms: 1_790_000_000_000, time_in_doubt: false };
         let create = |mailbox| {
             let flags = Flags::default();
             let blob = BlobHash([9; 32]);

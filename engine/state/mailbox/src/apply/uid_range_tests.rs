@@ -41,7 +41,7 @@ impl Shard {
     fn run(&self, action: Action) -> Response {
         let retention = Some(Retention { keep_ms: 1 << 20, max_bytes: 1 << 20, max_records: 1 << 20 });
         let command = Command { retention, ..Command::new(AT.account, action) };
-        let context = Context { shard: AT.shard, time_ms: NOW_MS };
+        let context = Context { shard: AT.shard, time_ms: NOW_MS, time_in_doubt: false };
         let mut tx = self.store.transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();

@@ -13,10 +13,12 @@
 //! - Every change of these rows raises [`Head::next`], so equal heads mean equal histories.
 
 mod documents;
+mod rewind;
 mod view;
 
 pub use documents::PastDocument;
 pub(crate) use documents::{PAST_DOCUMENTS_MAX, PAST_DOCUMENTS_MAX_BYTES};
+pub use rewind::rewind;
 pub use view::{CurrentLocation, History, HistoryPage, PastMailbox, PastMessage, Source};
 
 use crate::codec::{Reader, Writer};

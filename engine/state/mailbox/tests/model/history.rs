@@ -98,7 +98,7 @@ impl Run {
     pub(super) fn apply(&mut self, action: Action) -> Response {
         let command = Command { retention: Some(self.retention), ..Command::new(self.at.account, action) };
         let command = Command::decode(&command.encode()).unwrap();
-        let context = Context { shard: self.at.shard, time_ms: self.time_ms };
+        let context = Context { shard: self.at.shard, time_ms: self.time_ms, time_in_doubt: false };
         let mut tx = store().transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
         store().apply(tx).unwrap();

@@ -163,7 +163,8 @@ fn run(shard: ShardId, time_ms: u64, account: u64, action: &Action) -> Response 
     let command = Command::new(AccountId(account), action.clone());
     let command = Command::decode(&command.encode()).unwrap();
     let mut tx = store().transaction();
-    let response = apply(&Context { shard, time_ms }, &command, &mut tx, &mut Vec::new()).unwrap();
+    let response =
+        apply(&Context { shard, time_ms, time_in_doubt: false }, &command, &mut tx, &mut Vec::new()).unwrap();
     assert!(tx.is_empty() || !matches!(response, Response::Refused(_)), "{action:?}");
     store().apply(tx).unwrap();
     Response::decode(&response.encode()).unwrap()
@@ -354,7 +355,7 @@ proptest! {
         for ((account, pause, action), expected) in commands.iter().zip(&history) {
             time_ms += pause;
             let command = Command::new(AccountId(*account), action.clone());
-            let context = Context { shard: twin, time_ms };
+            let context = Context { shard: twin, time_ms, time_in_doubt: false };
             let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();
             prop_assert_eq!(&response, expected);
         }

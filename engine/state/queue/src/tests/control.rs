@@ -113,7 +113,7 @@ fn batch_reports_each_change() {
         [nested, recorded(0, State::Relayed), recorded(1, State::Passed), Command::Unhold { id: ID }];
     let mut tx = store.transaction();
     let mut changes = Vec::new();
-    let context = Context { time_ms: 2000, index: 1, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms: 2000, index: 1, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     let batch = Command::batches(commands).remove(0).encode();
     let response = apply(SHARD, &context, &batch, &[], &mut tx, &mut changes).unwrap();
     assert_eq!(Response::decode(&response).unwrap(), Response::Counted(2));

@@ -187,7 +187,13 @@ fn no_command_fails_at_the_boundaries() {
         let counters = case.vary(&read::counters(&store, SHARD).unwrap());
         tx.put(Family::Queue, crate::key::counters(SHARD), counters.encode());
         for sample in &script {
-            let context = Context { time_ms: case.time_ms(), index: u64::MAX, ordinal: 0, seed: [0; 16] };
+            let context = Context {
+                time_ms: case.time_ms(),
+                index: u64::MAX,
+                ordinal: 0,
+                seed: [0; 16],
+                time_in_doubt: false,
+            };
             let command = case.vary(sample).encode();
             apply(SHARD, &context, &command, &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
         }

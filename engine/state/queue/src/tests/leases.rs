@@ -13,7 +13,7 @@ fn lease(token: u64, entries: &[(u8, Option<u64>)]) -> Command {
 /// Applies a command as the entry of this index.
 fn run_at(store: &Store, index: u64, command: &Command) -> Response {
     let mut tx = store.transaction();
-    let context = Context { time_ms: 5000, index, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms: 5000, index, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     let response =
         apply(SHARD, &context, &command.encode(), &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
     store.apply(tx).unwrap();

@@ -9,7 +9,7 @@ fn id(number: u64) -> EntryId {
 
 fn fill(store: &Store, shard: ShardId, commands: impl IntoIterator<Item = Command>) {
     let mut tx = store.transaction();
-    let context = Context { time_ms: 1000, index: 1, ordinal: 0, seed: [0; 16] };
+    let context = Context { time_ms: 1000, index: 1, ordinal: 0, seed: [0; 16], time_in_doubt: false };
     for command in commands {
         apply(shard, &context, &command.encode(), &[BlobHash([1; 32])], &mut tx, &mut Vec::new()).unwrap();
     }

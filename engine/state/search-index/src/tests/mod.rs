@@ -144,7 +144,7 @@ impl Fixture {
     }
 
     fn apply(&self, action: Action, time_ms: u64) -> Response {
-        let context = Context { shard: AT.shard, time_ms };
+        let context = Context { shard: AT.shard, time_ms, time_in_doubt: false };
         let mut tx = self.store.transaction();
         let response = apply(&context, &Command::new(AT.account, action), &mut tx, &mut Vec::new()).unwrap();
         self.store.apply(tx).unwrap();

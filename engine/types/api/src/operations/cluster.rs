@@ -159,6 +159,57 @@ operations! {
         served: Locally,
     }
 
+    /// Returns the clock of each node, and the Raft groups whose time has run ahead.
+    ShowClusterTime() {
+        route: GET "/cluster/time",
+        query: none,
+        request: none,
+        response: 200 json(ClusterTime),
+        subject: None,
+        who: Operator,
+        token: Area(Cluster),
+        open_to: [Support],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: Locally,
+    }
+
+    /// Confirms that the clock of the responding node is right, so that purges and expiry resume.
+    ConfirmTime() {
+        route: POST "/cluster/time/confirm",
+        query: none,
+        request: none,
+        response: 200 json(NodeClock),
+        subject: None,
+        who: Operator,
+        token: Area(Cluster),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Operates("cluster"),
+        duration: Short,
+        served: Locally,
+    }
+
+    /// Sets the time of a Raft group that has run ahead back to the present.
+    RepairGroupTime(
+        /// The name of the group, such as `shard-1`.
+        group: String,
+    ) {
+        route: POST "/cluster/time/groups/{group}/repair",
+        query: none,
+        request: none,
+        response: 200 json(Empty),
+        subject: None,
+        who: Operator,
+        token: Area(Cluster),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Operates("cluster"),
+        duration: Long,
+        served: Locally,
+    }
+
     /// Starts migrating an account to another shard.
     StartMigration() {
         route: POST "/cluster/migrations",

@@ -111,6 +111,7 @@ error-password-hash = This password hash is not supported.
 error-exhausted = No more identifiers are available.
 error-shard-in-use = Shard { $shard } still holds accounts. Move them first.
 error-command-unresolved = The command still fails, or the state of its replicas does not allow this now.
+error-time-order-declined = The clocks of the nodes, or the state of the group, do not allow this now.
 error-already-clustered = This server is already part of a cluster.
 error-not-clustered = This server is not part of a cluster yet. Create the cluster first.
 error-node-removed = This node has been removed.

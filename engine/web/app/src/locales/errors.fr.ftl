@@ -111,6 +111,7 @@ error-password-hash = Cette empreinte de mot de passe n’est pas prise en charg
 error-exhausted = Il ne reste plus d’identifiants disponibles.
 error-shard-in-use = La partition { $shard } contient encore des comptes. Déplacez-les d’abord.
 error-command-unresolved = La commande échoue toujours, ou l’état de ses répliques ne le permet pas pour l’instant.
+error-time-order-declined = Les horloges des nœuds, ou l’état du groupe, ne le permettent pas pour l’instant.
 error-already-clustered = Ce serveur fait déjà partie d’un cluster.
 error-not-clustered = Ce serveur ne fait pas encore partie d’un cluster. Créez d’abord le cluster.
 error-node-removed = Ce nœud a été retiré.

@@ -74,6 +74,23 @@ health-disk-reserve-failed = { $count ->
     [one] The disk of node { $names } is full. Free some space.
    *[other] The disks of nodes { $names } are full. Free some space.
 }
+health-disk-latency = No disk is slow or stalled.
+health-disk-latency-failed = { $count ->
+    [one] The disk of node { $names } is slow or stalled.
+   *[other] The disks of nodes { $names } are slow or stalled.
+}
+health-links = All nodes can call each other.
+health-links-failed = { $count ->
+    [one] A network link to node { $names } is broken.
+   *[other] Network links to nodes { $names } are broken.
+}
+health-clocks = All clocks are confirmed.
+health-clocks-failed = { $count ->
+    [one] The clock of node { $names } is wrong or has jumped, so that node purges and expires nothing. See “estafette cluster time show”.
+   *[other] The clocks of nodes { $names } are wrong or have jumped, so those nodes purge and expire nothing. See “estafette cluster time show”.
+}
+health-log-times = No Raft group has a time in the future.
+health-log-times-failed = The time of { $names } has run ahead. Run “estafette cluster time repair”.
 health-threads = No thread has stalled in the last five minutes.
 health-threads-failed = { $count ->
     [one] A thread of node { $names } has stalled, and has kept clients waiting.
@@ -142,6 +159,8 @@ health-backup-recent-step = Take the first backup
 health-backup-recent-failed = No backup has been taken in the last 36 hours.
 health-backup-intact = No damage was found in the newest backup.
 health-backup-intact-failed = The newest backup is damaged. Take another one.
+health-backup-dates = No backup is dated in the future.
+health-backup-dates-failed = A clock was or is wrong, because these backups are dated in the future: { $names }. Check the clocks, and delete these backups once a newer one is verified.
 health-cold-tier = The cold tier reaches its bucket, and reports no problem.
 health-cold-tier-failed = The cold tier has a problem, and old mail may be unavailable. Run estafette cold-tier status.
 health-cold-mail = No unreadable message was found in the cold tier.

@@ -73,6 +73,23 @@ health-disk-reserve-failed = { $count ->
     [one] Le disque du nœud { $names } est plein. Libérez de l’espace.
    *[other] Les disques des nœuds { $names } sont pleins. Libérez de l’espace.
 }
+health-disk-latency = Aucun disque n’est lent ou bloqué.
+health-disk-latency-failed = { $count ->
+    [one] Le disque du nœud { $names } est lent ou bloqué.
+   *[other] Les disques des nœuds { $names } sont lents ou bloqués.
+}
+health-links = Tous les nœuds peuvent se joindre.
+health-links-failed = { $count ->
+    [one] Une liaison réseau vers le nœud { $names } est coupée.
+   *[other] Des liaisons réseau vers les nœuds { $names } sont coupées.
+}
+health-clocks = Toutes les horloges sont confirmées.
+health-clocks-failed = { $count ->
+    [one] L’horloge du nœud { $names } est fausse ou a sauté. Les purges et les expirations y sont reportées. Voir « estafette cluster time show ».
+   *[other] Les horloges des nœuds { $names } sont fausses ou ont sauté. Les purges et les expirations y sont reportées. Voir « estafette cluster time show ».
+}
+health-log-times = Aucun groupe Raft n’a une heure dans le futur.
+health-log-times-failed = L’heure de { $names } a pris de l’avance. Lancez « estafette cluster time repair ».
 health-threads = Aucun fil d’exécution n’est resté bloqué depuis cinq minutes.
 health-threads-failed = { $count ->
     [one] Un fil d’exécution du nœud { $names } est resté bloqué et a fait attendre des clients.
@@ -141,6 +158,8 @@ health-backup-recent-step = Faire la première sauvegarde
 health-backup-recent-failed = Aucune sauvegarde n’a été faite depuis 36 heures.
 health-backup-intact = Aucun dommage n’a été trouvé dans la dernière sauvegarde.
 health-backup-intact-failed = La dernière sauvegarde est endommagée. Faites-en une autre.
+health-backup-dates = Aucune sauvegarde n’est datée dans le futur.
+health-backup-dates-failed = Une horloge a été ou est déréglée, car ces sauvegardes sont datées dans le futur : { $names }. Vérifiez les horloges, et supprimez ces sauvegardes dès qu’une plus récente est vérifiée.
 health-cold-tier = Le stockage froid joint son compartiment S3 et ne signale aucun problème.
 health-cold-tier-failed = Le stockage froid a un problème, et les anciens messages peuvent être indisponibles. Lancez estafette cold-tier status.
 health-cold-mail = Aucun message illisible n’a été trouvé dans le stockage froid.

@@ -1,0 +1,129 @@
+"""Tests that a single node destroys nothing after a jump of its clock, until the time is confirmed."""
+
+import pathlib
+import time
+
+import pytest
+
+import mail
+from api import metrics, network
+from clock import Clock, check, clock_of, delete_account, deleted_accounts, is_now, received_ms
+from clustered import deliver, text
+from conftest import needs
+from mail import wait_for
+from nodes import Node, free_port
+from tenants import Tenant, console
+from test_relay import queued, send, settings
+
+pytestmark = pytest.mark.tier("full", "any_driver")
+
+# Several runs of the jobs that purge and expire.
+PURGE_SECONDS = 7
+
+
+@pytest.fixture
+def node(tmp_path):
+    clock = Clock(tmp_path)
+    config = settings(free_port("127.0.0.1")) + '[filter]\njunk_retention = "3d"\n'
+    made = Node(tmp_path, config=config, environment=clock.environment).start()
+    made.clock = clock
+    yield made
+    made.stop()
+
+
+def junk(node, account):
+    return mail.bodies(mail.imap(node, account), "Junk")
+
+
+def audit_actions(node):
+    return [entry["action"] for entry in console(node, "GET", "/audit")["items"]]
+
+
+def pretend_reboot(node):
+    boot = pathlib.Path("/proc/sys/kernel/random/boot_id").read_bytes().strip()
+    record = node.data / "store/clock"
+    assert boot in record.read_bytes()
+    record.write_bytes(record.read_bytes().replace(boot, b"0" * len(boot)))
+
+
+@needs("gcc")
+def test_nothing_is_destroyed_until_an_operator_confirms_the_time(node):
+    account, name = node.accounts[1], node.accounts[2]["username"]
+    delete_account(node, name)
+    mail.imap(node, account).append("Junk", None, None, text("spam"))
+    send(node, ["far@elsewhere.test"])
+    node.clock.ahead(10)
+    attempts = queued(node)[0]["attempts"]
+    time.sleep(PURGE_SECONDS)
+    wait_for(lambda: queued(node)[0]["attempts"] > attempts, "that the queue goes on trying")
+    assert deleted_accounts(node) == [name] and len(junk(node, account)) == 1
+    assert check(node, "clocks")["names"] == ["1"] and metrics(node)["estafette_clock_in_doubt"] == 1
+    assert network(node, None, "GET", "/health/ready")[0] == 200
+
+    node.stop()
+    node.start()
+    assert clock_of(node)["state"] == "jumped"
+    assert "confirmed" in node.command("cluster", "time", "confirm").stdout
+    wait_for(lambda: deleted_accounts(node) == [], "the purge")
+    wait_for(lambda: queued(node) == [], "the bounce")
+    assert check(node, "clocks")["status"] == "passed"
+
+
+@needs("gcc")
+def test_an_hourly_expiry_follows_the_confirmation_at_once(node):
+    account = node.accounts[1]
+    mail.imap(node, account).append("Junk", None, None, text("spam"))
+    node.clock.ahead(10)
+    time.sleep(PURGE_SECONDS)
+    assert len(junk(node, account)) == 1
+    node.command("cluster", "time", "confirm")
+    wait_for(lambda: junk(node, account) == [], "the expiry of Junk")
+
+
+@needs("gcc")
+def test_a_brief_jump_leaves_no_trace_but_credentials_expire(node):
+    account = node.accounts[1]
+    body = {"name": "brief", "account": Tenant(node).admin["username"], "expires_ms": round(time.time() + 86400) * 1000}
+    made = console(node, "POST", "/api-tokens", body)
+
+    def is_valid():
+        return network(node, None, "GET", "/api/v1/domains", headers={"authorization": f"Bearer {made['secret']}"})[0] == 200
+
+    assert is_valid()
+    node.clock.ahead(400)
+    assert not is_valid()
+    deliver(node, account, text("during"))
+    node.clock.ahead(0)
+    assert clock_of(node)["state"] == "confirmed"
+    deliver(node, account, text("after"))
+    assert all(map(is_now, received_ms(node, account)))
+    assert check(node, "log-times")["status"] == "passed"
+
+
+@needs("gcc")
+@pytest.mark.parametrize(("days", "reboots", "state"), [(0, False, "confirmed"), (0.5, False, "jumped"), (0.5, True, "confirmed")])
+def test_downtime_is_told_from_a_jump(node, days, reboots, state):
+    wait_for((node.data / "store/clock").exists, "the record of the time")
+    node.stop()
+    if reboots:
+        pretend_reboot(node)
+    node.clock.ahead(days)
+    assert clock_of(node.start())["state"] == state
+
+
+@needs("gcc")
+def test_entries_with_an_unconfirmed_time_expire_nothing(node):
+    """After a reboot, the node must stamp entries with its clock, because it may have been down for so long."""
+    delete_account(node, node.accounts[1]["username"])
+    before = audit_actions(node)
+    node.stop()
+    pretend_reboot(node)
+    node.clock.ahead(500)
+    node.start()
+    delete_account(node, node.accounts[2]["username"])
+    node.clock.ahead(0)
+    assert clock_of(node)["state"] == "confirmed" and "control" in check(node, "log-times")["names"]
+    # The time of the group is still ahead.
+    delete_account(node, node.accounts[3]["username"])
+    node.command("cluster", "time", "repair", "control")
+    assert audit_actions(node)[-len(before):] == before and len(deleted_accounts(node)) == 3
