@@ -47,7 +47,7 @@ enum BackupCommand {
     },
     /// Take a backup of the whole cluster
     Create,
-    /// List the backups. This also works without a server
+    /// List the backups, newest first. This also works without a server
     List(Settings),
     /// Read a backup and check it against its hashes. This also works without a server
     Verify {
@@ -225,7 +225,10 @@ const BACKUPS: [Column<wire::Backup>; 7] = [
     ("messages", |v| v.messages.to_string()),
     ("size", |v| bytes(v.bytes)),
     ("written", |v| bytes(v.written_bytes)),
-    ("state", |v| format!("{:?}", v.state).to_lowercase()),
+    ("state", |v| {
+        let remark = if v.future { ", from the future" } else { "" };
+        format!("{:?}{remark}", v.state).to_lowercase()
+    }),
 ];
 
 const FOLDERS: [Column<wire::BackupFolder>; 3] =
@@ -448,7 +451,8 @@ fn print_list(context: &Context, list: &wire::BackupList) -> Result<(), CliError
         (None, _) => Err(CliError::argument("--repository", "name a repository, or set backup.repository")),
         _ => {
             let mut all = [list.continuous.as_slice(), &list.items].concat();
-            all.sort_by_key(|backup| std::cmp::Reverse(backup.time_ms));
+            // A node with version 0.1.0 reports no ranks.
+            all.sort_by_key(|backup| (backup.rank, std::cmp::Reverse(backup.time_ms)));
             context.output.list(&all, &BACKUPS)
         }
     }

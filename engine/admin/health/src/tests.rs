@@ -50,8 +50,8 @@ fn nothing_passes_for_a_silent_node_and_it_leads_no_group() {
 fn a_backup_must_be_recent_and_intact() {
     let failed = |age_ms: u64, is_damaged| {
         let newest_ms = Some(NOW_MS - age_ms);
-        let backups =
-            Some(estafette_backup::Condition { is_listed: true, error: None, newest_ms, is_damaged });
+        let listed = estafette_backup::Condition { is_listed: true, ..Default::default() };
+        let backups = Some(estafette_backup::Condition { newest_ms, is_damaged, ..listed });
         let mut list = List::default();
         Cluster { reports: vec![node(1), Report { backups, ..node(2) }], silent: Vec::new() }
             .backups(&mut list, NOW_MS);

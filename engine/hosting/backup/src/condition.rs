@@ -13,10 +13,14 @@ pub struct Condition {
     pub is_listed: bool,
     /// Why the repository could not be read.
     pub error: Option<String>,
-    /// The moment that the newest backup of any kind shows, in milliseconds since the Unix epoch.
+    /// The latest moment that a backup of any kind shows, in milliseconds since the Unix epoch. Backups
+    /// from the future do not count.
     pub newest_ms: Option<u64>,
     /// Whether the newest backup that is not continuous has failed its verification.
     pub is_damaged: bool,
+    /// The IDs of the backups whose time lies in the future.
+    #[serde(default)]
+    pub future: Vec<String>,
 }
 
 impl Condition {
@@ -27,8 +31,9 @@ impl Condition {
         Condition {
             is_listed: true,
             error: listed.as_ref().err().map(Error::to_string),
-            newest_ms: all.map(|backup| backup.time_ms).max(),
+            newest_ms: all.clone().filter(|backup| !backup.future).map(|backup| backup.time_ms).max(),
             is_damaged: newest.is_some_and(|backup| backup.state == wire::BackupState::Damaged),
+            future: all.filter(|backup| backup.future).map(|backup| backup.id.clone()).collect(),
         }
     }
 }

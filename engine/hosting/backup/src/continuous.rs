@@ -7,13 +7,13 @@
 //! last ones before a disaster therefore outlive a mistaken restore.
 
 use crate::create::{Base, Occasion, save};
+use crate::order::{Lineage, is_future};
 use crate::repository::{BACKUPS, Stamp};
 use crate::run::Run;
 use crate::schedule::require_own;
 use crate::{Backups, Error};
 use estafette_api_types as wire;
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
-use estafette_storage::now_ms;
 use parking_lot::MutexGuard;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -31,8 +31,10 @@ pub(crate) struct Passes {
     base: Base,
     /// The state of the repository with which the cache agrees; `None` after a failure.
     stamp: Option<Stamp>,
-    /// The manifests that this process has written, oldest first.
-    written: VecDeque<String>,
+    /// The backups that existed in that state, and the later ones of this process.
+    lineage: Lineage,
+    /// The manifests that this process has written, oldest first, with their times.
+    written: VecDeque<(String, u64)>,
 }
 
 impl Backups {
@@ -51,6 +53,13 @@ pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
     if !interval.is_zero() {
         set_current(backups, 0);
         jobs.add(Job::every("backup-continuous", interval), backups, run);
+    }
+}
+
+/// Withdraws the time of the last pass if it lies in the future, where it would hide later failures.
+pub(crate) fn withdraw_future_time(backups: &Backups, now_ms: u64) {
+    if is_future(backups.current_ms.load(Ordering::Relaxed), now_ms) {
+        set_current(backups, 0);
     }
 }
 
@@ -89,7 +98,7 @@ impl Passes {
 
     fn pass(&mut self, backups: &Backups) -> Result<(), Error> {
         let began = Instant::now();
-        let time_ms = now_ms();
+        let time_ms = backups.live.now_ms();
         if self.run.as_ref().is_some_and(|run| !run.cache.store.dir().exists()) {
             self.close();
         }
@@ -131,8 +140,9 @@ impl Passes {
             run.repository.check_key()?;
             require_own(run, &backups.live)?;
         }
-        stamp.retain(|name, _| !self.written.contains(name));
+        stamp.retain(|name, _| self.written.iter().all(|(written, _)| written != name));
         if known.as_ref() != Some(&stamp) || self.base.manifest.id.is_empty() {
+            self.lineage = Lineage::of(&run.repository.backups()?);
             let before = run.cache.known.clone();
             run.cache.sync(&run.repository)?;
             // A pruned pack is forgotten, whereas a missing or corrupt one stays known.
@@ -143,11 +153,16 @@ impl Passes {
                 self.base = Base::default();
             }
         }
-        self.base = save(run, &backups.live, Occasion::Continuous, &self.base, BTreeSet::new())?;
-        if self.written.back() != Some(&object(&self.base)) {
-            self.written.push_back(object(&self.base));
+        let live = &backups.live;
+        let has_false_date = self.written.iter().any(|(_, time_ms)| is_future(*time_ms, live.now_ms()));
+        self.base.needs_successor = has_false_date || self.lineage.hides(&self.base.manifest);
+        self.base = save(run, live, Occasion::Continuous, &self.base, &self.lineage, BTreeSet::new())?;
+        let written = (object(&self.base), self.base.manifest.time_ms);
+        if self.written.back() != Some(&written) {
+            self.written.push_back(written);
+            self.lineage.add(&self.base.manifest);
         }
-        while let Some(oldest) = self.written.front().filter(|_| self.written.len() > KEPT) {
+        while let Some((oldest, _)) = self.written.front().filter(|_| self.written.len() > KEPT) {
             run.repository.delete(oldest)?;
             self.written.pop_front();
         }

@@ -7,6 +7,7 @@
 
 use crate::Error;
 use crate::format::{Id, Manifest, Part};
+use crate::order::Lineage;
 use crate::repository::CONTINUOUS;
 use crate::run::{Run, random};
 use crate::source::{Cursor, Followed, Keys, Live, Snapshot};
@@ -14,7 +15,7 @@ use crate::tree::{Lost, Saver, Tree};
 use estafette_directory::{Directory, ShardMove, StoreRows};
 use estafette_mailbox::{AccountRef, AccountRow, backup};
 use estafette_raft::{GroupId, is_installing};
-use estafette_storage::{Family, now_ms};
+use estafette_storage::Family;
 use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -70,6 +71,8 @@ pub(crate) struct Base {
     pub(crate) manifest: Manifest,
     /// Unreadable blobs. The next backup reads all rows of their parts again.
     pub(crate) lost: Lost,
+    /// Whether the next pass writes a manifest even if no row has changed.
+    pub(crate) needs_successor: bool,
     cursors: BTreeMap<Group, Cursor>,
     catalogue: Arc<Catalogue>,
     parts: Arc<BTreeMap<Slot, Saved>>,
@@ -142,19 +145,21 @@ fn moment(live: &Live, base: &Base) -> Result<Moment, Error> {
 /// does not depend on an earlier one being right.
 pub(crate) fn create(run: &mut Run, live: &Live, occasion: Occasion, base: &mut Base) -> Result<(), Error> {
     let _lock = run.lock(false)?;
-    let readable = run.repository.backups()?.into_iter().filter_map(|found| found.manifest.ok());
+    let backups = run.repository.backups()?;
+    let lineage = Lineage::of(&backups);
+    let readable = backups.into_iter().filter_map(|found| found.manifest.ok());
     let earlier = readable.map(|manifest| manifest.id.into_bytes()).collect();
     if occasion == Occasion::Night || !run.cache.is_complete(&base.manifest.parts, &earlier)? {
         *base = Base::default();
     }
-    *base = save(run, live, occasion, base, earlier)?;
+    *base = save(run, live, occasion, base, &lineage, earlier)?;
     crate::heal::report_lost(run, live, std::mem::take(&mut base.lost));
     run.conclude("the backup was saved, but lacks messages that cannot be read")
 }
 
 /// Begins the manifest of a backup that starts now.
 pub(crate) fn new_manifest(live: &Live, occasion: Occasion) -> Result<Manifest, Error> {
-    let time_ms = now_ms();
+    let time_ms = live.now_ms();
     let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(time_ms)).to_string();
     let suffix = if occasion == Occasion::Continuous { CONTINUOUS } else { "" };
     let source = live.mail.directory().data_key().derive("backup source");
@@ -175,16 +180,19 @@ pub(crate) fn save(
     live: &Live,
     occasion: Occasion,
     base: &Base,
+    lineage: &Lineage,
     earlier: BTreeSet<Vec<u8>>,
 ) -> Result<Base, Error> {
     let mut manifest = new_manifest(live, occasion)?;
     let Moment { catalogue, groups } = moment(live, base)?;
     let id = |group: Group| group.map_or(GroupId::CONTROL, |shard| GroupId::shard(shard.0));
     manifest.positions = groups.iter().map(|(group, followed)| (id(*group), followed.applied)).collect();
+    manifest.cluster = live.mail.directory().read().cluster().map(|cluster| cluster.id);
+    lineage.place(&mut manifest);
     let cursors = groups.iter().map(|(group, followed)| (*group, followed.cursor)).collect();
     let is_changed = groups.iter().flat_map(|(_, one)| &one.ranges).any(|range| !range.changes.is_empty());
     let is_changed = is_changed || !base.lost.is_empty();
-    if !is_changed && occasion == Occasion::Continuous {
+    if !is_changed && occasion == Occasion::Continuous && !base.needs_successor {
         return Ok(Base { cursors, ..base.clone() });
     }
     let mut parts = Arc::clone(&base.parts);
@@ -212,7 +220,9 @@ pub(crate) fn save(
         let Manifest { accounts, messages, bytes, parts, .. } = base.manifest;
         saver.manifest = Manifest { accounts, messages, bytes, parts, ..saver.manifest };
     }
-    Ok(Base { manifest: saver.manifest.clone(), lost: saver.write_manifest()?, cursors, catalogue, parts })
+    let manifest = saver.manifest.clone();
+    let lost = saver.write_manifest()?;
+    Ok(Base { manifest, lost, needs_successor: false, cursors, catalogue, parts })
 }
 
 /// Removes the parts that lack blobs, so that they are read again. Returns their accounts.

@@ -15,7 +15,7 @@ pub const METRICS: &[Metric] = &[
         Backups,
         "estafette_backup_last_verified_timestamp_seconds",
         &[],
-        "Unix time of the newest backup that passed its verification; 0 if there is none.",
+        "Unix time of the newest backup that passed its verification; 0 if there is none. A backup from the future does not count.",
     ),
     gauge(
         Backups,

@@ -71,8 +71,8 @@ pub enum Error {
          expires within 30 minutes"
     )]
     Locked(String),
-    /// The lock was not renewed in time, so another node may have taken it.
-    #[error("the job stalled until its lock on the repository expired; run it again")]
+    /// The lock was not renewed in time or was deleted, so another node may have taken it.
+    #[error("the job stalled or a clock jumped, so that its lock on the repository expired; run it again")]
     LockExpired,
     /// Too many jobs are waiting.
     #[error("too many backup jobs are waiting; try again when one has ended")]

@@ -36,7 +36,8 @@ pub(crate) type PackId = [u8; 16];
 /// The IDs and lengths of the items of a pack.
 pub(crate) type Entries = Vec<(Id, u32)>;
 
-/// A Raft term, and the index of the last entry that a replica had applied in that term.
+/// A Raft term, and the index of the last entry that a replica had applied in that term. The term is 0
+/// if the replica knew no leader.
 pub(crate) type LogPosition = (u64, u64);
 
 /// The root of one backup.
@@ -59,10 +60,17 @@ pub(crate) struct Manifest {
     #[cbor(n(10), default)] pub(crate) data_key: estafette_directory::DataKey,
     /// The owner whose image this is; `None` in a backup of the whole cluster.
     #[n(11)] pub(crate) subject: Option<estafette_directory::Owner>,
-    /// The positions of the directory and the shards, which a recovery compares with the survivors' logs.
+    /// The positions of the directory and the shards. They order the backups, and a recovery compares them
+    /// with the survivors' logs.
     #[cbor(n(12), default)] pub(crate) positions: BTreeMap<GroupId, LogPosition>,
     /// Identifies the cluster. It is derived from the data key, which outlasts a restore and a recovery.
     #[cbor(n(13), default)] pub(crate) source: u64,
+    /// The [life](crate::order) of the cluster. Version 0.1.0 writes none, and skips this field and the later ones.
+    #[n(14)] pub(crate) life: Option<u64>,
+    /// The lives of the backups that existed when this one began, and whose manifests state none.
+    #[cbor(n(15), default)] pub(crate) inferred_lives: BTreeMap<String, u64>,
+    /// The ID of the cluster, which a restore and a recovery give up; `None` for a standalone node.
+    #[cbor(n(16), default, with = "as_bytes")] pub(crate) cluster: Option<[u8; 16]>,
 }
 
 /// The outcome of the latest verification of a backup.

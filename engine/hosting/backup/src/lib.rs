@@ -9,6 +9,7 @@
 //! - Objects are written whole and under new names, and the manifest of a backup is written last.
 //!   An interruption leaves only objects that nothing refers to.
 //! - A pack is deleted only under the exclusive lock, after all of its needed items are in others.
+//! - Backups are ordered by their positions in the Raft logs, and not by their dates or names.
 //! - An item is identified by hashing it when it is read, so damage never yields other bytes.
 //! - Sets that grow with the mail are on disk. Memory grows only with the number of accounts and of
 //!   packs, and with the size of the largest message.
@@ -29,6 +30,7 @@ mod image;
 mod key;
 mod margins;
 mod offline;
+mod order;
 mod prune;
 mod rebuild;
 mod refill;
@@ -52,7 +54,7 @@ pub use declared_metrics::METRICS;
 pub use error::Error;
 pub use format::parse_any;
 pub use key::generate_key;
-pub use offline::Offline;
+pub use offline::{FoundBackup, Offline};
 pub use rebuild::Rebuild;
 pub use refill::Refill;
 pub use service::{Backups, Requester, Task};

@@ -34,6 +34,15 @@ impl Restored {
     }
 }
 
+fn recorded(repository: &Repository) -> Result<Vec<Restored>, Error> {
+    Ok(repository.list(LOCKS)?.iter().filter_map(|one| Restored::named(&one.name)).collect())
+}
+
+/// Lists the times of the recorded restores, in ms since 1970.
+pub(crate) fn times_ms(repository: &Repository) -> Result<Vec<u64>, Error> {
+    Ok(recorded(repository)?.into_iter().map(|one| one.time_ms).collect())
+}
+
 /// The most that restores can have added to a counter since `since_ms`. Two margins add up only if the
 /// second restore can have begun with the result of the first.
 fn skipped_ms(mut all: Vec<Restored>, since_ms: u64) -> u64 {
@@ -52,8 +61,9 @@ fn skipped_ms(mut all: Vec<Restored>, since_ms: u64) -> u64 {
 /// Widens the margin of a restore of everything or a recovery by the recorded ones, and records the result.
 /// A repository that refuses the record is reported, but does not prevent the restore.
 pub(crate) fn reserve(run: &Run, how: Reopening, state_ms: u64) -> Result<Reopening, Error> {
-    let all = run.repository.list(LOCKS)?.iter().filter_map(|one| Restored::named(&one.name)).collect();
-    let how = Reopening { skipped_ms: skipped_ms(all, how.backup_ms), ..how };
+    // Any restore may have followed a backup from the future.
+    let since_ms = if how.backup_ms > how.now_ms { 0 } else { how.backup_ms };
+    let how = Reopening { skipped_ms: skipped_ms(recorded(&run.repository)?, since_ms), ..how };
     record(run, Restored { time_ms: how.now_ms, state_ms, margin_ms: how.margin_ms() });
     Ok(how)
 }

@@ -1,6 +1,6 @@
 //! The commands that work without a server. They write only the record of a restore to the repository.
 
-use crate::format::LogPosition;
+use crate::format::{LogPosition, Manifest};
 use crate::refill::verify_shards;
 use crate::repository::{Environment, LATEST};
 use crate::run::{Progress, Run, require_format};
@@ -15,7 +15,21 @@ use estafette_types::{AccountId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
+use std::sync::Arc;
 use tokio::runtime::Runtime;
+
+/// What a recovery compares with the survivors.
+#[derive(Debug)]
+pub struct FoundBackup {
+    /// The ID of the backup.
+    pub id: String,
+    /// Its time in ms since 1970.
+    pub time_ms: u64,
+    /// The ID of its cluster; `None` if a standalone node or version 0.1.0 has taken it.
+    pub cluster: Option<[u8; 16]>,
+    /// The term and the applied index of each Raft group.
+    pub positions: BTreeMap<GroupId, LogPosition>,
+}
 
 /// Access to repositories from a process that is not a server. Its methods block, and must not be
 /// called inside a tokio runtime.
@@ -32,8 +46,13 @@ impl Offline {
     pub fn new(settings: Settings, net: Net) -> Result<Offline, Error> {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.map_err(|error| Error::Invalid(format!("cannot start a thread: {error}")))?;
-        let environment =
-            Environment { settings, net, runtime: runtime.handle().clone(), cancelled: Default::default() };
+        let environment = Environment {
+            settings,
+            net,
+            runtime: runtime.handle().clone(),
+            cancelled: Arc::default(),
+            clock: None,
+        };
         Ok(Offline { environment, _runtime: runtime })
     }
 
@@ -66,8 +85,7 @@ impl Offline {
         })
     }
 
-    /// Finds a backup for the recovery of the cluster that has this key, by default the newest. Returns
-    /// its ID, its time in ms since 1970, and the term and applied index of each Raft group.
+    /// Finds a backup for the recovery of the cluster that has this key, by default the newest.
     ///
     /// # Errors
     /// If the backup cannot be read, or belongs to another cluster.
@@ -76,12 +94,13 @@ impl Offline {
         location: &wire::BackupLocation,
         backup: Option<&str>,
         key: &DataKey,
-    ) -> Result<(String, u64, BTreeMap<GroupId, LogPosition>), Error> {
+    ) -> Result<FoundBackup, Error> {
         let manifest = self.environment.open(location)?.manifest(backup.or(Some(LATEST)))?;
         require_format(&manifest)?;
-        match manifest.data_key == *key {
-            true => Ok((manifest.id, manifest.time_ms, manifest.positions)),
-            false => Err(Error::Invalid(format!("the backup {} belongs to another cluster", manifest.id))),
+        let Manifest { id, time_ms, cluster, positions, data_key, .. } = manifest;
+        match data_key == *key {
+            true => Ok(FoundBackup { id, time_ms, cluster, positions }),
+            false => Err(Error::Invalid(format!("the backup {id} belongs to another cluster"))),
         }
     }
 

@@ -3,6 +3,9 @@
 //! Each step leaves all kept backups complete: manifests go first, then unused packs, and a mostly
 //! unused pack goes only after its needed items are durable in a new one.
 //!
+//! The retention counts days, so it is applied only while the time is confirmed (decision 149). A backup
+//! from the future is neither deleted nor counted, because either its date or the present one is false.
+//!
 //! The continuous backup must go on meanwhile. A prune therefore marks under the shared lock, and sweeps
 //! in short turns under the exclusive one. Each turn first marks what newer backups have added.
 
@@ -10,13 +13,15 @@ use crate::Error;
 use crate::cache::{Buffer, SCRATCH};
 use crate::continuous::Passes;
 use crate::format::{Id, Node, PackId};
+use crate::order::is_future;
 use crate::repository::{BACKUPS, CHECKS, DAMAGED, Found, INDEX, PACKS, object};
 use crate::run::Run;
 use crate::walk::{Walk, mark_key};
 use crate::writer::Writer;
 use estafette_api_types as wire;
-use estafette_storage::{Read, now_ms};
+use estafette_storage::Read;
 use parking_lot::{Mutex, MutexGuard};
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -35,22 +40,44 @@ const TURN: Duration = Duration::from_secs(30);
 
 /// The backups to keep.
 pub(crate) enum Retention<'a> {
-    Periods { daily: u32, weekly: u32 },
+    /// `now_ms` is the confirmed time. Without one, all backups are kept.
+    Periods {
+        daily: u32,
+        weekly: u32,
+        now_ms: Option<u64>,
+    },
     AllBut(&'a [String]),
 }
 
 /// Selects the last backup of each of the latest days and weeks that have one, in UTC, and the newest
 /// verified backup. `backups` is sorted newest first.
+///
+/// If a clock was wrong, the periods with the newest backups differ from those with the latest dates.
+/// Both are kept.
 pub(crate) fn kept(backups: &[&wire::Backup], daily: u32, weekly: u32) -> BTreeSet<String> {
     let verified = backups.iter().find(|backup| backup.state == wire::BackupState::Verified);
     let mut kept: BTreeSet<String> = verified.map(|backup| backup.id.clone()).into_iter().collect();
     // The epoch was on a Thursday, and weeks begin on Monday.
     for (count, days, shift) in [(daily, 1, 0), (weekly, 7, 3)] {
+        let mut periods = BTreeSet::new();
         let mut last = backups.to_vec();
-        last.dedup_by_key(|backup| (backup.time_ms / DAY_MS + shift) / days);
-        kept.extend(last.into_iter().take(count as usize).map(|backup| backup.id.clone()));
+        last.retain(|backup| periods.insert((backup.time_ms / DAY_MS + shift) / days));
+        kept.extend(last.iter().take(count as usize).map(|backup| backup.id.clone()));
+        last.sort_by_key(|backup| Reverse(backup.time_ms));
+        kept.extend(last.iter().take(count as usize).map(|backup| backup.id.clone()));
     }
     kept
+}
+
+/// Selects the backups that the retention does not keep. `backups` is sorted newest first. A continuous
+/// backup is kept for a day, and while it is the newest of all.
+fn outdated(backups: &[&wire::Backup], daily: u32, weekly: u32, now_ms: u64) -> Vec<String> {
+    let dated = Vec::from_iter(backups.iter().copied().filter(|one| !is_future(one.time_ms, now_ms)));
+    let (continuous, others): (Vec<_>, Vec<_>) = dated.iter().copied().partition(|one| one.continuous);
+    let mut kept = kept(&others, daily, weekly);
+    let recent = continuous.iter().filter(|one| now_ms.saturating_sub(one.time_ms) < DAY_MS);
+    kept.extend(recent.chain(dated.first()).map(|one| one.id.clone()));
+    dated.into_iter().map(|backup| backup.id.clone()).filter(|id| !kept.contains(id)).collect()
 }
 
 pub(crate) fn prune(run: &mut Run, retention: &Retention<'_>, turn: &Mutex<Passes>) -> Result<(), Error> {
@@ -149,7 +176,7 @@ impl Sweep {
     }
 }
 
-/// Deletes manifests. A continuous backup is kept for a day, and while it is the newest of all.
+/// Deletes manifests.
 fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
     let backups = run.repository.backups()?;
     let ids = || backups.iter().map(|found| &found.summary.id);
@@ -161,16 +188,14 @@ fn expire(run: &Run, retention: &Retention<'_>) -> Result<(), Error> {
         Retention::Periods { daily: 0, .. } => {
             return Err(Error::Invalid("keep_daily must be at least 1".to_owned()));
         }
-        Retention::Periods { daily, weekly } => {
+        Retention::Periods { now_ms: None, .. } => {
+            run.left_out("old backups", "are kept, because the time of this node is not confirmed");
+            Vec::new()
+        }
+        Retention::Periods { daily, weekly, now_ms: Some(now_ms) } => {
             // The time of an unreadable manifest is unknown, so it neither expires nor displaces another.
             let readable = backups.iter().filter(|found| found.manifest.is_ok());
-            let readable: Vec<_> = readable.map(|found| &found.summary).collect();
-            let (continuous, others): (Vec<_>, Vec<_>) =
-                readable.iter().copied().partition(|one| one.continuous);
-            let mut kept = kept(&others, daily, weekly);
-            let recent = continuous.iter().filter(|one| now_ms().saturating_sub(one.time_ms) < DAY_MS);
-            kept.extend(recent.chain(readable.first()).map(|one| one.id.clone()));
-            readable.into_iter().map(|backup| backup.id.clone()).filter(|id| !kept.contains(id)).collect()
+            outdated(&Vec::from_iter(readable.map(|found| &found.summary)), daily, weekly, now_ms)
         }
     };
     for id in &expired {
@@ -189,7 +214,7 @@ fn mark(run: &Run, marks: u32, backups: Vec<Found>) -> Result<(), Error> {
     contents.skipped = Some(marks);
     walk.skipped = Some(marks);
     let mut unreadable = Vec::new();
-    for Found { summary, manifest } in backups {
+    for Found { summary, manifest, .. } in backups {
         match manifest {
             Ok(manifest) => contents.want_tree(0, &manifest.parts)?,
             Err(error) => unreadable.push((summary.id, error)),
@@ -280,6 +305,7 @@ fn repack(run: &mut Run, marks: u32, packs: &[PackId]) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::Manifest;
 
     #[test]
     fn seven_days_four_weeks_and_the_newest_verified_backup_are_kept() {
@@ -296,9 +322,34 @@ mod tests {
             written_bytes: 0,
             state: if half <= 20 { wire::BackupState::Verified } else { wire::BackupState::Unverified },
             checked_ms: None,
+            rank: 0,
+            future: false,
         };
         let all: Vec<_> = (0..110).rev().map(backup).collect();
         let kept = Vec::from_iter(kept(&Vec::from_iter(&all), 7, 4)).join(" ");
         assert_eq!(kept, "10am 38pm 45pm 48pm 49pm 50pm 51pm 52pm 53pm 54pm");
+    }
+
+    /// Applies a retention of two days to backups of these days, which are given newest first.
+    fn outdated_days(days: &[u64], today: u64) -> String {
+        let backup = |day: &u64| {
+            let manifest = Manifest { time_ms: day * DAY_MS, ..Manifest::default() };
+            Found::new(day.to_string(), Ok(manifest), None, 0, today * DAY_MS).summary
+        };
+        let all = Vec::from_iter(days.iter().map(backup));
+        outdated(&Vec::from_iter(&all), 2, 0, today * DAY_MS).join(" ")
+    }
+
+    #[test]
+    fn backups_from_the_future_are_kept_and_displace_nothing() {
+        assert_eq!(outdated_days(&[70, 60, 50, 49, 48], 50), "48");
+        // The clock has gone back.
+        assert_eq!(outdated_days(&[10, 50, 49, 48], 10), "");
+    }
+
+    #[test]
+    fn a_false_date_in_the_past_displaces_neither_the_newest_backups_nor_the_latest_days() {
+        assert_eq!(outdated_days(&[50, 49, 70, 60, 48], 80), "48");
+        assert_eq!(outdated_days(&[11, 10, 50, 49, 48], 50), "48");
     }
 }

@@ -7,6 +7,7 @@
 use crate::Error;
 use crate::cache::Buffer;
 use crate::format::{Manifest, Node, Part};
+use crate::order::is_future;
 use crate::repository::LATEST;
 use crate::run::{Run, require_format};
 use crate::target::{sync_parent, unless};
@@ -56,6 +57,9 @@ impl Rebuild {
     pub(crate) fn run(&self, run: &mut Run) -> Result<(), Error> {
         let manifest = run.select(self.backup.as_deref().or(Some(LATEST)))?;
         require_format(&manifest)?;
+        if self.backup.as_deref().is_none_or(|id| id == LATEST) {
+            report_later_dates(run, &manifest)?;
+        }
         let unfinished = self.data.join("store.unfinished");
         let finished = self.data.join("store");
         let discard = || unless(ErrorKind::NotFound, std::fs::remove_dir_all(&unfinished));
@@ -130,6 +134,15 @@ impl Rebuild {
         store.flush()?;
         Ok(honours_erasures)
     }
+}
+
+/// Names the backups that an operator who goes by the dates would have chosen instead of `newest`.
+fn report_later_dates(run: &Run, newest: &Manifest) -> Result<(), Error> {
+    let all = run.repository.backups()?;
+    for found in all.iter().filter(|found| is_future(found.summary.time_ms, newest.time_ms)) {
+        run.left_out(&found.summary.id, "was not used: its date is later, but its state is not");
+    }
+    Ok(())
 }
 
 /// Moves all IDs past those that may have been assigned after the backup.

@@ -64,7 +64,9 @@ impl Refill<'_> {
                 estafette_queue::backup::hold_all(self.store, *shard, manifest.time_ms)?;
         }
         let mut tx = self.store.transaction();
-        for (key, value) in Directory::load(&StoreRows(self.store))?.restarted_erasures(manifest.time_ms) {
+        // Any erasure may have followed a backup from the future.
+        let since_ms = if manifest.time_ms > now_ms() { 0 } else { manifest.time_ms };
+        for (key, value) in Directory::load(&StoreRows(self.store))?.restarted_erasures(since_ms) {
             tx.put(Family::Directory, key, value);
         }
         self.store.apply(tx)?;

@@ -4,14 +4,19 @@
 //! and then lists the others, so of two conflicting jobs at least one sees the other. Backups and
 //! verifications share the lock, and a prune excludes them. A job that fails to renew its lock stops
 //! before others consider it stale.
+//!
+//! The age of a lock is measured by the clock of the storage, which can jump. A job therefore also checks
+//! that its lock still exists when it renews the lock, and before it writes a manifest.
 
 use crate::format::{self, Check, Entries, Items, Manifest, PackId, VERSION};
 use crate::key::Key;
+use crate::order::{self, is_future};
 use crate::run::random;
 use crate::target::{Listed, Target, UNFINISHED};
 use crate::{Error, Settings};
 use estafette_api_types as wire;
 use estafette_egress::Net;
+use estafette_raft::Clock;
 use estafette_record::{AsBytes, Record};
 use estafette_storage::now_ms;
 use parking_lot::Mutex;
@@ -20,6 +25,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Instant;
 use tokio::runtime::Handle;
 
 pub(crate) const PACKS: &str = "packs";
@@ -55,6 +61,25 @@ fn lease(lock: &str) -> Lease {
     if lock.ends_with(EXCLUSIVE) { EXCLUSIVE_LEASE } else { SHARED_LEASE }
 }
 
+/// The moment at which a write of a lock began.
+#[derive(Clone, Copy)]
+struct Renewal {
+    instant: Instant,
+    time_ms: u64,
+}
+
+impl Renewal {
+    fn now() -> Renewal {
+        Renewal { instant: Instant::now(), time_ms: now_ms() }
+    }
+
+    /// Both clocks count: the wall clock can step back, and the other stands still while a machine sleeps.
+    fn age_ms(self) -> u64 {
+        let elapsed_ms = u64::try_from(self.instant.elapsed().as_millis()).unwrap_or(u64::MAX);
+        elapsed_ms.max(now_ms().saturating_sub(self.time_ms))
+    }
+}
+
 /// The number of objects on which the key is tried. One corrupt object can look like a wrong key.
 const KEY_TRIALS: usize = 3;
 
@@ -75,6 +100,8 @@ pub(crate) struct Environment {
     pub(crate) net: Net,
     pub(crate) runtime: Handle,
     pub(crate) cancelled: Arc<AtomicBool>,
+    /// The clock of the node; `None` without a server.
+    pub(crate) clock: Option<Arc<Clock>>,
 }
 
 pub(crate) struct Repository {
@@ -85,8 +112,9 @@ pub(crate) struct Repository {
     target: Target,
     key: Key,
     cancelled: Arc<AtomicBool>,
-    /// The lock object, and the time at which its last write began.
-    lock: Mutex<Option<(String, u64)>>,
+    clock: Option<Arc<Clock>>,
+    /// The lock object, and its last write.
+    lock: Mutex<Option<(String, Renewal)>>,
     written_bytes: AtomicU64,
 }
 
@@ -94,6 +122,45 @@ pub(crate) struct Repository {
 pub(crate) struct Found {
     pub(crate) summary: wire::Backup,
     pub(crate) manifest: Result<Manifest, Error>,
+    /// Its [life](crate::order), as stated or inferred.
+    pub(crate) life: u64,
+}
+
+impl Found {
+    /// Describes a backup, but does not place it. `modified_ms` is the time of its object.
+    pub(crate) fn new(
+        id: String,
+        manifest: Result<Manifest, Error>,
+        check: Option<Check>,
+        modified_ms: u64,
+        now_ms: u64,
+    ) -> Found {
+        let state = match (&manifest, &check) {
+            (Ok(_), None) => wire::BackupState::Unverified,
+            (Ok(_), Some(check)) if check.is_intact => wire::BackupState::Verified,
+            _ => wire::BackupState::Damaged,
+        };
+        let unknown = Manifest { time_ms: modified_ms, ..Manifest::default() };
+        let Manifest { time_ms, duration_ms, scheduled, accounts, messages, bytes, written_bytes, .. } =
+            *manifest.as_ref().unwrap_or(&unknown);
+        let checked_ms = check.map(|check| check.time_ms);
+        let summary = wire::Backup {
+            continuous: is_continuous(&id),
+            id,
+            time_ms,
+            duration_ms,
+            scheduled,
+            accounts,
+            messages,
+            bytes,
+            written_bytes,
+            state,
+            checked_ms,
+            rank: 0,
+            future: is_future(time_ms, now_ms),
+        };
+        Found { summary, manifest, life: 0 }
+    }
 }
 
 /// Releases a lock when it is dropped.
@@ -146,7 +213,8 @@ impl Environment {
         let lock = Mutex::default();
         let written_bytes = AtomicU64::new(0);
         let readers = crate::run::threads();
-        let repository = Repository { name, readers, target, key, cancelled, lock, written_bytes };
+        let clock = self.clock.clone();
+        let repository = Repository { name, readers, target, key, cancelled, clock, lock, written_bytes };
         repository.check_key()?;
         Ok(repository)
     }
@@ -182,6 +250,11 @@ impl Repository {
         self.key.0.is_some()
     }
 
+    /// The best estimate of the time, in ms since 1970. A prune must not rely on it.
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.clock.as_deref().map_or_else(now_ms, Clock::estimated_ms)
+    }
+
     pub(crate) fn written_bytes(&self) -> u64 {
         self.written_bytes.load(Ordering::Relaxed)
     }
@@ -213,21 +286,34 @@ impl Repository {
             return Err(Error::Cancelled);
         }
         let mut lock = self.lock.lock();
-        let Some((object, renewed_ms)) = lock.as_mut() else { return Ok(()) };
-        let now = now_ms();
+        let Some((object, renewal)) = lock.as_mut() else { return Ok(()) };
+        let now = Renewal::now();
         let lease = lease(object);
-        let is_due = (lease.renewal_ms..lease.given_up_ms).contains(&now.saturating_sub(*renewed_ms));
+        let is_due = (lease.renewal_ms..lease.given_up_ms).contains(&renewal.age_ms());
         if is_due {
+            self.require_object_of_lock(object)?;
             self.target.put(object, Vec::new()).map_err(|error| self.failure(object, &error))?;
         }
         // The renewal itself may have stalled.
-        if now_ms().saturating_sub(*renewed_ms) >= lease.given_up_ms {
+        if renewal.age_ms() >= lease.given_up_ms {
             return Err(Error::LockExpired);
         }
         if is_due {
-            *renewed_ms = now;
+            *renewal = now;
         }
         Ok(())
+    }
+
+    /// Fails if this job has taken a lock, and another has deleted it as stale.
+    pub(crate) fn confirm_lock(&self) -> Result<(), Error> {
+        self.lock.lock().as_ref().map_or(Ok(()), |(object, _)| self.require_object_of_lock(object))
+    }
+
+    fn require_object_of_lock(&self, object: &str) -> Result<(), Error> {
+        self.target.get(object).map(drop).map_err(|error| match error.kind() {
+            ErrorKind::NotFound => Error::LockExpired,
+            _ => self.failure(object, &error),
+        })
     }
 
     /// Takes the lock. The locks of `owner` that this process does not hold are left from a failure.
@@ -238,9 +324,8 @@ impl Repository {
             if is_exclusive { EXCLUSIVE } else { ".shared" }
         );
         let own = format!("{LOCKS}/{name}");
-        let began_ms = now_ms();
         HELD.lock().insert(own.clone());
-        *self.lock.lock() = Some((own.clone(), began_ms));
+        *self.lock.lock() = Some((own.clone(), Renewal::now()));
         let lock = Lock(Arc::clone(self));
         self.put(&own, Vec::new()).map_err(|error| self.blame_folder(error))?;
         let all = self.list(LOCKS)?;
@@ -248,8 +333,9 @@ impl Repository {
         let is_lock = |name: &str| !name.ends_with(PRUNED) && !name.ends_with(RESTORED);
         for other in all.iter().filter(|other| other.name != name && is_lock(&other.name)) {
             let object = format!("{LOCKS}/{}", other.name);
-            let is_left = other.name.starts_with(owner) && !HELD.lock().contains(&object);
-            if is_left || now_ms.saturating_sub(other.modified_ms) > lease(&object).stale_ms {
+            // A lock from the future would otherwise stay until its time has come.
+            let is_stale = now_ms.abs_diff(other.modified_ms) > lease(&object).stale_ms;
+            if (is_stale || other.name.starts_with(owner)) && !HELD.lock().contains(&object) {
                 self.delete(&object)?;
             } else if is_exclusive || other.name.ends_with(EXCLUSIVE) {
                 return Err(Error::Locked(object));
@@ -358,7 +444,7 @@ impl Repository {
         self.write(&object(INDEX, pack), &format::encode(VERSION, &AsBytes((*pack, entries.clone()))))
     }
 
-    /// Lists the backups, newest first. A check without its manifest shows a lost backup.
+    /// Lists the backups, [newest](crate::order) first. A check without its manifest shows a lost backup.
     pub(crate) fn backups(&self) -> Result<Vec<Found>, Error> {
         let listed = self.list(CHECKS)?.into_iter().chain(self.list(BACKUPS)?);
         let names: BTreeMap<String, u64> = listed.map(|one| (one.name, one.modified_ms)).collect();
@@ -366,8 +452,9 @@ impl Repository {
         let mut found = found.collect::<Result<Vec<_>, _>>()?;
         // A pass may have replaced its backup since the listing.
         found.retain(|one| !(one.summary.continuous && matches!(one.manifest, Err(Error::Missing(_)))));
-        found.sort_by_key(|one| std::cmp::Reverse(one.summary.time_ms));
-        Ok(found)
+        let restores_ms =
+            if order::needs_restores(&found) { crate::margins::times_ms(self)? } else { Vec::new() };
+        Ok(order::sort(found, &restores_ms))
     }
 
     fn backup(&self, id: String, modified_ms: u64) -> Result<Found, Error> {
@@ -379,29 +466,7 @@ impl Repository {
             Err(error) if !error.is_damage() => return Err(error),
             check => check.ok(),
         };
-        let state = match (&manifest, &check) {
-            (Ok(_), None) => wire::BackupState::Unverified,
-            (Ok(_), Some(check)) if check.is_intact => wire::BackupState::Verified,
-            _ => wire::BackupState::Damaged,
-        };
-        let unknown = Manifest { time_ms: modified_ms, ..Manifest::default() };
-        let Manifest { time_ms, duration_ms, scheduled, accounts, messages, bytes, written_bytes, .. } =
-            *manifest.as_ref().unwrap_or(&unknown);
-        let checked_ms = check.map(|check| check.time_ms);
-        let summary = wire::Backup {
-            continuous: is_continuous(&id),
-            id,
-            time_ms,
-            duration_ms,
-            scheduled,
-            accounts,
-            messages,
-            bytes,
-            written_bytes,
-            state,
-            checked_ms,
-        };
-        Ok(Found { summary, manifest })
+        Ok(Found::new(id, manifest, check, modified_ms, self.now_ms()))
     }
 
     /// Reads the manifest of a backup. The default is the newest that is not continuous, if there is one,

@@ -1,9 +1,10 @@
 //! The nightly backup, and the gauges that describe the configured repository.
 //!
-//! The schedule keeps no state of its own. A backup is due while the repository has no scheduled and
-//! checked backup since the latest scheduled time, so a run that was missed or interrupted is made up,
-//! and another node can take over.
+//! The schedule keeps no state of its own. A backup is due unless the newest scheduled and checked one
+//! dates from between the latest scheduled time and now. A run that was missed, interrupted or falsely
+//! dated is therefore made up, and another node can take over.
 
+use crate::order::CLOCK_TOLERANCE_MS;
 use crate::prune::DAY_MS;
 use crate::run::Run;
 use crate::source::Live;
@@ -11,7 +12,6 @@ use crate::{Backups, Error, Requester, Settings, Task};
 use estafette_api_types as wire;
 use estafette_directory::{Actor, Origin};
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
-use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +30,12 @@ pub(crate) fn next_ms(settings: &Settings, now_ms: u64) -> Option<u64> {
     Some(if today > now_ms { today } else { today + DAY_MS })
 }
 
+/// Whether the night before the scheduled time `next_ms` has its backup. `items` is sorted newest first.
+fn has_backup(items: &[wire::Backup], next_ms: u64) -> bool {
+    let newest = items.iter().find(|one| one.scheduled && one.checked_ms.is_some());
+    newest.is_some_and(|one| !one.future && one.time_ms >= next_ms.saturating_sub(DAY_MS))
+}
+
 /// Lists the configured repository, and updates the gauges.
 pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Error> {
     let newest = metrics::gauge!("estafette_backup_last_timestamp_seconds");
@@ -37,8 +43,10 @@ pub(crate) async fn observe(backups: &Backups) -> Result<Vec<wire::Backup>, Erro
     let size = metrics::gauge!("estafette_backup_last_size_bytes");
     let items = backups.describe(wire::BackupLocation::default(), None).await?.items;
     let seconds = |backup: Option<&wire::Backup>| backup.map_or(0, |backup| backup.time_ms / 1000) as f64;
-    newest.set(seconds(items.first()));
-    verified.set(seconds(items.iter().find(|backup| backup.state == wire::BackupState::Verified)));
+    // A time in the future would silence the alerts until it has passed.
+    let mut dated = items.iter().filter(|backup| !backup.future);
+    newest.set(seconds(dated.clone().next()));
+    verified.set(seconds(dated.find(|backup| backup.state == wire::BackupState::Verified)));
     size.set(items.first().map_or(0, |backup| backup.bytes) as f64);
     Ok(items)
 }
@@ -73,6 +81,8 @@ pub(crate) fn require_own(run: &mut Run, live: &Live) -> Result<(), Error> {
 struct State {
     listing: Due<Option<u64>>,
     attempted: Option<(Option<u64>, Instant)>,
+    /// The time of the last look at the clock, in ms since 1970.
+    looked_ms: u64,
 }
 
 pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
@@ -82,19 +92,20 @@ pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
 
 async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
     let peers = backups.live.mail.peers();
-    let next = next_ms(&backups.environment.settings, now_ms());
+    let now_ms = backups.live.now_ms();
+    if std::mem::replace(&mut state.looked_ms, now_ms).abs_diff(now_ms) > CLOCK_TOLERANCE_MS {
+        // After a jump of the clock, other backups lie in the future.
+        state.listing = Due::default();
+    }
+    crate::continuous::withdraw_future_time(&backups, now_ms);
+    let next = next_ms(&backups.environment.settings, now_ms);
     // A member that has lost its disk must not make an empty server the cluster's newest backup.
     if peers.awaits_cluster() || !state.listing.begin(next, LISTING_INTERVAL) {
         return Ok(NotDue);
     }
     // If the repository cannot be listed, the backup fails too, and shows the reason.
     let listed = observe(&backups).await;
-    let is_done = next.is_none_or(|next| {
-        listed
-            .iter()
-            .flatten()
-            .any(|one| one.scheduled && one.time_ms >= next - DAY_MS && one.checked_ms.is_some())
-    });
+    let is_done = next.is_none_or(|next| listed.as_ref().is_ok_and(|items| has_backup(items, next)));
     let was_attempted =
         state.attempted.is_some_and(|(night, at)| night == next && at.elapsed() < RETRY_INTERVAL);
     if !is_done && !was_attempted {
@@ -114,6 +125,8 @@ async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::{Check, Manifest};
+    use crate::repository::Found;
 
     #[test]
     fn the_next_time_is_always_ahead() {
@@ -123,5 +136,18 @@ mod tests {
         assert_eq!(at("02:00", DAY_MS + two - 1), Some(DAY_MS + two));
         assert_eq!(at("02:00", DAY_MS + two), Some(2 * DAY_MS + two));
         assert_eq!([at("", 0), at("24:00", 0), at("2", 0)], [None; 3]);
+    }
+
+    #[test]
+    fn a_false_date_does_not_stand_in_for_a_night() {
+        let night = |day: u64, today: u64| {
+            let manifest = Manifest { time_ms: day * DAY_MS, scheduled: true, ..Manifest::default() };
+            let check = Check { id: String::new(), time_ms: 0, is_intact: true };
+            Found::new(String::new(), Ok(manifest), Some(check), 0, today * DAY_MS).summary
+        };
+        assert!(has_backup(&[night(5, 5), night(15, 5)], 6 * DAY_MS));
+        assert!(!has_backup(&[night(15, 5), night(4, 5)], 6 * DAY_MS));
+        // The false date has come.
+        assert!(!has_backup(&[night(14, 15), night(15, 15)], 16 * DAY_MS));
     }
 }

@@ -221,13 +221,14 @@ impl Backups {
         let settings = settings.clone();
         let net = net.clone();
         let runtime = Handle::current();
+        let clock = Some(Arc::clone(mail.peers().raft().clock()));
         let backups = Arc::new(Backups {
             live: Live {
                 mail: Arc::clone(mail),
                 snapshots: Arc::<Snapshots>::default(),
                 runtime: runtime.clone(),
             },
-            environment: Environment { settings, net, runtime, cancelled: Arc::default() },
+            environment: Environment { settings, net, runtime, cancelled: Arc::default(), clock },
             caches: data.join("backup"),
             jobs: Mutex::default(),
             submitted: Arc::default(),
@@ -405,7 +406,7 @@ impl Backups {
         let jobs = self.visible(only).into_iter().map(|job| job.describe(only));
         list.jobs = jobs.filter(|job| job.kind != Kind::Browse).collect();
         if only.is_none() {
-            let next_ms = schedule::next_ms(settings, now_ms()).filter(|_| is_own);
+            let next_ms = schedule::next_ms(settings, self.live.now_ms()).filter(|_| is_own);
             let current_ms = Some(self.current_ms.load(Ordering::Relaxed)).filter(|ms| is_own && *ms > 0);
             return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, current_ms, ..list };
         }
@@ -580,6 +581,7 @@ impl Backups {
         let periods = |daily: Option<u32>, weekly: Option<u32>| Retention::Periods {
             daily: daily.unwrap_or(settings.keep_daily),
             weekly: weekly.unwrap_or(settings.keep_weekly),
+            now_ms: live.mail.peers().confirmed_time_ms(),
         };
         let mut repository = self.environment.open(&job.task.kind_and_location().1)?;
         if !job.claimant.shares_with(Claimant::UNRESTRICTED) {
@@ -610,8 +612,7 @@ impl Backups {
                 schedule::require_own(run, live)?;
                 let created = self.create(run, Occasion::Night);
                 let backup = run.progress.lock().backup.clone();
-                let trusted_after_ms = now_ms().saturating_sub(settings.reread_after.millis());
-                let depth = Depth { trusted_after_ms, ..Depth::FULL };
+                let depth = Depth { trusted_for_ms: settings.reread_after.millis(), ..Depth::FULL };
                 let verified = backup.map_or(Ok(()), |backup| verify(run, Some(&backup), depth));
                 // A full repository needs the prune most.
                 created.and(verified).and(prune(run, &periods(None, None), &self.turn))

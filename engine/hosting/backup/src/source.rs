@@ -151,9 +151,9 @@ impl Snapshots {
 
 /// Takes a view, and returns a position of the group that it has reached. Call it after a read barrier.
 fn view_at(mail: &MailStore, group: GroupId) -> (View, LogPosition) {
-    // The term of a candidate says nothing about the committed entries.
     let status = mail.peers().raft().group(group).map(|group| group.status());
-    let applied = status.filter(|one| one.leader.is_some()).and_then(|one| Some((one.term, one.applied?)));
+    // The term of a candidate says nothing about the committed entries.
+    let applied = status.and_then(|one| Some((one.leader.map_or(0, |_| one.term), one.applied?)));
     (mail.store().view(), applied.unwrap_or_default())
 }
 
@@ -208,6 +208,11 @@ pub(crate) type VisitRow<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), Error> + 'a
 impl Live {
     pub(crate) fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, ShuttingDown> {
         block_on(&self.runtime, work)
+    }
+
+    /// The best estimate of the time, in ms since 1970. A prune must not rely on it.
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.mail.peers().raft().clock().estimated_ms()
     }
 
     /// Says why a backup lacks a blob.

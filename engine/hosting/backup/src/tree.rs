@@ -16,7 +16,7 @@ use crate::writer::Writer;
 use estafette_mailbox::backup::{Saved, saved_form};
 use estafette_mailbox::cold::ColdEmail;
 use estafette_record::{Decode, Encode, as_bytes};
-use estafette_storage::{BlobHash, Family, now_ms};
+use estafette_storage::{BlobHash, Family};
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
 
@@ -126,9 +126,10 @@ impl<'a> Saver<'a> {
         }
         self.writer.finish()?;
         self.marks.flush()?;
-        let duration_ms = now_ms().saturating_sub(self.manifest.time_ms);
+        let duration_ms = self.repository.now_ms().saturating_sub(self.manifest.time_ms);
         let written_bytes = self.repository.written_bytes() - self.written_before;
         let manifest = Manifest { duration_ms, written_bytes, ..self.manifest };
+        self.repository.confirm_lock()?;
         self.repository.write(&format!("{BACKUPS}/{}", manifest.id), &format::encode(VERSION, &manifest))?;
         let mut result = self.progress.lock();
         result.accounts = manifest.accounts;

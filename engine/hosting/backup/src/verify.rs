@@ -16,12 +16,12 @@ use estafette_storage::now_ms;
 pub(crate) struct Depth {
     /// Whether the repository is locked and written.
     pub(crate) records: bool,
-    /// Packs of blobs that this node has read after this time are not read again.
-    pub(crate) trusted_after_ms: u64,
+    /// Packs of blobs that this node has read within this time are not read again.
+    pub(crate) trusted_for_ms: u64,
 }
 
 impl Depth {
-    pub(crate) const FULL: Depth = Depth { records: true, trusted_after_ms: u64::MAX };
+    pub(crate) const FULL: Depth = Depth { records: true, trusted_for_ms: 0 };
 }
 
 pub(crate) fn verify(run: &mut Run, backup: Option<&str>, depth: Depth) -> Result<(), Error> {
@@ -61,9 +61,10 @@ fn read(run: &Run, manifest: &Manifest, depth: Depth) -> Result<bool, Error> {
         _ => Ok(()),
     })?;
     let cache = &run.cache;
-    walk.skip_blobs(|pack| {
-        cache.is_usable(pack) && cache.read_ms(pack).is_ok_and(|ms| ms > depth.trusted_after_ms)
-    });
+    let now_ms = now_ms();
+    // A reading that is dated in the future may be of any age.
+    let is_recent = |read_ms: u64| (1..=now_ms).contains(&read_ms) && now_ms - read_ms < depth.trusted_for_ms;
+    walk.skip_blobs(|pack| cache.is_usable(pack) && cache.read_ms(pack).is_ok_and(is_recent));
     walk.blobs(|_, _| Ok(()))?;
     walk.report(&parts);
     if walk.faults.is_empty() && (parts.is_empty() || !walk.broken.is_empty()) {

@@ -72,7 +72,7 @@ impl RecoverArguments {
         if has_repository {
             let backups = backup::open(&config)?;
             match backups.find(&location, self.backup.as_deref(), &key) {
-                Ok((id, time_ms, positions)) => plan.use_backup(id, time_ms, &positions)?,
+                Ok(found) => plan.use_backup(found.id, found.time_ms, found.cluster, &found.positions)?,
                 Err(NotFound(_)) if !is_named && plan.missing_shards().is_empty() => {}
                 Err(error) => return Err(Recovery(format!("{error}; or use --no-backup")).into()),
             }

@@ -54,6 +54,12 @@ pub struct Backup {
     pub state: BackupState,
     /// The time of that verification, in milliseconds since the Unix epoch.
     pub checked_ms: Option<u64>,
+    /// The number of newer backups of any kind. The positions in the Raft logs decide this, not the times.
+    #[serde(default)]
+    pub rank: u64,
+    /// Whether its time lies in the future, because a clock was or is wrong. No prune deletes it.
+    #[serde(default)]
+    pub future: bool,
 }
 
 /// A repository. The route of an account gives only the IDs, times and states of the backups, and

@@ -57,11 +57,14 @@ pub struct RecoveryPlan {
     /// The best replica of each group among the survivors.
     #[serde(skip)]
     replicas: Vec<Replica>,
+    /// The ID of the cluster, unless an interrupted recovery has removed it.
+    #[serde(skip)]
+    cluster: Option<[u8; 16]>,
 }
 
 impl RecoveryPlan {
     /// Lets a backup supply the shards that the survivors lack or have in an older state. `positions` has
-    /// its term and applied index for each group.
+    /// its term and applied index for each group, and `cluster` is the ID of its cluster, if it names one.
     ///
     /// # Errors
     /// [`Error::Recovery`] if even its directory is newer. All nodes have that group, so all survivors
@@ -70,11 +73,15 @@ impl RecoveryPlan {
         &mut self,
         id: String,
         time_ms: u64,
+        cluster: Option<[u8; 16]>,
         positions: &BTreeMap<GroupId, (u64, u64)>,
     ) -> Result<(), Error> {
+        // A restore starts the logs anew, and ends the cluster. Unless the backup is known to come from the
+        // cluster of the survivors, the times must therefore agree with the positions.
+        let has_same_logs = cluster.is_some() && cluster == self.cluster;
+        let may_be_earlier = |one: &&Replica| has_same_logs || one.changed_ms < time_ms;
         let is_stale = |group: GroupId| {
-            // The time matters too, because a restore starts the logs anew.
-            let earlier = self.replicas.iter().find(|one| one.group == group && one.changed_ms < time_ms);
+            let earlier = self.replicas.iter().filter(may_be_earlier).find(|one| one.group == group);
             let last = earlier.and_then(|one| one.last).map(|(term, _, index)| (term, index));
             last.is_some() && last < positions.get(&group).copied()
         };
@@ -231,6 +238,7 @@ pub fn inspect(node: &Survivor, others: &[Survivor]) -> Result<RecoveryPlan, Err
         directory_ms: control.changed_ms,
         backup: None,
         replicas: best.values().map(|(replica, _)| *replica).collect(),
+        cluster: directory.cluster().map(|cluster| cluster.id),
         shards: shards.collect(),
         missing_messages,
     })
@@ -405,7 +413,7 @@ pub fn finish(
     }
     // Until a shard has a log, a repeated recovery fills it anew.
     for shard in lost_shards(&directory, &replicas) {
-        recovery::start_log(store, GroupId::shard(shard.0), FIRST_NODE, backup_ms)?;
+        recovery::start_log(store, GroupId::shard(shard.0), FIRST_NODE, backup_ms.min(now_ms()))?;
     }
     recovery::purge_logs(store)?;
     // The files describe the logs as they were.
@@ -499,11 +507,35 @@ mod tests {
             directory_ms: 0,
             shards: Vec::new(),
             replicas: Vec::new(),
+            cluster: None,
             missing_messages: 0,
             backup: None,
         };
         assert!(plan(2).check_quorum_is_lost().is_ok());
         assert!(plan(3).check_quorum_is_lost().is_err());
+    }
+
+    #[test]
+    fn a_backup_of_the_same_cluster_replaces_a_stale_replica_whatever_the_clocks_showed() {
+        let group = GroupId::shard(1);
+        let missing_shards = |cluster| {
+            let last = Some((1, 1, 10));
+            let replica = Replica { group, changed_ms: 900, is_installing: false, voters: 3, last };
+            let survivor = Some(PathBuf::new());
+            let mut plan = RecoveryPlan {
+                former_nodes: Vec::new(),
+                voters: 3,
+                directory_ms: 0,
+                shards: vec![ShardPlan { shard: 1, accounts: 1, changed_ms: Some(900), survivor }],
+                replicas: vec![replica],
+                cluster: Some([1; 16]),
+                missing_messages: 0,
+                backup: None,
+            };
+            plan.use_backup("id".to_owned(), 100, cluster, &BTreeMap::from([(group, (1, 20))])).unwrap();
+            plan.missing_shards().len()
+        };
+        assert_eq!([Some([1; 16]), Some([2; 16]), None].map(missing_shards), [1, 0, 0]);
     }
 
     #[test]

@@ -2,6 +2,7 @@ import { api, call, useGet, type Schemas } from '@/api';
 import { useFormat, useT } from '@/i18n';
 import {
   Alert,
+  Badge,
   Button,
   Card,
   confirm,
@@ -9,6 +10,7 @@ import {
   Empty,
   Loaded,
   Page,
+  Row,
   Table,
   Time,
   toast,
@@ -38,7 +40,16 @@ export default function Backups() {
       header: t('backups-time'),
       cell: (row) => <Time value={new Date(row.time_ms)} />,
     },
-    { id: 'state', header: t('state'), cell: (row) => <State state={row.state} /> },
+    {
+      id: 'state',
+      header: t('state'),
+      cell: (row) => (
+        <Row>
+          <State state={row.state} />
+          {row.future && <Badge tone="warning">{t('backups-future')}</Badge>}
+        </Row>
+      ),
+    },
     {
       id: 'messages',
       header: t('backups-messages'),
@@ -132,7 +143,7 @@ export default function Backups() {
 
 function Summary({ list }: { list: Schemas['BackupList'] }) {
   const t = useT();
-  const verified = list.items.find((backup) => backup.state === 'verified');
+  const verified = list.items.find((backup) => backup.state === 'verified' && !backup.future);
   if (list.error) {
     return (
       <Alert tone="danger" title={t('backups-unreadable')}>

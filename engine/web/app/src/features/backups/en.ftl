@@ -69,6 +69,7 @@ backups-state-failed = Failed
 backups-state-unverified = Not verified
 backups-state-verified = Verified
 backups-state-damaged = Damaged
+backups-future = Dated in the future
 backups-restore-from = Restore from { $time }
 backups-restore-help = A restore only adds what is missing. Nothing is deleted or replaced.
 backups-restore-selected = { $count ->

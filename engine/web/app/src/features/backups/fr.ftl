@@ -69,6 +69,7 @@ backups-state-failed = Échec
 backups-state-unverified = Non vérifiée
 backups-state-verified = Vérifiée
 backups-state-damaged = Endommagée
+backups-future = Datée dans le futur
 backups-restore-from = Restaurer depuis le { $time }
 backups-restore-help = Une restauration ne fait qu’ajouter ce qui manque. Rien n’est supprimé ni remplacé.
 backups-restore-selected = { $count ->
