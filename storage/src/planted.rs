@@ -10,25 +10,33 @@ use std::sync::OnceLock;
 static ACTIVE: OnceLock<String> = OnceLock::new();
 
 /// The names of all planted bugs.
-pub const NAMES: [&str; 18] = [
+pub const NAMES: [&str; 26] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
+    "cut-link-stays",
     "delivery-forgotten",
     "final-pass-skipped",
     "fresh-does-not-ask",
     "holds-stay-after-truncation",
+    "lead-returns-at-once",
     "local-clock",
     "local-uids",
     "modseq-stands",
+    "one-clock-purges",
+    "probe-is-small",
+    "ready-without-leader-link",
     "recent-outlives-snapshot",
     "reference-stays",
     "repair-never-rewinds",
     "rollback-ignored",
+    "slow-disk-leads",
     "snapshot-without-queue",
     "sync-left-out",
+    "uncallable-node-leads",
     "verdict-ignored",
     "vote-not-stored",
+    "wrong-clock-stamps",
 ];
 
 /// Activates one of [`NAMES`] until the process ends. Later calls have no effect.

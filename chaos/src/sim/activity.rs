@@ -18,8 +18,14 @@ use tracing::{Event, Level, Subscriber, span};
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// A run that transfers more snapshots is in a livelock. Healthy runs transfer about four.
 const SNAPSHOTS_MAX: u64 = 500;
-/// The crates whose log lines are traced.
-const TRACED: [&str; 3] = ["estafette_controller", "estafette_mailstore", "estafette_node"];
+/// The crates and modules whose log lines are traced.
+const TRACED: [&str; 5] = [
+    "estafette_controller",
+    "estafette_mailstore",
+    "estafette_node",
+    "estafette_raft::clock",
+    "estafette_raft::health",
+];
 
 /// The work that the controllers completed after the cluster was built.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

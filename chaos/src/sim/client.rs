@@ -27,6 +27,8 @@ const PROMPT: Duration = Duration::from_millis(100);
 const SMALL_BYTES: std::ops::Range<u64> = 60..2_000;
 const MIDDLE_BYTES: std::ops::Range<u64> = 2_000..40_000;
 const LARGE_BYTES: std::ops::Range<u64> = 270_000..600_000;
+/// The size of a message that fills several packets even when it is compressed.
+const PACKETS_BYTES: std::ops::Range<u64> = 8_000..12_000;
 
 /// A client with its own random numbers.
 pub(super) struct Client {
@@ -36,6 +38,14 @@ pub(super) struct Client {
     /// Makes this client's identifiers unique.
     pub(super) number: u64,
     made: u64,
+}
+
+/// A message for an inbox. All attempts to deliver it use the same ID.
+struct Delivery {
+    account: AccountRef,
+    id: DeliveryId,
+    bytes: Bytes,
+    hash: BlobHash,
 }
 
 /// The outcome of a request.
@@ -99,6 +109,16 @@ impl Client {
         self.cluster.history().counts.acknowledged > before
     }
 
+    /// Delivers a message of several packets through `live`, without a retry. Returns whether it was
+    /// acknowledged. The future may be dropped, which leaves the outcome unknown.
+    pub(super) async fn deliver_through(&mut self, live: &Live, account: AccountRef) -> bool {
+        let bytes = self.message_of(PACKETS_BYTES);
+        let delivery = self.begin_delivery(account, bytes);
+        let reported = self.attempt(live, &delivery, true).await;
+        self.end_delivery(&delivery, reported);
+        reported == ClientOutcome::Yes
+    }
+
     /// Picks a running node.
     fn node(&mut self) -> Option<Arc<Live>> {
         let all = self.cluster.all();
@@ -126,6 +146,11 @@ impl Client {
             1..12 => MIDDLE_BYTES,
             _ => SMALL_BYTES,
         };
+        self.message_of(range)
+    }
+
+    /// Generates a unique message with a size in `range`.
+    fn message_of(&mut self, range: std::ops::Range<u64>) -> Bytes {
         let length = usize::try_from(self.random.within(range)).unwrap_or_default();
         let mut bytes = Vec::with_capacity(length + 32);
         bytes.extend_from_slice(&self.name());
@@ -176,42 +201,63 @@ impl Client {
     /// Delivers a message, retrying with the same delivery ID until it is acknowledged.
     async fn deliver(&mut self, account: AccountRef) {
         let bytes = self.message();
-        let hash = BlobHash::of(std::slice::from_ref(&bytes));
-        let id = DeliveryId { message: self.name(), recipient: 0 };
-        self.begin(hash, account);
+        let delivery = self.begin_delivery(account, bytes);
         let mut reported = ClientOutcome::No;
         for _ in 0..TRIES_MAX {
-            if let Some(live) = self.node()
-                && let Some(body) = self.body(&live, &bytes)
-            {
-                let message = Client::new_message(&bytes, hash);
-                let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
-                // Other clients may read the message before the response arrives.
-                self.reported(hash, ClientOutcome::Maybe);
-                let first_sent = (reported == ClientOutcome::No).then(Instant::now);
-                match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
-                    Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
-                        reported = ClientOutcome::Yes;
-                        if first_sent.is_some_and(|sent| sent.elapsed() < PROMPT) {
-                            read::check_replicated(&self.cluster, hash);
-                        }
-                        let mut history = self.cluster.history();
-                        let at = home.mailbox(place.mailbox);
-                        history.validity(at, place.uid_validity);
-                        history.arrived(at, place.uid, hash, read::reached(&live, at));
-                        break;
-                    }
-                    Answer::Given(other) => self.odd(format_args!("Deliver: {other:?}")),
-                    Answer::Refused => {}
-                    Answer::Unknown => reported = ClientOutcome::Maybe,
-                }
+            if let Some(live) = self.node() {
+                let is_first = reported == ClientOutcome::No;
+                reported.or(self.attempt(&live, &delivery, is_first).await);
+            }
+            if reported == ClientOutcome::Yes {
+                break;
             }
             tokio::time::sleep(Duration::from_millis(self.random.within(50..1_500))).await;
         }
+        self.end_delivery(&delivery, reported);
+    }
+
+    fn begin_delivery(&mut self, account: AccountRef, bytes: Bytes) -> Delivery {
+        let hash = BlobHash::of(std::slice::from_ref(&bytes));
+        let id = DeliveryId { message: self.name(), recipient: 0 };
+        self.begin(hash, account);
+        Delivery { account, id, bytes, hash }
+    }
+
+    /// Makes one attempt of a delivery. `is_first` says that no earlier one can have taken effect.
+    async fn attempt(&mut self, live: &Live, delivery: &Delivery, is_first: bool) -> ClientOutcome {
+        let Delivery { account, id, hash, .. } = *delivery;
+        let Some(body) = self.body(live, &delivery.bytes) else { return ClientOutcome::No };
+        let message = Client::new_message(&delivery.bytes, hash);
+        let action = Action::Deliver { id, target: Target::Inbox, message, quota: None };
+        // Other clients may read the message before the response arrives.
+        self.reported(hash, ClientOutcome::Maybe);
+        let sent = Instant::now();
+        match sort(live.ask(live.mail.execute(account, action, vec![body])).await) {
+            Answer::Given((home, Response::Delivered(place) | Response::Duplicate(place))) => {
+                if is_first && sent.elapsed() < PROMPT {
+                    read::check_replicated(&self.cluster, hash);
+                }
+                let mut history = self.cluster.history();
+                let at = home.mailbox(place.mailbox);
+                history.validity(at, place.uid_validity);
+                history.arrived(at, place.uid, hash, read::reached(live, at));
+                ClientOutcome::Yes
+            }
+            Answer::Given(other) => {
+                self.odd(format_args!("Deliver: {other:?}"));
+                ClientOutcome::No
+            }
+            Answer::Refused => ClientOutcome::No,
+            Answer::Unknown => ClientOutcome::Maybe,
+        }
+    }
+
+    fn end_delivery(&self, delivery: &Delivery, reported: ClientOutcome) {
+        let Delivery { account, hash, .. } = delivery;
         self.cluster.trace().say(format_args!("deliver {hash:?} to {}: {reported:?}", account.account.0));
         let mut history = self.cluster.history();
         history.count(reported);
-        if let Some(sent) = history.messages.get_mut(&hash) {
+        if let Some(sent) = history.messages.get_mut(hash) {
             sent.there = reported;
         }
     }

@@ -144,7 +144,7 @@ impl Cluster {
                     Some(place) => place.live = Some(Arc::new(live)),
                     // It was retired while it was being opened.
                     None => {
-                        self.0.network.leave(id);
+                        self.0.network.leave(id, Loss::Process);
                         live.die();
                     }
                 }
@@ -158,11 +158,20 @@ impl Cluster {
         }
     }
 
+    /// Ends the faults of the network and of all nodes, and starts the nodes that are down.
+    pub(super) async fn heal(&self) {
+        self.0.network.heal();
+        self.all().iter().for_each(|live| live.heal());
+        for node in self.down() {
+            self.start(node).await;
+        }
+    }
+
     /// Crashes a node immediately.
     pub(super) fn crash(&self, id: u64, loss: Loss, random: &mut Random) {
         let Some((live, life)) = self.take(id) else { return };
         self.0.trace.say(format_args!("node {id} crashes: {loss:?}"));
-        self.0.network.leave(id);
+        self.0.network.leave(id, loss);
         live.die();
         let mut disks = self.0.plan.disks.lock();
         let crashed = disks.freeze(&live.folder).and_then(|()| {

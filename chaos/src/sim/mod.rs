@@ -7,14 +7,18 @@
 //! because other threads would make the timing nondeterministic.
 //!
 //! Every node runs the real reconciler, shard moves and blob repair (`node`). Clients record
-//! their responses, and each node is finally verified against that history (`verify`).
+//! their responses, and each node is finally verified against that history (`verify`). A run begins
+//! with one long fault, during which the cluster must serve (`episode`). Many short faults then
+//! overlap (`nemesis`).
 
 mod activity;
 mod client;
 mod cluster;
+mod committer;
 mod containment;
 mod convergence;
 mod disk;
+mod episode;
 mod history;
 mod mirror;
 mod nemesis;
@@ -311,8 +315,10 @@ mod tests {
         let mut found = std::collections::BTreeSet::new();
         for file in files {
             let text = std::fs::read_to_string(&file).unwrap();
-            let names = text.split("planted::is(\"").skip(1).filter_map(|rest| rest.split('"').next());
-            found.extend(names.map(str::to_owned));
+            for call in ["planted::is(\"", "is_planted(\""] {
+                let names = text.split(call).skip(1).filter_map(|rest| rest.split('"').next());
+                found.extend(names.map(str::to_owned));
+            }
         }
         let known = estafette_storage::planted::NAMES.iter().map(|name| (*name).to_owned()).collect();
         assert_eq!(found, known);

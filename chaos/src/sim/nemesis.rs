@@ -1,26 +1,26 @@
 //! Injects sequential and overlapping faults, chosen by the seed.
 
 use super::cluster::Cluster;
+use super::committer::DiskSpeed;
 use super::disk::Loss;
 use crate::random::Random;
 use estafette_raft::{GroupId, NodeId, Reconfiguration};
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
 /// How long a fault lasts, in milliseconds.
 const LASTS_MS: std::ops::Range<u64> = 50..6_000;
-/// The longest interval between two syncs of a slow disk, in microseconds.
-const SLOW_DISK_US: u64 = 400_000;
 /// The inverse share of power losses that do not wait for a commit, and how the others wait.
 const UNAIMED_ONE_IN: u64 = 5;
 const AIM_INTERVAL: Duration = Duration::from_millis(1);
 const AIM_POLLS_MAX: usize = 2_000;
 /// The maximum offset of the wall clock, in milliseconds.
 const WRONG_MS: u64 = 3_600_000;
+/// The offsets of the clock of a single node, in milliseconds.
+const NODE_CLOCK_OFFSETS_MS: [i64; 2] = [-30 * 86_400_000, 30 * 86_400_000];
 
 /// The faults of the simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +38,10 @@ enum Fault {
     Compaction,
     Snapshot,
     Transfer,
+    StalledDisk,
+    ClosedPort,
+    LargePacketsLost,
+    WrongClock,
 }
 
 const ALONE: [Fault; 7] = [
@@ -49,7 +53,7 @@ const ALONE: [Fault; 7] = [
     Fault::Compaction,
     Fault::Snapshot,
 ];
-const TOGETHER: [Fault; 15] = [
+const TOGETHER: [Fault; 19] = [
     Fault::Kill,
     Fault::PowerLoss,
     Fault::PowerLoss,
@@ -65,6 +69,10 @@ const TOGETHER: [Fault; 15] = [
     Fault::Compaction,
     Fault::Snapshot,
     Fault::Transfer,
+    Fault::StalledDisk,
+    Fault::ClosedPort,
+    Fault::LargePacketsLost,
+    Fault::WrongClock,
 ];
 
 /// The fault injector of a run.
@@ -145,12 +153,22 @@ impl Nemesis {
                 let live = cluster.live(node);
                 self.last(lasts, move |paused| live.iter().for_each(|live| live.set_running(!paused)));
             }
-            Fault::SlowDisk => {
+            Fault::SlowDisk | Fault::StalledDisk => {
                 let live = cluster.live(node);
-                let usual = cluster.plan().sync_us_max;
-                self.last(lasts, move |slow| {
-                    let us = if slow { SLOW_DISK_US } else { usual };
-                    live.iter().for_each(|live| live.sync_us_max.store(us, Ordering::Relaxed));
+                let faulty = if fault == Fault::SlowDisk { DiskSpeed::Erratic } else { DiskSpeed::Stalled };
+                self.last(lasts, move |is_on| {
+                    let speed = if is_on { faulty } else { DiskSpeed::Usual };
+                    live.iter().for_each(|live| live.set_disk_speed(speed));
+                });
+            }
+            Fault::ClosedPort => self.last(lasts, move |closed| network.close(&others, &[node], closed)),
+            Fault::LargePacketsLost => self.last(lasts, move |lost| network.narrow(&[node], &others, lost)),
+            Fault::WrongClock => {
+                let live = cluster.live(node);
+                let wrong_ms = self.random.pick(&NODE_CLOCK_OFFSETS_MS).copied().unwrap_or_default();
+                self.last(lasts, move |is_on| {
+                    let offset_ms = if is_on { wrong_ms } else { 0 };
+                    live.iter().for_each(|live| live.set_clock_offset_ms(offset_ms));
                 });
             }
             Fault::ClockJump => {
@@ -211,13 +229,6 @@ impl Nemesis {
     async fn heal(&mut self) {
         self.cluster.trace().say(format_args!("all is healed"));
         while self.lasting.join_next().await.is_some() {}
-        self.cluster.network().heal();
-        for live in self.cluster.all() {
-            live.set_running(true);
-            live.sync_us_max.store(self.cluster.plan().sync_us_max, Ordering::Relaxed);
-        }
-        for node in self.cluster.down() {
-            self.cluster.start(node).await;
-        }
+        self.cluster.heal().await;
     }
 }

@@ -1,7 +1,8 @@
 //! One incarnation of a node, from start to crash: the real store, Raft groups, mail store and
 //! controllers, wired as in the server.
 
-use super::disk::Disks;
+use super::committer::{Committer, DiskSpeed};
+use super::disk::Loss;
 use super::network::{Endpoint, Network};
 use super::plan::Plan;
 use crate::random::Random;
@@ -21,25 +22,16 @@ use std::future::Future;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 
 /// The clients' response timeout.
 const PATIENCE: Duration = Duration::from_secs(8);
-/// The average number of committer rounds between two garbage collections.
-const TURNS_PER_COLLECTION: u64 = 40;
-/// The maximum number of blobs examined per garbage collection.
-const COLLECT_MAX: usize = 100;
 /// The grace period of unreferenced blobs.
 const COLLECT_AFTER: Duration = Duration::from_secs(3);
 /// The rate limits of blob repair and of the scrub, in bytes per second.
 const REPAIR_RATE: u64 = 1 << 20;
 const SCRUB_RATE: u64 = 16 << 10;
-/// The number of committer rounds after a crashed node is dropped.
-const ROUNDS_AFTER_DEATH: u32 = 200;
-/// The maximum number of batches written per committer round.
-const TURNS_MAX: usize = 100;
 
 /// One running incarnation of a node.
 pub(super) struct Live {
@@ -54,8 +46,7 @@ pub(super) struct Live {
     jobs: Mutex<Jobs>,
     dead: watch::Sender<bool>,
     running: watch::Sender<bool>,
-    /// The longest pause between two syncs, in microseconds.
-    pub(super) sync_us_max: Arc<AtomicU64>,
+    disk_speed: watch::Sender<DiskSpeed>,
 }
 
 impl Live {
@@ -81,20 +72,20 @@ impl Live {
             dead: is_dead,
         });
         // Commits are manual, so a task must drive the committer from here on.
-        let sync_us_max = Arc::new(AtomicU64::new(plan.sync_us_max));
-        let random = Random::new(plan.seed ^ (id << 32) ^ u64::from(life));
-        let turning = tokio::spawn(turn(
-            store.clone(),
-            random,
-            Arc::clone(&sync_us_max),
-            is_running.clone(),
-            dead.subscribe(),
-            Arc::clone(&plan.disks),
-        ));
+        let disk_speed = watch::Sender::new(DiskSpeed::Usual);
+        let committer = Committer {
+            store: store.clone(),
+            random: Random::new(plan.seed ^ (id << 32) ^ u64::from(life)),
+            usual_us_max: plan.sync_us_max,
+            speed: disk_speed.subscribe(),
+            running: is_running,
+            disks: Arc::clone(&plan.disks),
+        };
+        let turning = tokio::spawn(committer.run());
         let (mail, jobs) = match start_services(plan, life, folder, store.clone(), endpoint).await {
             Ok(started) => started,
             Err(error) => {
-                network.leave(id);
+                network.leave(id, Loss::Process);
                 turning.abort();
                 return Err(error.to_string());
             }
@@ -103,7 +94,7 @@ impl Live {
         let queue = QueueClient::new(mail.shards().clone());
         let folder = folder.to_owned();
         let jobs = Mutex::new(jobs);
-        Ok(Live { id, life, folder, store, raft, mail, queue, jobs, dead, running, sync_us_max })
+        Ok(Live { id, life, folder, store, raft, mail, queue, jobs, dead, running, disk_speed })
     }
 
     pub(super) fn peers(&self) -> &Peers {
@@ -143,12 +134,30 @@ impl Live {
         self.running.send_replace(running);
     }
 
+    /// Sets how long the syncs of the node take, including one that is in progress.
+    pub(super) fn set_disk_speed(&self, speed: DiskSpeed) {
+        self.disk_speed.send_if_modified(|current| std::mem::replace(current, speed) != speed);
+    }
+
+    /// Moves the wall clock of this incarnation away from those of the other nodes.
+    pub(super) fn set_clock_offset_ms(&self, offset_ms: i64) {
+        self.raft.clock().set_simulated_offset_ms(offset_ms);
+    }
+
+    /// Ends the pause, and the faults of the disk and of the clock.
+    pub(super) fn heal(&self) {
+        self.set_running(true);
+        self.set_disk_speed(DiskSpeed::Usual);
+        self.set_clock_offset_ms(0);
+    }
+
     /// Marks the node as crashed, so that it no longer communicates.
     pub(super) fn die(&self) {
         self.dead.send_replace(true);
         self.jobs.lock().abort_all();
         // Resume the remaining tasks so that they can finish.
         self.running.send_replace(true);
+        self.set_disk_speed(DiskSpeed::Usual);
     }
 
     /// All groups of the node.
@@ -246,38 +255,5 @@ impl Machine for EmptyMachine {
 
     fn load(&mut self, _: &dyn Read) -> Result<(), MachineError> {
         Ok(())
-    }
-}
-
-/// Drives the committer of a node at random intervals, and runs garbage collection.
-async fn turn(
-    store: Store,
-    mut random: Random,
-    sync_us_max: Arc<AtomicU64>,
-    mut running: watch::Receiver<bool>,
-    dead: watch::Receiver<bool>,
-    disks: Arc<Mutex<Disks>>,
-) {
-    // Remaining tasks of a dropped node may still be waiting for a commit.
-    let mut rounds_left = ROUNDS_AFTER_DEATH;
-    while rounds_left > 0 {
-        rounds_left -= u32::from(dead.has_changed().is_err());
-        let most = sync_us_max.load(Ordering::Relaxed).max(2);
-        tokio::time::sleep(Duration::from_micros(random.within(1..most))).await;
-        if running.wait_for(|running| *running).await.is_err() {
-            break;
-        }
-        for _ in 0..TURNS_MAX {
-            let more = store.commit_step();
-            // An unreadable journal is reported at the next crash.
-            let _ = disks.lock().look();
-            if !more {
-                break;
-            }
-        }
-        if random.one_in(TURNS_PER_COLLECTION) {
-            // A failure here also fails all later writes.
-            let _ = store.collect_garbage(COLLECT_MAX);
-        }
     }
 }

@@ -1,6 +1,7 @@
 //! The parameters of a run, derived from its seed before it starts.
 
 use super::disk::Disks;
+use super::episode::Kind;
 use crate::random::Random;
 use estafette_types::ShardId;
 use parking_lot::Mutex;
@@ -29,6 +30,8 @@ pub(super) struct Plan {
     pub(super) seed: u64,
     /// Nodes at the start. A single node is standalone.
     pub(super) nodes: u64,
+    /// The long fault with which the run begins.
+    pub(super) episode: Kind,
     pub(super) replicas: u8,
     /// How long the reconciler waits for an unreachable node before it places its shards elsewhere.
     pub(super) replace_after_ms: u64,
@@ -60,9 +63,12 @@ impl Plan {
     pub(super) fn new(seed: u64, disks: Disks) -> Plan {
         let mut random = Random::new(seed);
         let mut pick = |from: &[u64]| random.pick(from).copied().unwrap_or(1);
-        let nodes = pick(&[1, 3, 3, 3, 4]);
+        let episode = Kind::of(seed);
+        let nodes = if episode.needs_five_nodes() { 5 } else { pick(&[1, 1, 3, 3, 3, 3, 3, 4, 4, 5]) };
         let node_event = match pick(&[0, 1, 2, 3, 4, 5, 6, 7]) {
             _ if nodes == 1 => None,
+            // A sixth node would not vote in the control group, which the oracle expects of all.
+            0..=2 if nodes == 5 => None,
             0 => Some(NodeEvent::Join),
             1 => Some(NodeEvent::Replace),
             2 => Some(NodeEvent::Lose),
@@ -72,6 +78,7 @@ impl Plan {
         Plan {
             seed,
             nodes,
+            episode: if nodes == 1 { Kind::ClockAhead } else { episode },
             replicas: REPLICAS,
             replace_after_ms: pick(&[1_000, 3_000, 600_000]),
             node_event,

@@ -9,7 +9,7 @@ use super::nemesis::Nemesis;
 use super::plan::Plan;
 use super::trace::Trace;
 use super::violation::{Rule, Violation};
-use super::{client, containment, operator, relocation, setup, verify};
+use super::{client, containment, episode, operator, relocation, setup, verify};
 use crate::error::ChaosError;
 use crate::random::Random;
 use clap::Args;
@@ -101,9 +101,13 @@ impl Seed {
                 tokio::spawn(observer.clone().sample_membership(cluster.clone()));
                 let run = async {
                     let clock = Arc::new(clock);
+                    faults.insert(format!("Long{:?}", cluster.plan().episode), 1);
+                    if !Box::pin(episode::run(&cluster, &accounts)).await {
+                        return;
+                    }
                     tokio::select! {
                         biased;
-                        done = load(&cluster, &accounts, Arc::clone(&clock)) => faults = done,
+                        done = load(&cluster, &accounts, Arc::clone(&clock)) => faults.extend(done),
                         reason = relocation::detected_rollback(&cluster) => {
                             return cluster.history().violation(Rule::Lost, reason);
                         }

@@ -45,6 +45,14 @@ pub(super) enum Rule {
     NoStart,
     /// All Raft groups serve again after the faults have ended.
     NoService,
+    /// While one fault lasts, the nodes that it does not concern are ready.
+    NotReady,
+    /// While one fault lasts, a ready node serves every account that has a quorum.
+    NotServed,
+    /// Leaders change only at the beginning of a fault, and not at all if it concerns all nodes alike.
+    LeaderFlaps,
+    /// A node with a wrong clock does not lead, dates no mail, and causes no purge.
+    WrongTime,
     /// No component fails permanently.
     Fatal,
     /// The same seed gives the same run.
