@@ -11,6 +11,7 @@ x-node: &node
   image: estafette
   build: { context: .., dockerfile: deploy/Containerfile }
   restart: unless-stopped
+  # Allow for sessions.stop_delay and sessions.drain_timeout, and for closing the store.
   stop_grace_period: 60s
 
 # Writes a join token for a node that has not joined yet, using the control socket of node1. The

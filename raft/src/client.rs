@@ -3,18 +3,20 @@
 //! - A proposal that found no leader is retried with backoff until [`Timeouts::leader`] has passed.
 //! - A proposal whose outcome is unknown is resent unchanged until the outcome is known or
 //!   [`Timeouts::outcome`] has passed, but only if it is [`Retry::Idempotent`].
+//! - Both timeouts start again whenever a transfer of the group advances, for up to
+//!   [`TRANSFER_TIME_MAX`] in one operation.
 //! - [`GroupClient::read_barrier`] makes the following local reads linearizable.
 //!
 //! The client does not interpret the commands that it proposes.
 
-use crate::{Error, Group, GroupId, Proposal, RemoteGroup, Until};
+use crate::{Error, Group, GroupId, Proposal, RemoteGroup, TRANSFER_TIME_MAX, Until, until_moving_deadline};
 use bytes::Bytes;
 use metrics::Histogram;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout};
 
 /// The initial retry backoff. It doubles after each attempt.
 const BACKOFF: Duration = Duration::from_millis(50);
@@ -29,8 +31,8 @@ const FALLBACK_TIME: Duration = Duration::from_secs(2);
 pub struct Timeouts {
     /// How long to wait for a leader that accepts a proposal.
     pub leader: Duration,
-    /// How long to wait for the outcome of a proposal. It should be shorter than the timeouts of
-    /// mail clients.
+    /// How long to wait for the outcome of a proposal while no transfer advances. It should be shorter
+    /// than the timeouts of mail clients.
     pub outcome: Duration,
     /// The timeout of [`GroupClient::read_barrier`].
     pub read_index: Duration,
@@ -50,10 +52,10 @@ impl Timeouts {
     /// Returns the deadline for an operation that starts now. The operation may make several
     /// proposals.
     pub fn from_now(self) -> Deadline {
-        let now = Instant::now();
         Deadline {
-            leader: now + self.leader,
-            outcome: now + self.outcome.max(self.leader),
+            began: Instant::now(),
+            leader: self.leader,
+            outcome: self.outcome.max(self.leader),
             until: Until::Readable,
         }
     }
@@ -62,15 +64,16 @@ impl Timeouts {
 /// The deadlines of one operation, and the stage that its proposals must reach.
 #[derive(Clone, Copy, Debug)]
 pub struct Deadline {
-    leader: Instant,
-    outcome: Instant,
+    began: Instant,
+    leader: Duration,
+    outcome: Duration,
     until: Until,
 }
 
 impl Deadline {
     /// Returns this deadline without any wait for a leader.
     pub fn without_leader_wait(self) -> Deadline {
-        Deadline { leader: Instant::now(), ..self }
+        Deadline { leader: Duration::ZERO, ..self }
     }
 
     /// Returns this deadline with [`Until::Done`], for a caller that will not read its own write.
@@ -80,12 +83,18 @@ impl Deadline {
 
     /// Returns whether the time to wait for a leader has passed.
     pub fn leader_wait_expired(self) -> bool {
-        Instant::now() >= self.leader
+        self.began.elapsed() >= self.leader
     }
 
     /// Returns whether the extra time for trying other groups has passed as well.
     pub fn fallback_expired(self) -> bool {
-        Instant::now() >= self.leader + FALLBACK_TIME
+        self.began.elapsed() >= self.leader + FALLBACK_TIME
+    }
+
+    /// Returns when `timeout` expires if it last started at `since`, or else with the operation.
+    fn expiry(self, timeout: Duration, since: Option<Instant>) -> Instant {
+        let since = since.map_or(self.began, |since| since.max(self.began));
+        (since + timeout).min(self.began + TRANSFER_TIME_MAX.max(timeout))
     }
 }
 
@@ -182,8 +191,9 @@ impl GroupClient {
         wait: Deadline,
     ) -> Result<Bytes, Error> {
         let attempt = || self.attempt(proposal.clone(), wait.until);
-        let works = || self.group.status().running;
-        propose_with_retries(self.group.id(), attempt, works, retry, wait).await
+        // A node with a stalled disk cannot store the term of the next leader, so it never finds that leader.
+        let works = || self.group.status().running && !self.group.0.client.health.report().has_slow_disk();
+        propose_with_retries(self.group.id(), attempt, works, || self.group.advanced_at(), retry, wait).await
     }
 
     async fn attempt(&self, proposal: Proposal, until: Until) -> Result<Bytes, Error> {
@@ -250,18 +260,20 @@ impl GroupRoute {
             GroupRoute::Local(client) => client.propose_within(proposal, retry, wait).await,
             GroupRoute::Remote(group) => {
                 let attempt = || group.propose(proposal.clone());
-                propose_with_retries(group.id(), attempt, || true, retry, wait).await
+                propose_with_retries(group.id(), attempt, || true, || group.advanced_at(), retry, wait).await
             }
         }
     }
 }
 
 /// Retries a proposal until its outcome is known or the deadline passes. `works` returns false once
-/// the group has stopped, which ends the retries.
+/// the group has stopped, which ends the retries. `advanced_at` returns the last progress of the group's
+/// transfers.
 async fn propose_with_retries<A, F>(
     group: GroupId,
     attempt: A,
     works: impl Fn() -> bool,
+    advanced_at: impl Fn() -> Option<Instant>,
     retry: Retry,
     wait: Deadline,
 ) -> Result<Bytes, Error>
@@ -271,20 +283,23 @@ where
 {
     let mut backoff = BACKOFF;
     let mut unknown = false;
+    // An earlier proposal of the operation may have spent minutes on a transfer to another group.
+    let began = Some(Instant::now());
+    let outcome_by = || wait.expiry(wait.outcome, advanced_at().max(began));
     loop {
-        let error = match timeout_at(wait.outcome, attempt()).await {
-            Ok(Ok(response)) => return Ok(response),
-            Ok(Err(error)) => error,
-            Err(_) => return Err(Error::Interrupted { group }),
+        let error = match until_moving_deadline(outcome_by, attempt()).await {
+            Some(Ok(response)) => return Ok(response),
+            Some(Err(error)) => error,
+            None => return Err(Error::Interrupted { group }),
         };
         let nothing = matches!(error, Error::NotLeader { .. } | Error::Unavailable { .. });
         unknown |= matches!(error, Error::Interrupted { .. });
         let worth = match unknown {
             // The error of a later attempt says nothing about the outcome of an earlier one.
             true => {
-                retry == Retry::Idempotent && !error.is_fatal() && Instant::now() + backoff < wait.outcome
+                retry == Retry::Idempotent && !error.is_fatal() && Instant::now() + backoff < outcome_by()
             }
-            false => nothing && Instant::now() + backoff < wait.leader,
+            false => nothing && Instant::now() + backoff < wait.expiry(wait.leader, advanced_at()),
         };
         if !worth || error.is_set_aside() || !works() {
             return Err(if unknown && !error.is_fatal() { Error::Interrupted { group } } else { error });
@@ -332,7 +347,7 @@ mod tests {
             let step = script.lock().pop_front().unwrap_or(Err(then.clone()));
             async move { step.map(Bytes::from) }
         };
-        let outcome = propose_with_retries(GROUP, attempt, || true, retry, wait()).await;
+        let outcome = propose_with_retries(GROUP, attempt, || true, || None, retry, wait()).await;
         (outcome, count.into_inner(), since.elapsed().as_millis())
     }
 
@@ -367,6 +382,25 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_transfer_is_awaited_while_it_advances() {
+        // Returns the outcome of a proposal that takes `needed` seconds, and the seconds that it has taken.
+        let propose = async |needed: u64, advancing: u64| {
+            let began = Instant::now();
+            let attempt = || async {
+                sleep(Duration::from_secs(needed)).await;
+                Ok(Bytes::new())
+            };
+            let advanced_at = || Some(Instant::now().min(began + Duration::from_secs(advancing)));
+            let outcome =
+                propose_with_retries(GROUP, attempt, || true, advanced_at, Retry::Idempotent, wait());
+            (outcome.await.is_ok(), began.elapsed().as_secs())
+        };
+        assert_eq!(propose(300, 300).await, (true, 300));
+        assert_eq!(propose(300, 100).await, (false, 102));
+        assert_eq!(propose(3000, 3000).await, (false, TRANSFER_TIME_MAX.as_secs()));
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_full_disk_is_not_retried() {
         let (outcome, count, _) = run_script(&[Err(Error::Full)], NO_LEADER, Retry::Idempotent).await;
         assert!(matches!(outcome, Err(Error::Full)), "{outcome:?}");
@@ -377,12 +411,20 @@ mod tests {
     async fn a_hung_group_times_out_and_a_stopped_group_fails_at_once() {
         let since = Instant::now();
         let outcome =
-            propose_with_retries(GROUP, std::future::pending, || true, Retry::Idempotent, wait()).await;
+            propose_with_retries(GROUP, std::future::pending, || true, || None, Retry::Idempotent, wait())
+                .await;
         assert!(matches!(outcome, Err(Error::Interrupted { .. })), "{outcome:?}");
         assert!(since.elapsed().as_millis() >= 2500);
         let since = Instant::now();
-        let outcome =
-            propose_with_retries(GROUP, || async { Err(CLOSED) }, || false, Retry::Idempotent, wait()).await;
+        let outcome = propose_with_retries(
+            GROUP,
+            || async { Err(CLOSED) },
+            || false,
+            || None,
+            Retry::Idempotent,
+            wait(),
+        )
+        .await;
         assert!(matches!(outcome, Err(Error::Unavailable { .. })), "{outcome:?}");
         assert!(since.elapsed().as_millis() < 500);
     }

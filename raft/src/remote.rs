@@ -50,6 +50,11 @@ impl RemoteGroup {
         self.0.group
     }
 
+    /// Returns the time at which a transfer of the group last advanced.
+    pub(crate) fn advanced_at(&self) -> Option<Instant> {
+        self.0.client.transfers.advanced_at(self.id())
+    }
+
     /// Replaces the set of nodes that have a replica of the group.
     pub fn set_replicas(&self, nodes: &[NodeId]) {
         let mut known = self.0.nodes.lock();

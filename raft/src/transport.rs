@@ -7,6 +7,8 @@ use std::future::Future;
 use std::pin::Pin;
 
 use bytes::Bytes;
+use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::NodeId;
 
@@ -35,10 +37,25 @@ pub enum TransportError {
 /// The future of a call in flight.
 pub type Call = Pin<Box<dyn Future<Output = Result<Bytes, TransportError>> + Send>>;
 
+/// The time at which a transfer last advanced, if it has.
+pub type Progress = watch::Sender<Option<Instant>>;
+
 /// Carries requests to other nodes. An implementation must apply its own timeouts.
 pub trait Transport: Send + Sync + 'static {
     /// Sends the concatenation of `request` to a node, and returns its response.
     fn call(&self, to: NodeId, channel: Channel, request: Vec<Bytes>) -> Call;
+
+    /// Like [`Transport::call`], for a call that is not to time out while `transfer` advances. The
+    /// transport records there when it advances in writing the request.
+    fn call_in_transfer(
+        &self,
+        to: NodeId,
+        channel: Channel,
+        request: Vec<Bytes>,
+        _transfer: Progress,
+    ) -> Call {
+        self.call(to, channel, request)
+    }
 }
 
 /// The transport of a node without peers. Every call fails with [`TransportError::NotSent`].

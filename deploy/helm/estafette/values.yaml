@@ -60,6 +60,9 @@ resources:
     cpu: 500m
     memory: 1Gi
 
+# The time in which a pod must stop. Raise it with sessions.stop_delay and sessions.drain_timeout.
+terminationGracePeriodSeconds: 60
+
 # Whether each pod needs a Kubernetes node of its own. Disable this only for a trial.
 antiAffinity: true
 nodeSelector: {}

@@ -1,8 +1,9 @@
 //! The lifecycle of a node.
 //!
 //! Startup order: data directory, store, groups and services, initial contents, listeners, background jobs.
-//! Shutdown order: drain the sessions, wait for other nodes that are stopping too, transfer leadership,
-//! stop the groups, close the store.
+//! Shutdown order: become unready, transfer leadership and wait for the load balancer, close the mail
+//! listeners, drain sessions and HTTP requests, wait for other nodes that are stopping too, close the HTTP
+//! listeners, stop the groups, close the store (decision 150).
 
 use crate::bootstrap;
 use crate::config::{Config, ConfigError};
@@ -23,7 +24,9 @@ use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::signal::unix::SignalKind;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 /// The timeout for transferring Raft leadership at shutdown.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -121,12 +124,22 @@ impl StartError {
     }
 }
 
+/// The reason why a running node stops.
+enum StopReason {
+    /// SIGTERM has arrived, as from a service manager. A load balancer is given time to notice.
+    Terminated,
+    /// SIGINT has arrived, or the node was removed from its cluster.
+    Immediate,
+    Failed(StartError),
+}
+
 /// A running node.
 pub(crate) struct Node {
     services: Arc<Services>,
     network: Arc<MeshNetwork>,
     shutdown: Arc<Shutdown>,
     data: PathBuf,
+    stop_delay: Duration,
     drain_timeout: Duration,
     bound: Bound,
     stop: watch::Sender<bool>,
@@ -193,7 +206,7 @@ impl Node {
         } else {
             bootstrap::initialize(&services, &config, unattended).await?
         };
-        peers.announcing(services::open_shards(&services.cluster, &services.mail)).await?;
+        peers.announcing(services::open_shards(&services)).await?;
         let demo = match options.demo_accounts {
             Some(accounts) if peers.id() == FIRST_NODE => {
                 Some(bootstrap::demo(&services, data, accounts, first_operator.as_ref()).await?)
@@ -217,11 +230,24 @@ impl Node {
         let shutdown = Shutdown::new(Arc::clone(peers));
         let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, services.authority.clone());
         ready.setup_link = estafette_api::first_setup_link(protocols.api.services()).await;
+        let stop_delay = config.sessions.stop_delay.get();
         let drain_timeout = config.sessions.drain_timeout.get();
         let data = data.clone();
         let reloader =
             Some(Reloader { config, data: data.clone(), services: Arc::clone(&services), protocols, queue });
-        Ok((Node { services, network, shutdown, data, drain_timeout, bound, stop, jobs, reloader }, ready))
+        let node = Node {
+            services,
+            network,
+            shutdown,
+            data,
+            stop_delay,
+            drain_timeout,
+            bound,
+            stop,
+            jobs,
+            reloader,
+        };
+        Ok((node, ready))
     }
 
     /// Describes what the node waits for, if it has the settings of a member but no cluster.
@@ -236,12 +262,14 @@ impl Node {
         if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
             reloader.start(source, hangup, &mut self.jobs);
         }
-        let failure = self.wait_for_stop(&mut signals).await;
-        tracing::info!("shutting down; draining sessions");
+        let reason = self.wait_for_stop(&mut signals).await;
+        let began = Instant::now();
         crate::systemd::notify("STOPPING=1");
         self.shutdown.begin();
-        let _ = self.stop.send(true);
-        self.bound.drained().await;
+        self.withdraw(&reason, &mut signals).await;
+        // Other nodes that stop at the same time may wait for their balancer when this one has not.
+        let delay_left = self.stop_delay.saturating_sub(began.elapsed());
+        self.drain().await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.auth.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.sign_ins.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.limiter.flush()).await;
@@ -250,41 +278,76 @@ impl Node {
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.spam_filter.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
-        self.shutdown.wait_for_others(self.drain_timeout + SHUTDOWN_SKEW).await;
+        self.shutdown.wait_for_others(delay_left + self.drain_timeout + SHUTDOWN_SKEW).await;
         self.jobs.shutdown().await;
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
         self.network.shutdown().await;
         self.services.peers.raft().shutdown().await;
-        failure.map_or(Ok(()), Err)
+        match reason {
+            StopReason::Terminated | StopReason::Immediate => Ok(()),
+            StopReason::Failed(error) => Err(error),
+        }
     }
 
-    /// Waits for a reason to shut down, and returns it if it is a failure.
-    async fn wait_for_stop(&mut self, signals: &mut Signals) -> Option<StartError> {
+    /// Makes the node unready and hands over its leaderships, while it keeps serving. Another signal ends
+    /// the wait for the load balancer.
+    async fn withdraw(&self, reason: &StopReason, signals: &mut Signals) {
+        let peers = &self.services.peers;
+        peers.begin_stop();
+        if peers.members().len() == 1 {
+            return;
+        }
+        tracing::info!("shutting down; this node is no longer ready, and hands over its leaderships");
+        let delay = if matches!(reason, StopReason::Terminated) { self.stop_delay } else { Duration::ZERO };
+        let balancer = async {
+            tokio::select! {
+                () = peers.stop().wait_for_balancer(delay) => {}
+                _ = signals.stop() => {}
+            }
+        };
+        tokio::join!(peers.raft().transfer_leadership(TRANSFER_TIMEOUT), balancer);
+    }
+
+    /// Closes the mail listeners, and lets transactions and HTTP requests finish.
+    async fn drain(&mut self) {
+        tracing::info!("shutting down; draining sessions");
+        let deadline = Instant::now() + self.drain_timeout;
+        let _ = self.stop.send(true);
+        self.bound.drained().await;
+        if tokio::time::timeout_at(deadline, self.services.peers.stop().wait_for_requests()).await.is_err() {
+            tracing::warn!("drain timeout expired; closing the remaining HTTP requests");
+        }
+    }
+
+    /// Waits for a reason to shut down.
+    async fn wait_for_stop(&mut self, signals: &mut Signals) -> StopReason {
         let mut poll = tokio::time::interval(Duration::from_secs(1));
         let Services { peers, mail, cluster, .. } = &*self.services;
         let mut reported = None;
         loop {
             tokio::select! {
-                () = signals.stop() => return None,
+                signal = signals.stop() => {
+                    return if signal == SignalKind::terminate() { StopReason::Terminated } else { StopReason::Immediate };
+                }
                 _ = poll.tick() => {
                     if cluster.is_removed() {
                         tracing::error!("this node was removed from the cluster and is shutting down; its data directory can be deleted");
                         if let Err(error) = estafette_node::mark_removed(&self.data) {
                             tracing::error!(%error, "cannot record the removal in the data directory");
                         }
-                        return None;
+                        return StopReason::Immediate;
                     }
                     if self.bound.has_failed() {
-                        return Some(StartError::ListenerFailed);
+                        return StopReason::Failed(StartError::ListenerFailed);
                     }
                     let failure = StoreFailure::of(mail.store());
                     if let Some(failure) = failure.as_ref().filter(|failure| reported.as_ref() != Some(*failure)) {
                         failure.log(peers.id(), peers.is_joined());
                     }
-                    if failure.is_some() && is_dispensable(mail).await {
+                    if let Some(failure) = &failure && is_dispensable(mail).await {
                         tracing::error!("shutting down after a store failure; the other nodes keep serving");
-                        return failure.map(|failure| match failure {
-                            StoreFailure::Damaged(reason) => StartError::Damaged(reason),
+                        return StopReason::Failed(match failure {
+                            StoreFailure::Damaged(reason) => StartError::Damaged(Arc::clone(reason)),
                             StoreFailure::Disk => StartError::DiskFailed,
                         });
                     }

@@ -342,7 +342,8 @@ fn certificate_service(
 }
 
 /// Opens the shards of this node, and waits for their leaders.
-pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -> Result<(), StartError> {
+pub(crate) async fn open_shards(services: &Services) -> Result<(), StartError> {
+    let Services { cluster, mail, shared_state, .. } = services;
     cluster.open_shards().await?;
     let shards = mail.shards();
     let timeout = mail.peers().is_joined().then_some(GROUP_TIMEOUT);
@@ -350,7 +351,9 @@ pub(crate) async fn open_shards(cluster: &ClusterController, mail: &MailStore) -
         shards.all().into_iter().filter_map(|shard| shards.group(shard).ok()).collect();
     groups.extend(shards.learned().into_iter().map(|(_, group)| group));
     futures_util::future::try_join_all(groups.iter().map(|group| wait_for_leader(group, timeout))).await?;
-    tokio::join!(cluster.serve_caught_up_shards(), mail.peers().await_confirmation());
+    // A restarted node remembers its leaders, so only a read barrier shows that it has caught up.
+    let web_sessions = async { drop(shared_state.read_barrier().await) };
+    tokio::join!(cluster.serve_caught_up_shards(), mail.peers().await_confirmation(), web_sessions);
     Ok(())
 }
 

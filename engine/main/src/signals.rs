@@ -21,11 +21,11 @@ impl Signals {
         })
     }
 
-    /// Waits for SIGTERM or SIGINT. This future is cancel-safe.
-    pub(crate) async fn stop(&mut self) {
+    /// Waits for SIGTERM or SIGINT, and returns which has arrived. This future is cancel-safe.
+    pub(crate) async fn stop(&mut self) -> SignalKind {
         tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
+            _ = self.terminate.recv() => SignalKind::terminate(),
+            _ = self.interrupt.recv() => SignalKind::interrupt(),
         }
     }
 }

@@ -151,7 +151,7 @@ pub trait SessionMachine {
     /// The peer will send nothing more.
     fn closed(&mut self, now: Now, out: &mut Actions<Self::Request>);
     /// The server is shutting down. The session announces this (421, BYE) and closes at the next
-    /// safe point.
+    /// safe point. A mail transaction or a command that has begun is completed first.
     fn shutdown(&mut self, now: Now, out: &mut Actions<Self::Request>);
     /// The login is no longer valid. The session closes at once, and announces this unless a
     /// response is partly sent.

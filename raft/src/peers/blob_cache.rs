@@ -14,9 +14,10 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::wire::{BlobHead, Refused, Transfer};
-use crate::NodeId;
+use crate::{NodeId, TRANSFER_TIME_MAX};
 
-/// How long a partial blob waits for its next part, and a complete one for its request.
+/// How long a partial blob waits for its next part, and a complete one for its request. The
+/// time does not count while other parts arrive from the sender, for which the request may be waiting.
 const CACHE_TTL: Duration = Duration::from_secs(60);
 /// The maximum number of partial and complete blobs in the cache.
 pub(crate) const CACHED_BLOBS_MAX: usize = 1024;
@@ -29,11 +30,14 @@ pub(crate) struct BlobCache(Mutex<Table>);
 struct Table {
     incoming: HashMap<(NodeId, u64), Incoming>,
     complete: HashMap<BlobHash, CachedBlob>,
+    /// When each sender last continued a blob of several parts.
+    last_part: HashMap<NodeId, Instant>,
 }
 
 /// A complete blob that waits for the requests that refer to it.
 struct CachedBlob {
     blob: NewBlob,
+    from: NodeId,
     /// The number of times the blob was received, minus the requests that have used it.
     wanted: usize,
     since: Instant,
@@ -52,9 +56,13 @@ impl BlobCache {
     /// Removes expired blobs.
     fn expire(table: &mut Table) {
         let now = Instant::now();
-        let is_live = |since: Instant| now.duration_since(since) < CACHE_TTL;
-        table.incoming.retain(|_, incoming| is_live(incoming.since));
-        table.complete.retain(|_, complete| is_live(complete.since));
+        table.last_part.retain(|_, at| now.duration_since(*at) < CACHE_TTL);
+        let is_live = |from: &NodeId, since: Instant| {
+            let lifetime = if table.last_part.contains_key(from) { TRANSFER_TIME_MAX } else { CACHE_TTL };
+            now.duration_since(since) < lifetime
+        };
+        table.incoming.retain(|(from, _), incoming| is_live(from, incoming.since));
+        table.complete.retain(|_, complete| is_live(&complete.from, complete.since));
     }
 
     /// Removes a partial blob from the table so that a part can be appended. Offset 0 starts a new
@@ -68,6 +76,7 @@ impl BlobCache {
         let mut table = self.0.lock();
         Self::expire(&mut table);
         if offset > 0 {
+            table.last_part.insert(key.0, Instant::now());
             let incoming = table.incoming.remove(&key).filter(|incoming| incoming.writer.len() == offset);
             return incoming.map(|incoming| incoming.writer).ok_or(Refused::Unknown);
         }
@@ -102,11 +111,11 @@ impl BlobCache {
         Using { blob_cache: self, heads }
     }
 
-    pub(super) fn arrived(&self, blob: NewBlob) {
+    pub(super) fn arrived(&self, from: NodeId, blob: NewBlob) {
         let mut table = self.0.lock();
         // Another request may be about to use an earlier copy.
         let wanted = table.complete.get(&blob.hash()).map_or(0, |complete| complete.wanted) + 1;
-        table.complete.insert(blob.hash(), CachedBlob { blob, wanted, since: Instant::now() });
+        table.complete.insert(blob.hash(), CachedBlob { blob, from, wanted, since: Instant::now() });
     }
 }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use estafette_storage::{BlobHash, CHUNK_BYTES, NewBlob, Store, StoredChunk};
 use futures_util::{TryStreamExt, stream};
+use tokio::time::Instant;
 
 use super::PeerClient;
 use super::wire::{self, BlobHead, BlobPart, Done, Refused, Reply, Rpc, Transfer};
@@ -219,9 +220,12 @@ impl PeerClient {
             let part =
                 Rpc::BlobPart(BlobPart { transfer, hash, offset, last, structure_bytes, len: chunk.len });
             match self.call::<Done>(to, Channel::Bulk, group, part, pieces).await? {
-                Reply::Value(()) if last => return Ok(()),
                 Reply::Value(()) => offset = end,
                 Reply::Refused(refused) => return Err(PushError::Refused(refused)),
+            }
+            self.transfers.record(group, Instant::now());
+            if last {
+                return Ok(());
             }
         }
     }
@@ -271,7 +275,7 @@ impl PeerClient {
             Err(writer) => self.blob_cache.put_back(key, writer),
             Ok(blob) if blob.hash().0 == part.hash => {
                 let blob = if structure.is_empty() { blob } else { blob.with_structure(structure) };
-                self.blob_cache.arrived(blob);
+                self.blob_cache.arrived(from, blob);
             }
             Ok(_) => return Err(Refused::Other("the blob does not match its hash".into())),
         }

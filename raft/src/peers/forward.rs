@@ -36,7 +36,12 @@ pub(crate) async fn propose(
         let call =
             Rpc::Propose { command_bytes, blobs: blobs.heads.clone(), reads: until == Until::Readable };
         let tail = std::iter::once(proposal.command.clone()).chain(blobs.tail.iter().cloned());
-        let response = match client.call(to, Channel::Entries, group, call, tail).await {
+        let response = tokio::select! {
+            biased;
+            response = client.call(to, Channel::Entries, group, call, tail) => response,
+            never = client.follow_transfers(to, group) => match never {},
+        };
+        let response = match response {
             Ok(response) => response,
             Err(TransportError::NotSent) => return Err(not_leader(None)),
             Err(TransportError::NoResponse) => return Err(Error::Interrupted { group }),

@@ -1,15 +1,16 @@
 //! Tests of received blobs, and of the cache for those that are pushed ahead of their request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use estafette_storage::{BlobHash, NewBlob};
+use estafette_storage::{BlobHash, CHUNK_BYTES, NewBlob};
 use futures_util::FutureExt;
 
 use crate::counter;
 use crate::peers::PeerClient;
 use crate::peers::blob_cache::CACHED_BLOBS_MAX;
-use crate::peers::blobs::{Outgoing, ReceiveError};
+use crate::peers::blobs::{Outgoing, PART_BYTES, ReceiveError};
 use crate::peers::wire::{BlobHead, BlobPart, Refused, Transfer};
 use crate::{Call, Channel, NodeId, Transport, TransportError};
 
@@ -77,6 +78,27 @@ fn long_work_for_a_peer_runs_on_a_blocking_thread() {
         assert_eq!(client.received(&sent.heads, tail).await.unwrap().len(), 2);
         assert_eq!(client.has_all_blobs().await, Ok(true));
     });
+}
+
+/// A request with a small and a large blob is repeated only when both have arrived.
+#[tokio::test(start_paused = true)]
+async fn a_blob_is_kept_while_its_sender_pushes_another() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = counter::store(folder.path());
+    let snapshots = counter::settings(folder.path()).snapshots;
+    let client = Arc::new(PeerClient::new(NodeId(1), store, Arc::new(Nobody), snapshots));
+    let heads = [arrives(&client, 0).await.unwrap()];
+    let len = PART_BYTES;
+    let chunk = NewBlob::of(vec![vec![7; CHUNK_BYTES].into()]).stored_chunk(0).unwrap().value;
+    for offset in (0..10).map(|number| number * len) {
+        let part = BlobPart { transfer: 9, hash: [0; 32], offset, last: false, structure_bytes: 0, len };
+        client.take_part(NodeId(2), part, chunk.clone()).await.unwrap();
+        tokio::time::advance(Duration::from_secs(20)).await;
+    }
+    assert!(client.received(&heads, Bytes::new()).await.is_ok());
+    tokio::time::advance(Duration::from_secs(60)).await;
+    arrives(&client, 1).await.unwrap();
+    assert!(client.received(&heads, Bytes::new()).await.is_err());
 }
 
 /// Used blobs must be released immediately. Otherwise a busy node would fill the cache and reject

@@ -74,7 +74,7 @@ SOURCES = {name: source for names, source in {
     "haproxy": Source("liblua5.3-0 libopentracing-c-wrapper0", unpacked="haproxy", is_command=False),
     "helm": Source(conda="kubernetes-helm=4.2.0"),
     "interimap": Source("interimap"),
-    "ip": Source("iproute2"),
+    "ip tc": Source("iproute2"),
     "kill sysctl": Source("procps"),
     "ldapmodify ldapsearch": Source("ldap-utils"),
     "ldns-keygen ldns-signzone": Source("ldnsutils"),

@@ -11,8 +11,8 @@ use estafette_mailbox::AccountRef;
 use estafette_mailbox::cold::ColdEmail;
 use estafette_node::admission::while_idle;
 use estafette_node::{Channel, PeerCall};
-use estafette_raft::{GroupId, NodeId};
-use estafette_storage::{Batch, BlobHash, NewBlob};
+use estafette_raft::{GroupId, NodeId, TRANSFER_TIME_MAX, until_moving_deadline};
+use estafette_storage::{Batch, BlobHash, CHUNK_BYTES, NewBlob};
 use futures_util::StreamExt;
 use futures_util::stream::{self, FuturesUnordered};
 use parking_lot::Mutex;
@@ -24,9 +24,9 @@ use tokio::time::{Instant, sleep_until};
 
 /// How long a node may take for one part of a blob before another node is asked as well.
 pub const HEDGE_DELAY: Duration = Duration::from_secs(1);
-/// How long a session waits for a missing blob.
+/// How long a session waits for a missing blob, or for the next part of a large one.
 const ON_DEMAND_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a request waits for a batch of missing blobs.
+/// How long a request waits for a batch of missing blobs, or for the next part of a large one.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// The most concurrent fetches of one batch.
 const FETCHES_MAX: usize = 8;
@@ -48,9 +48,12 @@ impl MailStore {
     /// Fetches those of the blobs that this node cannot read, and returns how many it can read then.
     #[crate::boxed]
     pub async fn repair_from_peers(&self, blobs: Vec<BlobHash>) -> usize {
+        let progress = Progress(Mutex::new(Instant::now()));
         let mut readable = 0;
         for hash in blobs {
-            if !self.store.is_unreadable(&hash) || self.fetch_and_store(hash).await.unwrap_or(false) {
+            if !self.store.is_unreadable(&hash)
+                || self.fetch_and_store(hash, &progress).await.unwrap_or(false)
+            {
                 readable += 1;
             }
         }
@@ -90,7 +93,7 @@ impl MailStore {
     /// node has stays missing. This call blocks, and must run on a blocking thread of the runtime.
     ///
     /// # Errors
-    /// [`Error::FetchFailed`] if a transfer fails, or after 15 seconds; as [`MailStore::fetch_cold`].
+    /// [`Error::FetchFailed`] if a transfer fails, or after 15 seconds without a large part; as [`MailStore::fetch_cold`].
     pub fn prefetch(
         self: &Arc<Self>,
         at: AccountRef,
@@ -143,8 +146,10 @@ impl MailStore {
 
     /// Fetches and stores blobs. After a failure, those that have arrived are kept.
     pub(crate) async fn fetch_batch(&self, missing: Vec<BlobHash>, timeout: Duration) -> Result<(), Error> {
-        let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash));
-        let results: Vec<_> = within(timeout, fetches.buffer_unordered(FETCHES_MAX).collect()).await?;
+        let progress = Progress(Mutex::new(Instant::now()));
+        let fetches = stream::iter(missing).map(|hash| self.fetch_and_store(hash, &progress));
+        let results: Vec<_> =
+            within(timeout, &progress, fetches.buffer_unordered(FETCHES_MAX).collect()).await?;
         results.into_iter().try_for_each(|result| result.map(drop))
     }
 
@@ -154,17 +159,24 @@ impl MailStore {
         at: AccountRef,
         hash: BlobHash,
     ) -> Result<bool, Error> {
-        match self.find_cold(at, &hash)? {
-            Some(email) => Arc::clone(self).open_cold(at, email).await.map(|()| true),
-            None => within(ON_DEMAND_TIMEOUT, self.fetch_and_store(hash)).await?,
+        if let Some(email) = self.find_cold(at, &hash)? {
+            return Arc::clone(self).open_cold(at, email).await.map(|()| true);
         }
+        let progress = Progress(Mutex::new(Instant::now()));
+        within(ON_DEMAND_TIMEOUT, &progress, self.fetch_and_store(hash, &progress)).await?
     }
 
-    async fn fetch_and_store(&self, hash: BlobHash) -> Result<bool, Error> {
+    /// Only the full parts of a large blob count as `progress`, so that a long list of small ones does not
+    /// hold a request for minutes.
+    async fn fetch_and_store(&self, hash: BlobHash, progress: &Progress) -> Result<bool, Error> {
         if !self.peers.is_joined() {
             return Ok(false);
         }
-        let Some(blob) = self.try_fetch(hash, &|_| Instant::now()).await? else { return Ok(false) };
+        let received = |bytes: u64| {
+            let now = Instant::now();
+            if bytes >= CHUNK_BYTES as u64 { progress.at(now) } else { now }
+        };
+        let Some(blob) = self.try_fetch(hash, &received).await? else { return Ok(false) };
         if self.store_fetched(vec![blob]).await { Ok(true) } else { Err(Error::FetchFailed) }
     }
 
@@ -238,8 +250,15 @@ impl MailStore {
     }
 }
 
-async fn within<T>(timeout: Duration, fetch: impl Future<Output = T>) -> Result<T, Error> {
-    tokio::time::timeout(timeout, fetch).await.map_err(|_| Error::FetchFailed)
+/// Awaits `fetch` until it has made no progress for `timeout`.
+async fn within<T>(
+    timeout: Duration,
+    progress: &Progress,
+    fetch: impl Future<Output = T>,
+) -> Result<T, Error> {
+    let latest = Instant::now() + TRANSFER_TIME_MAX;
+    let deadline = || (*progress.0.lock() + timeout).min(latest);
+    until_moving_deadline(deadline, fetch).await.ok_or(Error::FetchFailed)
 }
 
 /// The time of the latest progress from any node. Deliberate throttling does not count as a stall.

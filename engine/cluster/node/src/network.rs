@@ -76,6 +76,11 @@ pub trait Network: Send + Sync {
         BTreeMap::new()
     }
 
+    /// Aborts the streams that this node has opened to another, and returns their number.
+    fn abort_streams_to(&self, _to: NodeId, _reason: &str) -> usize {
+        0
+    }
+
     /// Opens a byte stream to another node, and returns that node's reply to `head`.
     fn open_stream(
         &self,

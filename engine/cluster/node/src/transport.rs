@@ -9,7 +9,7 @@ use crate::{Error, Handlers, Network, RAFT_PREFIX, StreamHead};
 use bytes::Bytes;
 use estafette_directory::DataKey;
 use estafette_mesh::{Authority, BoxFuture, Mesh, NodeName, PeerStatus, Stream};
-use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Transport, TransportError};
+use estafette_raft::{Call, Channel, Node as RaftNode, NodeId, Progress, Transport, TransportError};
 use estafette_types::Endpoint;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
@@ -131,6 +131,22 @@ impl MeshNetwork {
         Err(Error::Listen { address: listen, source })
     }
 
+    fn send_in_transfer(
+        &self,
+        to: NodeId,
+        lane: Channel,
+        request: Vec<Bytes>,
+        transfer: Option<Progress>,
+    ) -> Call {
+        let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(TransportError::NotSent) }) };
+        let call = mesh.call_in_transfer(NodeName(to.0), mesh_channel(lane), request, transfer);
+        Box::pin(async move {
+            call.await.map_err(|error| {
+                if error.was_not_sent() { TransportError::NotSent } else { TransportError::NoResponse }
+            })
+        })
+    }
+
     /// The address on which the mesh listens, once it is running.
     pub fn address(&self) -> Option<SocketAddr> {
         self.mesh.get().map(Mesh::address)
@@ -178,13 +194,7 @@ impl Network for MeshNetwork {
     }
 
     fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
-        let Some(mesh) = self.mesh.get() else { return Box::pin(async { Err(TransportError::NotSent) }) };
-        let call = mesh.call(NodeName(to.0), mesh_channel(lane), request);
-        Box::pin(async move {
-            call.await.map_err(|error| {
-                if error.was_not_sent() { TransportError::NotSent } else { TransportError::NoResponse }
-            })
-        })
+        self.send_in_transfer(to, lane, request, None)
     }
 
     fn handlers(&self) -> &Handlers {
@@ -194,6 +204,10 @@ impl Network for MeshNetwork {
     fn links(&self) -> BTreeMap<NodeId, PeerStatus> {
         let peers = self.mesh.get().map(Mesh::peers).unwrap_or_default();
         peers.into_iter().map(|peer| (NodeId(peer.node.0), peer)).collect()
+    }
+
+    fn abort_streams_to(&self, to: NodeId, reason: &str) -> usize {
+        self.mesh.get().map_or(0, |mesh| mesh.abort_streams_to(NodeName(to.0), reason))
     }
 
     fn open_stream(
@@ -216,6 +230,14 @@ impl Network for MeshNetwork {
 
 impl Transport for MeshNetwork {
     fn call(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {
-        self.send(to, lane, std::iter::once(Bytes::from_static(RAFT_PREFIX)).chain(request).collect())
+        self.send(to, lane, for_raft(request))
     }
+
+    fn call_in_transfer(&self, to: NodeId, lane: Channel, request: Vec<Bytes>, transfer: Progress) -> Call {
+        self.send_in_transfer(to, lane, for_raft(request), Some(transfer))
+    }
+}
+
+fn for_raft(request: Vec<Bytes>) -> Vec<Bytes> {
+    std::iter::once(Bytes::from_static(RAFT_PREFIX)).chain(request).collect()
 }

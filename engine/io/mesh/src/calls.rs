@@ -9,13 +9,13 @@ use crate::connection::FrameHandler;
 use crate::frame::{Frame, Kind};
 use crate::hello::Limits;
 use crate::outgoing::{Outgoing, Permits};
+use crate::progress::{CallTimer, WriteProgress};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::time::{Instant, timeout_at};
 
 /// The reason why a call has no response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +37,14 @@ pub(crate) struct Calls {
     waiting: Mutex<Waiting>,
     /// The highest request number that may have been sent.
     last_sent: Arc<AtomicU64>,
+    progress: Arc<WriteProgress>,
+}
+
+/// A request in the send queue.
+struct Queued {
+    number: u64,
+    permits: Weak<Permits>,
+    response: oneshot::Receiver<Result<Bytes, Failure>>,
 }
 
 #[derive(Default)]
@@ -52,7 +60,12 @@ struct Waiter {
 }
 
 impl Calls {
-    pub(crate) fn new(limits: Limits, out: mpsc::Sender<Outgoing>, last_sent: Arc<AtomicU64>) -> Arc<Calls> {
+    pub(crate) fn new(
+        limits: Limits,
+        out: mpsc::Sender<Outgoing>,
+        last_sent: Arc<AtomicU64>,
+        progress: Arc<WriteProgress>,
+    ) -> Arc<Calls> {
         let semaphore =
             |count: u32| Arc::new(Semaphore::new(usize::try_from(count.max(1)).unwrap_or(usize::MAX)));
         Arc::new(Calls {
@@ -62,28 +75,32 @@ impl Calls {
             out,
             waiting: Mutex::default(),
             last_sent,
+            progress,
         })
     }
 
-    /// Sends a request and waits for the response until `deadline`.
-    pub(crate) async fn call(self: Arc<Self>, body: Vec<Bytes>, deadline: Instant) -> Result<Bytes, Failure> {
-        let (number, response) = match timeout_at(deadline, self.send(body)).await {
-            Ok(sent) => sent?,
-            Err(_) => return Err(Failure::NotSent("too many requests in flight".into())),
-        };
+    /// Sends a request and waits for the response until the timer expires.
+    pub(crate) async fn call(self: Arc<Self>, body: Vec<Bytes>, timer: &CallTimer) -> Result<Bytes, Failure> {
+        let Queued { number, permits, response } =
+            match timer.run(self.send(body), || self.progress.latest()).await {
+                Some(sent) => sent?,
+                None => return Err(Failure::NotSent("too many requests in flight".into())),
+            };
         // Cancels the request however this future ends. It has no effect after a response.
         let _cancel = CancelOnDrop { calls: &self, number };
-        match timeout_at(deadline, response).await {
-            Ok(Ok(response)) => response,
-            Ok(Err(_)) => Err(Failure::NoResponse("connection closed".into())),
-            Err(_) => Err(Failure::NoResponse("request timed out".into())),
+        // The frames behind the request are not its progress.
+        let advanced_at = || {
+            let written = permits.upgrade()?.written.get().copied();
+            written.unwrap_or_else(|| self.progress.latest())
+        };
+        match timer.run(response, advanced_at).await {
+            Some(Ok(response)) => response,
+            Some(Err(_)) => Err(Failure::NoResponse("connection closed".into())),
+            None => Err(Failure::NoResponse("request timed out".into())),
         }
     }
 
-    async fn send(
-        &self,
-        body: Vec<Bytes>,
-    ) -> Result<(u64, oneshot::Receiver<Result<Bytes, Failure>>), Failure> {
+    async fn send(&self, body: Vec<Bytes>) -> Result<Queued, Failure> {
         let bytes = body.iter().map(Bytes::len).sum::<usize>();
         let limit = self.limits.frame_max_bytes;
         let wanted = u32::try_from(bytes).ok().filter(|bytes| *bytes <= limit);
@@ -95,7 +112,7 @@ impl Calls {
         let _request = Arc::clone(&self.requests).acquire_owned().await.map_err(|_| ended())?;
         let _bytes = Arc::clone(&self.bytes).acquire_many_owned(wanted).await.map_err(|_| ended())?;
         let slot = self.out.reserve().await.map_err(|_| ended())?;
-        let permits = Arc::new(Permits { _request, _bytes });
+        let permits = Arc::new(Permits { _request, _bytes, written: OnceLock::new() });
         let (sender, receiver) = oneshot::channel();
         let mut waiting = self.waiting.lock();
         if let Some(reason) = &waiting.ended {
@@ -105,8 +122,9 @@ impl Calls {
         waiting.last += 1;
         let number = waiting.last;
         waiting.by_number.insert(number, Waiter { response: sender, _permits: Arc::clone(&permits) });
-        slot.send(Outgoing { kind: Kind::Request, number, body, _permits: Some(permits) });
-        Ok((number, receiver))
+        let queued = Queued { number, permits: Arc::downgrade(&permits), response: receiver };
+        slot.send(Outgoing { kind: Kind::Request, number, body, permits: Some(permits) });
+        Ok(queued)
     }
 
     fn ended(&self) -> Arc<str> {

@@ -12,6 +12,7 @@ use crate::handshake::linger_close;
 use crate::keepalive::Keepalive;
 use crate::meters::Traffic;
 use crate::outgoing::{Outgoing, Queue, Rope};
+use crate::progress::WriteProgress;
 use crate::settings::ChannelSettings;
 use crate::tls;
 use bytes::{Buf, BytesMut};
@@ -46,11 +47,12 @@ pub(crate) type Stop = watch::Receiver<Option<Arc<str>>>;
 pub(crate) struct ConnectionParams {
     pub(crate) channel: ChannelSettings,
     pub(crate) goodbye: Duration,
-    /// Whether this side is the client. A client always pings; a server pings only when idle.
+    /// Whether this side is the client. A client always pings; a server pings only when no ping arrives.
     pub(crate) is_client: bool,
     pub(crate) traffic: Traffic,
     /// The highest request number that may have been sent.
     pub(crate) last_sent: Arc<AtomicU64>,
+    pub(crate) progress: Arc<WriteProgress>,
     /// The round-trip time of the last ping in nanoseconds, or 0 before the first.
     pub(crate) round_trip_ns: Arc<AtomicU64>,
 }
@@ -128,8 +130,12 @@ async fn write(
             }
         }
         params.traffic.sent(batch.len(), rope.remaining());
-        if let Err(e) = write_all(writer, &mut rope, keepalive).await {
+        if let Err(e) = write_all(writer, &mut rope, keepalive, &params.progress).await {
             return End::silent(tls::describe(&e));
+        }
+        let progress = params.progress.latest();
+        for permits in batch.iter().filter_map(|frame| frame.permits.as_ref()) {
+            _ = permits.written.set(progress);
         }
         if last {
             return End::silent("closed");
@@ -141,6 +147,7 @@ async fn write_all(
     writer: &mut (impl AsyncWrite + Unpin),
     rope: &mut Rope,
     keepalive: &Keepalive,
+    progress: &WriteProgress,
 ) -> std::io::Result<()> {
     while rope.has_remaining() {
         let mut writing = pin!(writer.write_buf(rope));
@@ -149,6 +156,7 @@ async fn write_all(
             Poll::Pending => {
                 let written = writing.await?;
                 keepalive.record_activity();
+                progress.record();
                 written
             }
         };
@@ -205,8 +213,11 @@ async fn take(
     params: &ConnectionParams,
 ) -> Result<(), End> {
     match frame.kind {
-        // If the queue is full, the queued frames prove liveness as well as a pong would.
-        Kind::Ping => _ = out.try_send(Outgoing::bare(Kind::Pong, frame.number)),
+        Kind::Ping => {
+            keepalive.record_ping();
+            // If the queue is full, the queued frames prove liveness as well as a pong would.
+            _ = out.try_send(Outgoing::bare(Kind::Pong, frame.number));
+        }
         Kind::Pong => {
             if let Some(took_ns) = keepalive.pong(frame.number) {
                 params.round_trip_ns.store(took_ns, Ordering::Relaxed);

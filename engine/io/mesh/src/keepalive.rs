@@ -16,6 +16,8 @@ pub(crate) struct Keepalive {
     began: Instant,
     /// Nanoseconds since `began`.
     last_activity: AtomicU64,
+    /// The arrival of the peer's last ping, in the same unit.
+    last_pinged: AtomicU64,
     ping: AtomicU64,
     ping_sent: AtomicU64,
 }
@@ -23,7 +25,13 @@ pub(crate) struct Keepalive {
 impl Keepalive {
     pub(crate) fn new() -> Keepalive {
         let zero = AtomicU64::default;
-        Keepalive { began: Instant::now(), last_activity: zero(), ping: zero(), ping_sent: zero() }
+        Keepalive {
+            began: Instant::now(),
+            last_activity: zero(),
+            last_pinged: zero(),
+            ping: zero(),
+            ping_sent: zero(),
+        }
     }
 
     fn now(&self) -> u64 {
@@ -34,8 +42,12 @@ impl Keepalive {
         self.last_activity.store(self.now(), Ordering::Relaxed);
     }
 
-    fn silent_for(&self) -> Duration {
-        Duration::from_nanos(self.now().saturating_sub(self.last_activity.load(Ordering::Relaxed)))
+    pub(crate) fn record_ping(&self) {
+        self.last_pinged.store(self.now(), Ordering::Relaxed);
+    }
+
+    fn since(&self, event: &AtomicU64) -> Duration {
+        Duration::from_nanos(self.now().saturating_sub(event.load(Ordering::Relaxed)))
     }
 
     fn ping(&self) -> Outgoing {
@@ -51,7 +63,8 @@ impl Keepalive {
     }
 
     /// Sends pings, and returns a reason once the peer has been silent for too long. The client
-    /// pings at every interval, the server only while it receives nothing.
+    /// pings at every interval, the server only while no ping arrives. On a slow link, the client's
+    /// pings wait behind its large frames, and it would otherwise hear nothing.
     pub(crate) async fn watch(
         &self,
         out: &mpsc::Sender<Outgoing>,
@@ -68,11 +81,11 @@ impl Keepalive {
             // If this process was suspended, input from the peer may be waiting unread.
             let was_suspended = last_tick.elapsed() > every * 2;
             last_tick = Instant::now();
-            let silent_for = self.silent_for();
+            let silent_for = self.since(&self.last_activity);
             if silent_for > silent_max && !was_suspended {
                 return format!("keepalive timeout: no activity for {} ms", silent_for.as_millis());
             }
-            if is_client || silent_for >= every {
+            if is_client || self.since(&self.last_pinged) >= every {
                 // If the queue is full, the queued frames will provoke a response anyway.
                 _ = out.try_send(self.ping());
             }

@@ -10,6 +10,7 @@ use crate::handshake::{self, Established};
 use crate::hello::{Hello, Purpose};
 use crate::meters::{CallMeters, Traffic};
 use crate::outgoing::queue;
+use crate::progress::{CallTimer, Progress, WriteProgress};
 use crate::streams::Streams;
 use crate::tls::Tls;
 use crate::{Channel, NodeName, Settings};
@@ -88,6 +89,7 @@ pub(crate) struct Link {
     to: NodeName,
     channel: Channel,
     call_timeout: Duration,
+    transfer_max: Duration,
     state: watch::Receiver<State>,
     wanted: Arc<Notify>,
     stop: watch::Sender<Option<Arc<str>>>,
@@ -120,19 +122,34 @@ impl Link {
             local,
         };
         let call_timeout = task.local.settings.channel(channel).call_timeout();
+        let transfer_max = Duration::from_millis(task.local.settings.transfer_max_ms);
         let runtime = task.local.runtime.clone();
         runtime.spawn(estafette_watchdog::watch("mesh", async move {
             task.run(stops).await;
             drop(alive);
         }));
-        Arc::new(Link { to, channel, call_timeout, state: states, wanted, stop, meters, round_trip_ns })
+        Arc::new(Link {
+            to,
+            channel,
+            call_timeout,
+            transfer_max,
+            state: states,
+            wanted,
+            stop,
+            meters,
+            round_trip_ns,
+        })
     }
 
-    pub(crate) async fn call(&self, body: Vec<Bytes>) -> Result<Bytes, crate::Error> {
+    pub(crate) async fn call(
+        &self,
+        body: Vec<Bytes>,
+        transfer: Option<Progress>,
+    ) -> Result<Bytes, crate::Error> {
         self.meters.calls.increment(1);
-        let deadline = Instant::now() + self.call_timeout;
-        let response = match self.up(deadline).await {
-            Ok(calls) => calls.call(body, deadline).await,
+        let timer = CallTimer::start(self.call_timeout, self.transfer_max, transfer);
+        let response = match self.up(timer.first_deadline()).await {
+            Ok(calls) => calls.call(body, &timer).await,
             Err(reason) => Err(Failure::NotSent(reason)),
         };
         response.map_err(|failure| match failure {
@@ -271,13 +288,15 @@ impl LinkTask {
         let limits = channel.limits().both(established.theirs.limits);
         let (out, queue) = queue(limits.requests_max);
         let last_sent: Arc<AtomicU64> = Arc::default();
-        let calls = Calls::new(limits, out.clone(), Arc::clone(&last_sent));
+        let progress: Arc<WriteProgress> = Arc::default();
+        let calls = Calls::new(limits, out.clone(), Arc::clone(&last_sent), Arc::clone(&progress));
         let params = ConnectionParams {
             channel,
             goodbye: self.local.settings.goodbye(),
             is_client: true,
             traffic: Traffic::new(self.to, self.channel),
             last_sent,
+            progress,
             round_trip_ns: Arc::clone(&self.round_trip_ns),
         };
         let channel = self.channel.label();

@@ -201,6 +201,7 @@ async fn response(shared: &Shared, mut incoming: Incoming, admitted: Admitted, t
         is_client: false,
         traffic: Traffic::new(node, channel),
         last_sent: Arc::default(),
+        progress: Arc::default(),
         round_trip_ns: Arc::default(),
     };
     connection::run(incoming.stream, incoming.buffer, &mut serving, (out, queue), &params, stop).await

@@ -4,9 +4,9 @@ use crate::link::LocalNode;
 use crate::listener::listen;
 use crate::members::{PeerStatus, Shared};
 use crate::stream::Stream;
-use crate::streams::Streams;
+use crate::streams::{Side, Streams};
 use crate::tls::Tls;
-use crate::{Channel, Error, Identity, NodeName, Settings, streaming};
+use crate::{Channel, Error, Identity, NodeName, Progress, Settings, streaming};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -128,10 +128,25 @@ impl Mesh {
         channel: Channel,
         request: Vec<Bytes>,
     ) -> impl Future<Output = Result<Bytes, Error>> + Send + 'static {
+        self.call_in_transfer(to, channel, request, None)
+    }
+
+    /// Like [`Mesh::call`], for a call that does not time out while `transfer` advances. The call records
+    /// its own progress there.
+    ///
+    /// # Errors
+    /// As for [`Mesh::call`].
+    pub fn call_in_transfer(
+        &self,
+        to: NodeName,
+        channel: Channel,
+        request: Vec<Bytes>,
+        transfer: Option<Progress>,
+    ) -> impl Future<Output = Result<Bytes, Error>> + Send + 'static {
         let link = self.0.shared.link(to, channel);
         async move {
             match link {
-                Some(link) => link.call(request).await,
+                Some(link) => link.call(request, transfer).await,
                 None => Err(Error::NotSent { to, reason: "not a known peer".into() }),
             }
         }
@@ -150,6 +165,12 @@ impl Mesh {
     ) -> impl Future<Output = Result<(Bytes, Stream), Error>> + Send + 'static {
         let alive = self.0.alive.lock().clone();
         streaming::open(Arc::clone(&self.0.shared), alive, to, head)
+    }
+
+    /// Aborts the streams that this node has opened to a peer, and returns their number. Their next
+    /// read or write fails with `reason`.
+    pub fn abort_streams_to(&self, to: NodeName, reason: &str) -> usize {
+        self.0.shared.local.streams.abort_where(to, |side| side == Side::Outbound, &reason.into())
     }
 
     /// Returns the connection state of every peer.

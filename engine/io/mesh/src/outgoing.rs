@@ -6,8 +6,9 @@ use crate::frame::{self, HEADER_BYTES, Kind};
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
 use std::io::IoSlice;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::Instant;
 
 /// Extra queue capacity for control frames: pings, pongs, cancellations and the final bye.
 const SPARE_FRAMES: usize = 64;
@@ -21,6 +22,8 @@ const JOINED_BYTES: usize = 64 * 1024;
 pub(crate) struct Permits {
     pub(crate) _request: OwnedSemaphorePermit,
     pub(crate) _bytes: OwnedSemaphorePermit,
+    /// Set once the frame has been written, to the progress of the connection at that time.
+    pub(crate) written: OnceLock<Option<Instant>>,
 }
 
 /// A frame in the send queue.
@@ -28,19 +31,19 @@ pub(crate) struct Outgoing {
     pub(crate) kind: Kind,
     pub(crate) number: u64,
     pub(crate) body: Vec<Bytes>,
-    pub(crate) _permits: Option<Arc<Permits>>,
+    pub(crate) permits: Option<Arc<Permits>>,
 }
 
 impl Outgoing {
     /// Creates a frame with an empty body.
     pub(crate) fn bare(kind: Kind, number: u64) -> Outgoing {
-        Outgoing { kind, number, body: Vec::new(), _permits: None }
+        Outgoing { kind, number, body: Vec::new(), permits: None }
     }
 
     /// Creates a frame whose body is a reason, truncated to the size limit.
     pub(crate) fn with_reason(kind: Kind, number: u64, text: &str) -> Outgoing {
         let body = vec![Bytes::copy_from_slice(frame::truncate_reason(text).as_bytes())];
-        Outgoing { kind, number, body, _permits: None }
+        Outgoing { kind, number, body, permits: None }
     }
 
     fn body_bytes(&self) -> usize {
@@ -148,7 +151,7 @@ mod tests {
             let mut rope = Rope::default();
             for (number, body) in (1u64..).zip(&bodies) {
                 let body = body.iter().cloned().map(Bytes::from).collect();
-                let frame = Outgoing { kind: Kind::Response, number, body, _permits: None };
+                let frame = Outgoing { kind: Kind::Response, number, body, permits: None };
                 prop_assert!(rope.push(&frame));
             }
             let mut written = BytesMut::new();

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::AbortHandle;
 
@@ -63,7 +63,7 @@ impl Serving {
         let ended = |_| "connection closed".to_owned();
         let _request = Arc::clone(&self.requests).acquire_owned().await.map_err(ended)?;
         let _bytes = Arc::clone(&self.bytes).acquire_many_owned(bytes).await.map_err(ended)?;
-        let permits = Arc::new(Permits { _request, _bytes });
+        let permits = Arc::new(Permits { _request, _bytes, written: OnceLock::new() });
         let response = self.serve.serve(self.from, self.channel, request);
         let out = self.out.clone();
         let response_max_bytes = self.response_max_bytes;
@@ -78,7 +78,7 @@ impl Serving {
             let bytes: usize = body.iter().map(Bytes::len).sum();
             let frame = match u32::try_from(bytes) {
                 Ok(bytes) if bytes <= response_max_bytes => {
-                    Outgoing { kind: Kind::Response, number, body, _permits: Some(permits) }
+                    Outgoing { kind: Kind::Response, number, body, permits: Some(permits) }
                 }
                 _ => Outgoing::with_reason(Kind::Failed, number, "the response exceeds the frame size limit"),
             };

@@ -15,7 +15,8 @@ pub struct ChannelSettings {
     /// The maximum total size of the requests in flight on a connection. Further calls wait. A
     /// single request may exceed this limit.
     pub in_flight_max_bytes: u32,
-    /// The timeout of a call, including the time to connect and to queue.
+    /// The timeout of a call, including the time to connect and to queue. It starts again whenever
+    /// the transfer of the request advances.
     pub call_timeout_ms: u64,
     /// The interval between keepalive pings.
     pub keepalive_ms: u64,
@@ -34,6 +35,8 @@ pub struct Settings {
     pub entries: ChannelSettings,
     /// The limits of [`Channel::Bulk`].
     pub bulk: ChannelSettings,
+    /// The longest call, however steadily its transfer advances.
+    pub transfer_max_ms: u64,
     /// The timeout for establishing a connection on either side, covering DNS, TCP, TLS and the
     /// hello.
     pub connect_timeout_ms: u64,
@@ -86,6 +89,7 @@ impl Default for Settings {
             },
             entries: channel,
             bulk: ChannelSettings { requests_max: 64, call_timeout_ms: 60_000, ..channel },
+            transfer_max_ms: 600_000,
             connect_timeout_ms: 2000,
             redial_min_ms: 50,
             redial_max_ms: 2000,

@@ -34,7 +34,7 @@ pub(crate) struct Streams {
 struct Open {
     last: u64,
     ended: Option<Arc<str>>,
-    abort_signals: BTreeMap<(NodeName, u64), Arc<AbortSignal>>,
+    abort_signals: BTreeMap<(NodeName, u64), (Side, Arc<AbortSignal>)>,
 }
 
 impl Streams {
@@ -58,7 +58,7 @@ impl Streams {
         }
         open.last += 1;
         let number = open.last;
-        open.abort_signals.insert((peer, number), Arc::clone(&abort_signal));
+        open.abort_signals.insert((peer, number), (side, Arc::clone(&abort_signal)));
         drop(open);
         let meters = StreamMeters::new(peer, side);
         Ok(Slot { streams: Arc::clone(self), peer, number, abort_signal, meters, _permit: permit })
@@ -66,15 +66,22 @@ impl Streams {
 
     /// Aborts all streams with `peer`.
     pub(crate) fn abort_peer(&self, peer: NodeName, reason: &Arc<str>) {
+        self.abort_where(peer, |_| true, reason);
+    }
+
+    /// Aborts the streams with `peer` that a selected side has opened, and returns their number.
+    pub(crate) fn abort_where(&self, peer: NodeName, selects: fn(Side) -> bool, reason: &Arc<str>) -> usize {
         let abort_signals: Vec<Arc<AbortSignal>> = {
             let open = self.open.lock();
             open.abort_signals
                 .range((peer, 0)..=(peer, u64::MAX))
-                .map(|(_, abort_signal)| Arc::clone(abort_signal))
+                .filter(|(_, (side, _))| selects(*side))
+                .map(|(_, (_, abort_signal))| Arc::clone(abort_signal))
                 .collect()
         };
         // Abort outside the lock, because a woken owner may drop its stream immediately.
         abort_signals.iter().for_each(|abort_signal| abort_signal.abort(reason));
+        abort_signals.len()
     }
 
     /// Aborts all streams and rejects new ones.
@@ -84,7 +91,7 @@ impl Streams {
             open.ended.get_or_insert_with(|| Arc::clone(reason));
             std::mem::take(&mut open.abort_signals)
         };
-        abort_signals.values().for_each(|abort_signal| abort_signal.abort(reason));
+        abort_signals.values().for_each(|(_, abort_signal)| abort_signal.abort(reason));
     }
 }
 

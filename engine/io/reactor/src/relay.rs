@@ -3,7 +3,8 @@
 //! - Neither direction waits for the other. Each buffers one chunk, and reads again only after that
 //!   chunk has been sent.
 //! - End of input from the client, or a shutdown, half-closes the backend connection. The backend's
-//!   remaining output still reaches the client.
+//!   remaining output still reaches the client. A shutdown first waits for the backend to respond to the
+//!   client's latest input, which may be a part of an upload.
 //! - After a revocation, nothing more is passed to the backend or read from it.
 //! - An idle relay holds no buffers.
 //! - The relay never interprets the bytes.
@@ -43,6 +44,8 @@ pub(crate) struct Relay<'a> {
     /// A send to the client is incomplete.
     down_unflushed: bool,
     down_bulk: bool,
+    /// The client has sent bytes since the backend's last output.
+    awaits_response: bool,
     ended: Option<Ended>,
     /// The server is shutting down.
     stopping: bool,
@@ -92,6 +95,7 @@ impl<'a> Relay<'a> {
             down: output,
             down_unflushed,
             down_bulk: false,
+            awaits_response: false,
             ended: None,
             stopping: false,
         }
@@ -111,7 +115,7 @@ impl<'a> Relay<'a> {
             timer.set(Some(write_timeout));
         }
         poll_fn(|context| {
-            if !self.stopping && self.core.is_stopping() {
+            if !self.stopping && !self.awaits_response && self.core.is_stopping() {
                 // No waker is needed, because shutdown polls every task of the thread.
                 self.stopping = true;
                 self.end_upstream();
@@ -205,6 +209,7 @@ impl<'a> Relay<'a> {
                         Poll::Ready(Ok(0)) => self.end_upstream(),
                         Poll::Ready(Ok(count)) => {
                             self.traffic.received_bytes += count as u64;
+                            self.awaits_response = true;
                             self.up_bulk = count >= READ_COMMAND_BYTES;
                             if self.must_yield(context) {
                                 return Ok(());
@@ -255,6 +260,10 @@ impl<'a> Relay<'a> {
                 Poll::Ready(Ok(count)) => {
                     self.down_bulk = count >= READ_BYTES;
                     self.observer.observe(&chunk);
+                    if std::mem::take(&mut self.awaits_response) && self.core.is_stopping() {
+                        // The next poll begins the shutdown that was waiting for this response.
+                        context.waker().wake_by_ref();
+                    }
                     self.traffic.sent_bytes += count as u64;
                     self.down.push_back(chunk.freeze());
                     self.down_unflushed = true;

@@ -315,6 +315,21 @@ async fn shutdown_half_closes_the_backend_and_relays_its_output(io: Io) {
     }
 }
 
+async fn shutdown_waits_for_the_response_to_an_upload(io: Io) {
+    let mut server = plain(io).await;
+    let (mut client, mut backend) = server.gone().await;
+    client.write_all(b"first").await.unwrap();
+    expect_text(&mut backend, "first").await;
+    server.stop.send(true).unwrap();
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    client.write_all(b"second").await.unwrap();
+    expect_text(&mut backend, "second").await;
+    backend.write_all(b"stored\n").await.unwrap();
+    expect_text_and_eof(&mut backend, "").await;
+    drop(backend);
+    expect_text_and_eof(&mut client, "stored\nit stops\n").await;
+}
+
 const MUCH: usize = 24 << 20;
 
 fn much() -> Vec<u8> {
@@ -454,6 +469,7 @@ on_both!(
     a_half_close_is_relayed_and_responses_still_arrive,
     a_lost_backend_is_reported_only_at_a_line_boundary,
     shutdown_half_closes_the_backend_and_relays_its_output,
+    shutdown_waits_for_the_response_to_an_upload,
     neither_direction_waits_for_the_other,
     a_client_that_never_reads_blocks_the_backend_and_times_out,
     an_injected_session_behaves_like_an_accepted_one,

@@ -97,7 +97,7 @@ async fn serve(config: Config, source: Source, options: StartOptions) -> Result<
     let mut signals = Signals::new().map_err(StartError::Signals)?;
     let (node, ready) = tokio::select! {
         started = Node::start(config, &options) => started?,
-        () = signals.stop() => {
+        _ = signals.stop() => {
             tracing::info!("shutdown requested during startup");
             return Ok(());
         }

@@ -198,7 +198,11 @@ pub(crate) struct SessionsConfig {
     pub(crate) handshake_timeout: TimeSpan,
     /// The timeout for a client to read the data that is sent to it.
     pub(crate) write_timeout: TimeSpan,
-    /// The time that sessions are given to finish when the server shuts down.
+    /// How long a node of a cluster still accepts connections after SIGTERM has made it unready. It
+    /// should exceed the time in which the load balancer notices that. The node waits only while
+    /// `/health/ready` is being probed.
+    pub(crate) stop_delay: TimeSpan,
+    /// The time that sessions and HTTP requests are given to finish when the server shuts down.
     pub(crate) drain_timeout: TimeSpan,
     /// How long input is still read and discarded after a session has ended, so that the client
     /// receives the last response instead of a connection reset.
@@ -214,6 +218,7 @@ impl Default for SessionsConfig {
             max_per_account: 0,
             handshake_timeout: TimeSpan::seconds(20),
             write_timeout: TimeSpan::minutes(5),
+            stop_delay: TimeSpan::seconds(10),
             drain_timeout: TimeSpan::seconds(10),
             linger: TimeSpan::seconds(2),
         }

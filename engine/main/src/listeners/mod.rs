@@ -216,11 +216,9 @@ pub(crate) fn start(
     );
     services.dav.start(Arc::clone(&services.calendar_mail), jobs);
     let web = estafette_api::WebProtocols { jmap, dav: Arc::clone(&services.dav) };
-    opener.open_http("http", &listen.http, |socket| {
-        estafette_api::serve_network(api, &web, socket, &forwarded_from, jobs)
-    })?;
     let hsts = config.tls.hsts_max_age.get();
-    let public = PublicServer::new(api, &web, certificates, sessions, proxy_from, forwarded_from, hsts);
+    let public =
+        PublicServer::new(api, &web, certificates, sessions, proxy_from, Arc::clone(&forwarded_from), hsts);
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, jobs))?;
     match opener.open_http("https", &listen.https, |socket| public.serve(socket, true, jobs)) {
         // A web server on the same host must not keep mail from being served.
@@ -232,6 +230,10 @@ pub(crate) fn start(
     api.monitoring.start(jobs);
     api.health.start(jobs);
     estafette_api::serve_proxied(api, jobs);
+    // This listener tells load balancers that the node is ready, so all others must be open.
+    opener.open_http("http", &listen.http, |socket| {
+        estafette_api::serve_network(api, &web, socket, &forwarded_from, jobs)
+    })?;
     let socket_error = |source| StartError::File { path: socket_path(data), source };
     estafette_api::serve_local(api, data, jobs).map_err(socket_error)?;
     Ok(opener.bound)

@@ -13,8 +13,11 @@
 #![forbid(unsafe_code)]
 
 mod connection;
+mod stop;
 #[cfg(test)]
 mod tests;
+
+pub use stop::finish_before_stop;
 
 use axum::body::Bytes;
 use axum::extract::Request;
@@ -25,6 +28,7 @@ use estafette_node::{PeerStream, StreamHead, StreamTask};
 use estafette_record::{Decode, Encode, Record};
 use estafette_types::AccountId;
 use futures_util::future::BoxFuture;
+use std::cell::Cell;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -105,7 +109,13 @@ fn accept(
     handler: connection::Handler,
 ) -> BoxFuture<'static, Result<((), StreamTask), String>> {
     Box::pin(async move {
-        mail.upgrade().ok_or("the node is shutting down")?.accept_proxy(account).await?;
+        let mail = mail.upgrade().ok_or("the node is shutting down")?;
+        // The other node can still choose another replica, which it cannot once the request is sent.
+        let accepted = mail.peers().stop().begin_request().ok_or("the node is shutting down")?;
+        mail.accept_proxy(account).await?;
+        let accepted = Cell::new(Some(accepted));
+        let handler: connection::Handler =
+            Box::new(move |request| Box::pin(stop::hold_until_sent(accepted.take(), handler(request))));
         let task: StreamTask = Box::new(|stream| Box::pin(connection::serve(stream, handler)));
         Ok(((), task))
     })

@@ -111,6 +111,11 @@ impl Framer {
         self.command_bytes
     }
 
+    /// Whether the first line of a command has been read, but not yet its end.
+    pub fn is_mid_command(&self) -> bool {
+        self.draft.begun
+    }
+
     /// Changes the limits, between two commands (after the login).
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;

@@ -392,7 +392,8 @@ impl Session {
         if core.bad_commands >= max {
             return Some(Next::Bye("Too many invalid commands"));
         }
-        if self.stopping {
+        // Each spooled part of an upload leads here too.
+        if self.stopping && !self.framer.is_mid_command() {
             return Some(Next::Bye("Server shutting down"));
         }
         self.flush(out);
@@ -612,6 +613,8 @@ impl SessionMachine for Session {
         self.stopping = true;
         match self.wait {
             Wait::Engine(_) | Wait::Drain(_) | Wait::Closed => {}
+            // An upload is completed and answered first.
+            Wait::Command if self.framer.is_mid_command() => {}
             Wait::Handshake => self.close(out),
             _ => self.bye(Some(Code::Unavailable), "Server shutting down", out),
         }

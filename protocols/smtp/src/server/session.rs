@@ -205,10 +205,15 @@ impl Session {
         }
     }
 
+    /// Whether the server is stopping, and no transaction is left to finish.
+    fn must_stop(&self) -> bool {
+        self.stopping && self.transaction.is_none()
+    }
+
     /// Processes one command or block of data. Returns false if no progress is possible.
     fn advance(&mut self, input: &mut BytesMut, out: &mut Out) -> bool {
         match self.phase {
-            Phase::Command | Phase::Auth(_) if self.stopping => false,
+            Phase::Command | Phase::Auth(_) if self.must_stop() => false,
             Phase::Command | Phase::Auth(_) => self.line(input, out),
             Phase::Data => message::data_arrived(self, input, out),
             Phase::Chunk(_) => message::chunk_arrived(self, input, out),
@@ -309,7 +314,7 @@ impl Session {
         let times = self.config.times;
         let time = match self.phase {
             Phase::Opening | Phase::Waiting(_) | Phase::Securing | Phase::Closed => return,
-            Phase::Command | Phase::Auth(_) if self.stopping => {
+            Phase::Command | Phase::Auth(_) if self.must_stop() => {
                 return self.reply_and_close(&shutting_down(), out);
             }
             _ if self.ended => return self.close(out),
@@ -394,7 +399,7 @@ impl SessionMachine for Session {
             }
         }
         // With input left, `received` comes next: its replies can go out together with this one.
-        if !self.pending || self.stopping {
+        if !self.pending || self.must_stop() {
             self.settle(out);
         }
     }
@@ -448,9 +453,11 @@ impl SessionMachine for Session {
     fn shutdown(&mut self, _now: Now, out: &mut Out) {
         self.stopping = true;
         match self.phase {
-            Phase::Command | Phase::Auth(_) => self.reply_and_close(&shutting_down(), out),
+            Phase::Command | Phase::Auth(_) if self.must_stop() => {
+                self.reply_and_close(&shutting_down(), out)
+            }
             Phase::Opening | Phase::Securing => self.close(out),
-            // A transfer in progress is completed and answered first.
+            // A transaction in progress is completed and answered first.
             _ => {}
         }
     }

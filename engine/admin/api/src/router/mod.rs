@@ -22,7 +22,8 @@ use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use estafette_api_types::BASE_PATH;
-use estafette_api_types::operations::Method;
+use estafette_api_types::operations::{self as op, Method, Operation};
+use estafette_node::Peers;
 use std::sync::{Arc, LazyLock};
 
 /// The maximum size of a request body other than a message or an attachment.
@@ -59,7 +60,7 @@ pub(crate) fn build(
     let documents =
         estafette_domain_setup::autoconfig::router(&server.public).merge(server.challenge_router());
     let api = Api { server: Arc::clone(server), listener };
-    OPERATIONS
+    let router = OPERATIONS
         .clone()
         .merge(protocols.map(|web| jmap::routes(&api, &web.jmap)).unwrap_or_default())
         .merge(protocols.map(|web| dav::routes(&api, &web.dav)).unwrap_or_default())
@@ -69,7 +70,22 @@ pub(crate) fn build(
         .layer(middleware::from_fn(crate::http::authentication::challenge))
         .layer(middleware::from_fn(subresource::refuse))
         .with_state(api)
-        .merge(documents)
+        .merge(documents);
+    match listener {
+        // A command may wait for minutes, and the proxy itself keeps a node for the requests of others.
+        ListenerKind::LocalSocket | ListenerKind::OtherNode => router,
+        ListenerKind::Network | ListenerKind::Internet => {
+            router.layer(middleware::from_fn_with_state(Arc::clone(&server.peers), delay_stop))
+        }
+    }
+}
+
+/// Middleware that makes a stopping node wait for the request, and for a load balancer that probes it.
+async fn delay_stop(State(peers): State<Arc<Peers>>, request: Request, next: Next) -> Response {
+    if request.uri().path() == op::CheckReadiness::declaration().path {
+        peers.stop().note_probe();
+    }
+    estafette_http_proxy::finish_before_stop(&peers, next.run(request)).await
 }
 
 /// Whether a request is for the API, JMAP or DAV, and not for a page.

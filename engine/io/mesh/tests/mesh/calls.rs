@@ -1,6 +1,6 @@
 //! Tests of calls: routing, flow control, cancellation and size limits.
 
-use crate::world::{Node, Wire, cluster, patient, soon};
+use crate::world::{Flow, Node, Wire, cluster, patient, soon, wired};
 use bytes::Bytes;
 use estafette_mesh::{Channel, Error, NodeName, Settings};
 use std::sync::atomic::Ordering;
@@ -63,6 +63,18 @@ async fn ten_thousand_calls_and_a_large_transfer_complete() {
     assert_eq!(two.answering.served.load(Ordering::SeqCst), 10_064);
     let peers = one.mesh.peers();
     assert!(peers[0].links.iter().all(|link| link.in_flight == 0), "{peers:?}");
+}
+
+#[tokio::test]
+async fn a_request_on_a_slow_link_outlasts_the_timeout() {
+    let mut settings = patient();
+    settings.entries.call_timeout_ms = 8_000;
+    let (nodes, wire) = wired(settings).await;
+    let [one, two] = &nodes[..] else { panic!() };
+    wire.set(Flow::Slow);
+    // The wire needs at least ten seconds for this.
+    let request = vec!["who..".into(), vec![0; 31 << 20].into()];
+    one.mesh.call(two.name, Channel::Entries, request).await.unwrap();
 }
 
 fn narrow() -> Settings {

@@ -225,6 +225,8 @@ pub(crate) enum Flow {
     Open,
     /// The proxy stops reading but keeps the connections open.
     Held,
+    /// The proxy pauses after each read.
+    Slow,
     Cut,
 }
 
@@ -270,6 +272,10 @@ async fn carry(
         let read = async {
             match flow {
                 Flow::Held => std::future::pending().await,
+                Flow::Slow => {
+                    tokio::time::sleep(Duration::from_millis(20)).await;
+                    from.read(&mut buffer).await
+                }
                 _ => from.read(&mut buffer).await,
             }
         };

@@ -138,6 +138,18 @@ fn logout_and_shutdown() {
 }
 
 #[test]
+fn a_shutdown_waits_for_an_upload() {
+    use estafette_machine::SessionMachine;
+    let mut client = Client::selected(&world(&[]), "INBOX");
+    client.run("a APPEND INBOX {11}");
+    client.step(|session, now, out| session.shutdown(now, out));
+    assert!(!client.closed);
+    let output = client.run("Subject: hi");
+    assert!(output.contains("a OK") && output.contains("\r\n* BYE"), "{output}");
+    assert!(client.closed);
+}
+
+#[test]
 fn a_half_closed_client_gets_its_answers() {
     use estafette_machine::SessionMachine;
     let mut client = Client::new(&world(&[]));

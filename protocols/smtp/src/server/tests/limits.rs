@@ -168,17 +168,18 @@ fn a_half_closed_connection_gets_its_answers() {
 }
 
 #[test]
-fn shutdown_waits_for_a_message_only() {
+fn shutdown_waits_for_a_transaction_only() {
     let mut driver = Driver::new(config(Kind::Mx));
-    driver.feed(START.as_bytes());
+    driver.feed(format!("{START}RSET\r\n").as_bytes());
     driver.step(|session, _, out| session.shutdown(Now::default(), out));
     assert!(
         driver.closed
             && driver.text().ends_with("421 4.3.2 Service shutting down, closing transmission channel\r\n")
     );
     let mut driver = Driver::new(config(Kind::Mx));
-    driver.feed(format!("{START}DATA\r\nHi\r\n").as_bytes());
+    driver.feed(START.as_bytes());
     driver.step(|session, _, out| session.shutdown(Now::default(), out));
+    driver.feed(b"DATA\r\nHi\r\n");
     assert!(!driver.closed);
     driver.feed(b".\r\nNOOP\r\n");
     assert!(driver.closed && driver.delivered.len() == 1);
