@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -139,6 +140,21 @@ time_t time(time_t *to)
     if (to != NULL)
         *to = now.tv_sec;
     return now.tv_sec;
+}
+
+/* A node reads the machine's uptime to tell how long it was down. */
+int open64(const char *path, int flags, ...)
+{
+    va_list rest;
+    va_start(rest, flags);
+    int mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, int) : 0;
+    va_end(rest);
+    if (strcmp(path, "/proc/uptime") != 0)
+        return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
+    int fd = memfd_create("uptime", MFD_CLOEXEC);
+    if (fd >= 0 && (dprintf(fd, "%lld.00 0.00\n", STEADY_START + passed_ns / SECOND) < 0 || lseek(fd, 0, SEEK_SET) != 0))
+        abort();
+    return fd;
 }
 
 #define HELPERS_MAX 256

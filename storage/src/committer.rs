@@ -14,6 +14,7 @@ use std::task::{Context, Poll, Waker};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use rocksdb::WriteBatch;
 
@@ -22,6 +23,7 @@ use crate::blob::{self, BlobHash, BlobState};
 use crate::compaction::BlobCompactor;
 use crate::database::Database;
 use crate::error::Error;
+use crate::family::Family;
 use crate::gc::{self, Collected};
 use crate::journal::Journal;
 use crate::observe::SyncMetrics;
@@ -39,6 +41,8 @@ const QUEUE_COMMITS: usize = 16 * 1024;
 const GROUP_COMMIT_BYTES: usize = 16 * 1024 * 1024;
 /// The maximum number of commits in one merged write.
 const GROUP_COMMIT_COUNT: usize = 1024;
+/// The size of the queued structure rows from which further ones are dropped.
+const STRUCTURES_BYTES: usize = 4 * 1024 * 1024;
 /// Extra capacity of a write batch, for blob keys and similar overhead.
 const BATCH_MORE_BYTES: usize = 1024;
 /// How long the watermark may stay unsynced.
@@ -72,6 +76,9 @@ struct Queue {
     rounds: VecDeque<Round>,
     /// Spooled blobs whose last owner has been dropped.
     abandoned: Vec<Abandoned>,
+    /// The rows of [`crate::Store::keep_structure`], and their total size.
+    structures: Vec<(BlobHash, Bytes)>,
+    structures_bytes: usize,
     bytes: usize,
     closed: bool,
     /// Since when a commit has been waiting or in progress without any commit ending.
@@ -278,6 +285,17 @@ impl Shared {
         self.filled.notify_one();
     }
 
+    /// See [`crate::Store::keep_structure`].
+    pub(crate) fn keep_structure(&self, hash: BlobHash, row: Bytes) {
+        let mut queue = self.queue.lock();
+        if queue.structures_bytes < STRUCTURES_BYTES {
+            queue.structures_bytes += row.len();
+            queue.structures.push((hash, row));
+            drop(queue);
+            self.filled.notify_one();
+        }
+    }
+
     /// Rejects new commits. Those already queued are still written.
     pub(crate) fn close(&self) {
         self.queue.lock().closed = true;
@@ -332,6 +350,7 @@ impl Committer {
     }
 
     fn process(&mut self, work: Work) {
+        self.write_structures();
         match work {
             Work::Commits(commits) => self.commit(commits),
             Work::Round(round) => {
@@ -361,6 +380,9 @@ impl Committer {
         let reserve_complete = self.shared.space.maintain();
         let mut queue = self.shared.queue.lock();
         while queue.commits.is_empty() && queue.rounds.is_empty() && queue.abandoned.is_empty() {
+            if !queue.structures.is_empty() {
+                return Work::Idle;
+            }
             if queue.closed {
                 return Work::End;
             }
@@ -519,6 +541,27 @@ impl Committer {
             self.compaction.removed(location, bytes);
         }
         Ok(done.collected)
+    }
+
+    /// Writes the queued structure rows. Only this thread deletes blobs, so no row can outlive its blob.
+    fn write_structures(&self) {
+        let rows = {
+            let mut queue = self.shared.queue.lock();
+            queue.structures_bytes = 0;
+            std::mem::take(&mut queue.structures)
+        };
+        if rows.is_empty() {
+            return;
+        }
+        let database = &self.shared.database;
+        let mut out = WriteBatch::default();
+        for (hash, row) in rows {
+            if matches!(BlobState::find(database, &hash), Ok(BlobState::Stored(_))) {
+                out.put_cf(database.handle(Family::Structure), hash.0, row);
+            }
+        }
+        // The rows can be computed again, and a failure of the store has been logged.
+        let _ = self.shared.write_unsynced(out);
     }
 
     /// Deletes abandoned spooled blobs. On a full disk, it retries in a later iteration.

@@ -223,6 +223,13 @@ impl Store {
         self.0.shared.journal.record(batch.keys(), || self.0.shared.write_unsynced(out))
     }
 
+    /// Has the committer write the [`Family::Structure`] row of a blob, without an fsync and before any
+    /// later commit. The call never waits for the disk. The row is dropped if the blob is not stored, or if
+    /// many rows are waiting.
+    pub fn keep_structure(&self, hash: crate::BlobHash, row: bytes::Bytes) {
+        self.0.shared.keep_structure(hash, row);
+    }
+
     /// Submits a batch to be made durable, in a group commit with other queued batches. The call
     /// blocks only while the queue is full.
     ///

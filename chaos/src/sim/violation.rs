@@ -51,7 +51,9 @@ pub(super) enum Rule {
     NotServed,
     /// Leaders change only at the beginning of a fault, and not at all if it concerns all nodes alike.
     LeaderFlaps,
-    /// A node with a wrong clock does not lead, dates no mail, and causes no purge.
+    /// A node gives up its leaderships while its disk, its network or its clock is faulty.
+    UnfitLeader,
+    /// A wrong clock dates no mail, and causes no purge.
     WrongTime,
     /// No component fails permanently.
     Fatal,

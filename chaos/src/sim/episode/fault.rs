@@ -26,8 +26,8 @@ const FLAP_MS: Range<u64> = 300..6_000;
 /// The size of a clock jump in days. It exceeds the time for which a deleted account is kept.
 const JUMP_DAYS: Range<u64> = 8..400;
 const DAY_MS: u64 = 86_400_000;
-/// The inverse share of the faults that strike a random node instead of a leader.
-const UNAIMED_ONE_IN: u64 = 5;
+/// Every so many faults of a kind strike a random node instead of a leader.
+const UNAIMED_EVERY: u64 = 5;
 /// The attempts to make the victim the leader of the control group.
 const TRANSFERS_MAX: usize = 20;
 
@@ -121,7 +121,8 @@ impl Fault {
         let leader = leader_of(cluster, group_of(shard)).ok_or("the shard has no leader")?;
         let mut others = cluster.ids();
         others.sort_by_cached_key(|_| random.next());
-        let is_aimed = kind == Kind::TwoCutLinks || !random.one_in(UNAIMED_ONE_IN);
+        let round = cluster.plan().seed / KINDS.len() as u64 + 1;
+        let is_aimed = kind == Kind::TwoCutLinks || !round.is_multiple_of(UNAIMED_EVERY);
         let victim = others.first().copied().filter(|_| !is_aimed).unwrap_or(leader);
         others.retain(|node| *node != victim);
         if kind == Kind::TwoCutLinks {
@@ -154,10 +155,9 @@ impl Fault {
         (self.kind == Kind::Freeze).then_some(self.victim)
     }
 
-    /// The node whose clock differs from that of a majority.
-    pub(super) fn wrong_clock(&self) -> Option<u64> {
-        let has_jumped = matches!(self.kind, Kind::ClockAhead | Kind::ClockBehind);
-        (has_jumped && !self.others.is_empty()).then_some(self.victim)
+    /// The node that must lose all its leaderships, because each of its groups can do without it.
+    pub(super) fn unfit(&self) -> Option<u64> {
+        (self.excuses(self.victim) && !self.kind.needs_five_nodes()).then_some(self.victim)
     }
 
     /// Begins the fault when it is first polled, and keeps it up. [`Cluster::heal`] ends it.

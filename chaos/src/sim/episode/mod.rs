@@ -5,7 +5,7 @@
 //!
 //! - Every node is ready, unless the fault excuses it.
 //! - Every ready node serves every account that has a quorum (`service`).
-//! - No group changes its leader (`leaders`).
+//! - An unfit node leads no group, and no group changes its leader (`leaders`).
 //!
 //! The deliveries are part of the run's history, so the final checks cover them too.
 
@@ -151,8 +151,8 @@ fn sample(cluster: &Cluster, fault: &Fault, leaders: &mut Leaders, age: Duration
             return violation(Rule::WrongTime, format!("node {} would purge by the time {time_ms}", live.id));
         }
     }
-    match fault.wrong_clock().and_then(|node| leaders.led_by(node)) {
-        Some(group) => violation(Rule::WrongTime, format!("the node with the wrong clock leads {group}")),
+    match fault.unfit().and_then(|node| leaders.led_by(node)) {
+        Some(group) => violation(Rule::UnfitLeader, format!("the victim still leads {group}")),
         None => Ok(()),
     }
 }

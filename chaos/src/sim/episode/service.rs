@@ -20,8 +20,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// The pause between two rounds of requests.
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
-/// The time that a request may take. It allows for one timeout at a replica whose link has just broken.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time that a request may take.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The same while a link flaps. It allows for one timeout at a replica whose link has just broken.
+const FLAPPING_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The same while all disks are slow. A request then waits for the sync before its own.
 const SLOW_RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// The clients of an episode count from this number, which is far from those of all other clients.
@@ -138,8 +140,11 @@ impl<'a> Service<'a> {
         self.next_client += 1;
         let client = Client::new(self.cluster.clone(), self.random.fork(), Vec::new(), self.next_client);
         let live = Arc::clone(live);
-        let is_slow = self.fault.kind == Kind::AllDisksSlow;
-        let limit = if is_slow { SLOW_RESPONSE_TIMEOUT } else { RESPONSE_TIMEOUT };
+        let limit = match self.fault.kind {
+            Kind::AllDisksSlow => SLOW_RESPONSE_TIMEOUT,
+            Kind::FlappingLink => FLAPPING_RESPONSE_TIMEOUT,
+            _ => RESPONSE_TIMEOUT,
+        };
         async move {
             let response = timeout(limit, Box::pin(send(client, &live, request))).await;
             let response = response.unwrap_or_else(|_| Err(format!("no response within {limit:?}")));
