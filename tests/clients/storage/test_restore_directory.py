@@ -254,8 +254,8 @@ def test_a_customer_returns_with_its_last_plan(node, tenant, backup):
     backup("restore", "--domain", tenant.name)
     after = console(node, "GET", f"/customers/{tenant.name}")
     # Each of the three accounts gains a small row, which ends its sessions from before the purge.
-    assert 0 < after["directory_bytes"].pop("used") - before["directory_bytes"].pop("used") < 3 * 128
-    assert 0 < before["directory_bytes"].pop("left") - after["directory_bytes"].pop("left") < 3 * 128
+    assert 0 < after["directory_bytes"].pop("used") - before["directory_bytes"].pop("used") < 3 * 192
+    assert 0 < before["directory_bytes"].pop("left") - after["directory_bytes"].pop("left") < 3 * 192
     assert after == before
 
 

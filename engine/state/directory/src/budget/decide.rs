@@ -8,6 +8,7 @@ use crate::command::{Actor, Change, Command, Reply};
 use crate::decide::{Draft, Write, check_range};
 use crate::ldap::{LdapChange, LdapStep};
 use crate::refusal::Refusal;
+use crate::store::cost::RowCost;
 use crate::store::table::Owner;
 use crate::store::tables::{Record, RecordName};
 use crate::{AclChange, FORMAT_V0_2, ImapImportChange, OpenIdChange, OwnerChange, ScriptChange};
@@ -129,11 +130,12 @@ impl Draft<'_> {
             let before = directory.stored_cost(&name);
             let after = record.and_then(|record| directory.cost_of(record));
             let Some((payer, _)) = after.or(before) else { continue };
-            let bytes = |cost: Option<(Owner, u64)>| cost.map_or(0, |(_, bytes)| bytes);
-            let row = Growth { before: bytes(before), after: bytes(after) };
-            if row.exceeds(row.before, ROW_MAX_BYTES) {
+            let [before, after] = [before, after].map(|one| one.map_or(RowCost::default(), |(_, cost)| cost));
+            let written = Growth { before: before.written, after: after.written };
+            if written.exceeds(written.before, ROW_MAX_BYTES) {
                 return Err(Refusal::Budget(BudgetRefusal::Record { allowed: ROW_MAX_BYTES }));
             }
+            let row = Growth { before: before.charged, after: after.charged };
             total.add(row);
             if let Owner::Account(id) = payer {
                 accounts.entry(id).or_default().add(row);
@@ -169,12 +171,12 @@ impl Draft<'_> {
         last
     }
 
-    /// The cost in bytes of the rows of customers that the command writes.
+    /// The size in bytes of the rows of customers that the command writes.
     pub(crate) fn written_bytes(&self) -> u64 {
         let costs = self.writes.iter().filter_map(|write| match write {
             Write::Put(record) => self.directory.cost_of(record),
             Write::Remove(_) => None,
         });
-        costs.fold(0, |sum, (_, bytes)| sum.saturating_add(bytes))
+        costs.fold(0, |sum, (_, cost)| sum.saturating_add(cost.written))
     }
 }

@@ -8,13 +8,16 @@
 
 use crate::store::table::{Indexing, Key, Owner};
 use crate::store::tables::{Directory, Record, RecordName};
-use estafette_record::{Encode, Encoder, Write};
+use estafette_record::{Decoder, Encode};
 use estafette_types::{AccountId, CustomerId, Domain, DomainId};
+use minicbor::data::Type;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 /// The bytes that are added to each row for its place in a table and in the indexes.
 const ROW_OVERHEAD_BYTES: u64 = 64;
+/// The bytes that are added for each text, list and structure in a row. Once decoded, each has an allocation
+/// or a place in a list, and often one in an index. An outside destination has four of them.
+const PART_OVERHEAD_BYTES: u64 = 32;
 /// The number of consecutive IDs whose tallies share an allocation.
 const PAGE: usize = 32;
 
@@ -71,27 +74,44 @@ pub(crate) fn to_name_holder<V>(directory: &Directory, name: &Domain, _: &V) -> 
     directory.names.get(name).copied().map(Owner::Domain)
 }
 
-/// Counts the bytes that are written to it.
-struct Counter(u64);
-
-impl Write for Counter {
-    type Error = Infallible;
-
-    fn write_all(&mut self, bytes: &[u8]) -> Result<(), Infallible> {
-        self.0 = self.0.saturating_add(bytes.len() as u64);
-        Ok(())
-    }
+/// The size of a row in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RowCost {
+    /// What a change of the row writes.
+    pub(crate) written: u64,
+    /// What the row counts in a budget. It approximates the memory of the decoded record.
+    pub(crate) charged: u64,
 }
 
-/// The cost of a row in bytes. The value is measured as this program encodes it, because the stored row
-/// may lack newer fields, and its length is no longer known when it is removed.
-pub(crate) fn row_cost(key: &impl Key, value: &impl Encode<()>) -> u64 {
+/// Counts the texts, lists and structures in an encoded value, apart from the empty ones.
+fn count_parts(encoded: &[u8]) -> u64 {
+    let mut decoder = Decoder::new(encoded);
+    let mut parts = 0;
+    while let Ok(kind) = decoder.datatype() {
+        let is_part = match kind {
+            Type::Array | Type::ArrayIndef => decoder.array().map(|len| len != Some(0)),
+            Type::Map | Type::MapIndef => decoder.map().map(|len| len != Some(0)),
+            Type::String | Type::Bytes => {
+                let start = decoder.position();
+                decoder.skip().map(|()| decoder.position() > start + 1)
+            }
+            _ => decoder.skip().map(|()| false),
+        };
+        // This program has just encoded the value, so it is well formed.
+        let Ok(is_part) = is_part else { break };
+        parts += u64::from(is_part);
+    }
+    parts
+}
+
+/// The cost of a row. The value is measured as this program encodes it, because the stored row may lack
+/// newer fields, and its length is no longer known when it is removed.
+pub(crate) fn row_cost(key: &impl Key, value: &impl Encode<()>) -> RowCost {
     let mut key_bytes = Vec::new();
     key.append(&mut key_bytes);
-    let mut counter = Counter(ROW_OVERHEAD_BYTES + key_bytes.len() as u64);
-    // Counting cannot fail.
-    let _ = value.encode(&mut Encoder::new(&mut counter), &mut ());
-    counter.0
+    let encoded = estafette_record::encode(value);
+    let written = ROW_OVERHEAD_BYTES + (key_bytes.len() + encoded.len()) as u64;
+    RowCost { written, charged: written + PART_OVERHEAD_BYTES * count_parts(&encoded) }
 }
 
 /// The bytes of one owner, including those of the owners within it.
@@ -231,7 +251,7 @@ impl Directory {
     /// Charges the DKIM keys of a name to its present holder, instead of to the `former` one.
     pub(super) fn recharge_name(&mut self, name: &Domain, former: Option<DomainId>) {
         let Some(keys) = self.dkim.get(name) else { return };
-        let bytes = row_cost(name, keys);
+        let bytes = row_cost(name, keys).charged;
         let holder = to_name_holder(self, name, keys);
         self.ledger.charge(former.map(Owner::Domain), bytes, Indexing::Remove);
         self.ledger.charge(holder, bytes, Indexing::Add);

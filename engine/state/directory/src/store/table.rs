@@ -286,7 +286,7 @@ macro_rules! tables {
             fn $field(directory: &mut Directory, key: &$Key, value: &$Value, step: Indexing) {
                 let table = Declared::$field();
                 if let Some(payer) = (table.cost)(directory, key, value) {
-                    directory.ledger.charge(Some(payer), row_cost(key, value), step);
+                    directory.ledger.charge(Some(payer), row_cost(key, value).charged, step);
                 }
                 for id in table.named_accounts(value) {
                     step.apply(&mut directory.references, [(id, RecordName::$Name(Clone::clone(key)))]);
@@ -400,7 +400,7 @@ macro_rules! tables {
             }
 
             /// The owner that pays for a record, and the bytes; `None` if no owner does.
-            pub(crate) fn cost_of(&self, record: &Record) -> Option<(Owner, u64)> {
+            pub(crate) fn cost_of(&self, record: &Record) -> Option<(Owner, RowCost)> {
                 match record {
                     $(Record::$One(_))|* => None,
                     $(Record::$Name(key, value) => {
@@ -410,7 +410,7 @@ macro_rules! tables {
             }
 
             /// [`Directory::cost_of`] the stored record that has a name.
-            pub(crate) fn stored_cost(&self, name: &RecordName) -> Option<(Owner, u64)> {
+            pub(crate) fn stored_cost(&self, name: &RecordName) -> Option<(Owner, RowCost)> {
                 match name {$(RecordName::$Name(key) => {
                     Memory::<$Key, $Value>::inspect(&self.$field, key, |value| {
                         (Declared::$field().cost)(self, key, value).map(|payer| (payer, row_cost(key, value)))

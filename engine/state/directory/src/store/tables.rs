@@ -56,7 +56,7 @@ use crate::resolve::Node;
 use crate::roles::{Allowance, Resale};
 use crate::seal::Sealed;
 use crate::store::compact::{NameIndex, Packed};
-use crate::store::cost::{Ledger, row_cost, to_key, to_name_holder, to_nobody};
+use crate::store::cost::{Ledger, RowCost, row_cost, to_key, to_name_holder, to_nobody};
 use crate::store::indexes::{self as index, DomainEntry, Referrer};
 use crate::store::journal::Journal;
 use crate::store::references::{IdMap, References, fields};

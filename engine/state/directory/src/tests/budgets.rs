@@ -50,7 +50,7 @@ fn the_bytes_of_an_account_follow_its_move_deletion_undo_and_purge() {
     assert!(bench.used(two) > 25_000);
     bench.done(Change::Hosting(HostingChange::RestoreDomain { domain: two, plan: None }));
     // The deletion has ended the sessions of both accounts, which leaves a small row for each.
-    assert!((before..before + 200).contains(&bench.used(two)));
+    assert!((before..before + 300).contains(&bench.used(two)));
     bench.done(Change::Hosting(HostingChange::DeleteAccount(ann)));
     assert!(bench.used(two) > 25_000);
     bench.done(Change::Hosting(HostingChange::PurgeAccount(ann)));
@@ -109,6 +109,22 @@ fn the_defaults_need_the_new_format_and_a_second_customer() {
         }
         assert_eq!(budgets(&bench.directory), (Some((16 << 20) + (256 << 10)), Some(10_000 + 786_432)));
     }
+}
+
+#[test]
+fn short_entries_cost_their_memory_and_a_full_group_still_fits() {
+    let mut bench = Bench::new();
+    bench.done(ACTIVATE);
+    let (domain, _) = bench.domain("one.test");
+    bench.domain("two.test");
+    let before = bench.used(domain);
+    let short: Vec<_> = (0..1_000).map(|number| to(&format!("{number:x}@a.b"))).collect();
+    bench.alias(domain, "info", &short).unwrap();
+    assert!((130_000..150_000).contains(&(bench.used(domain) - before)));
+
+    let group = bench.account(domain, "team");
+    let add = (0..5_000).map(|number| to(&format!("{number:0>60}@members.example"))).collect();
+    bench.done(Change::ChangeMembers { group, add, remove: Vec::new(), keep_copy: None });
 }
 
 #[test]
