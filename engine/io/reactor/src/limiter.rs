@@ -7,6 +7,7 @@
 //! - Only incoming mail uses the reserve, and it never gives way to a client within the reserve.
 //! - A connection gives way only to one that is then admitted, and never while it is
 //!   [kept](Standing::Kept).
+//! - A few addresses cannot lock out other senders by keeping their transactions alive.
 
 use crate::{Refusal, Revocation, RevocationSignal};
 use ipnet::Ipv6Net;
@@ -21,6 +22,8 @@ use std::time::{Duration, Instant};
 const ADDRESSES_PER_SITE: usize = 4;
 /// An [active](Standing::Active) connection counts as younger by this time.
 const ACTIVE_BONUS: Duration = Duration::from_secs(60);
+/// A sender with this many times the connections of another one gives way to it.
+const CROWD_FACTOR: usize = 2;
 /// The most connections that have given way and are not closed yet. They hold descriptors beyond the limit.
 const LEAVING_MAX: usize = 128;
 
@@ -40,7 +43,7 @@ pub enum Standing {
     /// It has no login, and has achieved nothing. The oldest gives way first.
     Anonymous,
     /// A recipient of its mail was accepted, or its last request had a login. It gives way after the
-    /// anonymous ones, and incoming mail has a minute for its next step.
+    /// anonymous ones. Incoming mail has a minute for its next step, unless its sender crowds others out.
     Active,
     /// It has a login, or its message is being stored. It never gives way.
     Kept,
@@ -84,6 +87,7 @@ pub struct ConnectionLimiter {
 struct Counts {
     clients: Class,
     incoming: Class,
+    senders: Senders,
     by_address: HashMap<IpAddr, usize>,
     /// The sessions per IPv6 /48 network.
     by_site: HashMap<IpAddr, usize>,
@@ -101,11 +105,61 @@ struct Counts {
 struct Class {
     sessions: usize,
     /// The rank and the number of those that are not kept, in the order in which they give way.
-    line: BTreeSet<(Instant, u64)>,
+    line: Line,
+}
+
+/// The ranks and the numbers of some connections.
+type Line = BTreeSet<(Instant, u64)>;
+
+/// The line of incoming mail, divided by [`sender`].
+#[derive(Default)]
+struct Senders {
+    lines: HashMap<IpAddr, Line>,
+    /// The length of each of those lines.
+    by_length: BTreeSet<(usize, IpAddr)>,
+    /// The number of anonymous connections.
+    anonymous: usize,
+}
+
+impl Senders {
+    /// Adds a connection, or removes it.
+    fn update(&mut self, number: u64, known: &Known, is_added: bool) {
+        if known.class != ConnectionClass::IncomingMail || known.standing == Standing::Kept {
+            return;
+        }
+        if known.standing == Standing::Anonymous {
+            self.anonymous = if is_added { self.anonymous + 1 } else { self.anonymous - 1 };
+        }
+        let Some(sender) = known.address.map(sender) else { return };
+        let line = self.lines.entry(sender).or_default();
+        self.by_length.remove(&(line.len(), sender));
+        if is_added {
+            line.insert((known.rank, number));
+        } else {
+            line.remove(&(known.rank, number));
+        }
+        if line.is_empty() {
+            self.lines.remove(&sender);
+        } else {
+            self.by_length.insert((line.len(), sender));
+        }
+    }
+
+    /// The connections of the sender at an address.
+    fn held_by(&self, address: Option<IpAddr>) -> usize {
+        address.and_then(|address| self.lines.get(&sender(address))).map_or(0, Line::len)
+    }
+
+    /// The first connection of the largest sender, if that has far more than `held` connections.
+    fn crowding_out(&self, held: usize) -> Option<&(Instant, u64)> {
+        let (_, sender) = self.by_length.last().filter(|(most, _)| *most >= held.max(1) * CROWD_FACTOR)?;
+        self.lines.get(sender)?.first()
+    }
 }
 
 struct Known {
     class: ConnectionClass,
+    address: Option<IpAddr>,
     standing: Standing,
     /// When it got its standing, plus the bonus of that standing.
     rank: Instant,
@@ -128,12 +182,14 @@ impl Counts {
         if known.standing != Standing::Kept {
             self.class(known.class).line.insert((known.rank, number));
         }
+        self.senders.update(number, &known, true);
         self.known.insert(number, known);
     }
 
     fn forget(&mut self, number: u64) -> Option<Known> {
         let known = self.known.remove(&number)?;
         self.class(known.class).line.remove(&(known.rank, number));
+        self.senders.update(number, &known, false);
         Some(known)
     }
 
@@ -254,7 +310,7 @@ impl ConnectionLimiter {
         }
         let mut displaced = None;
         if counts.total() >= sessions || self.is_at_reserve(&counts, class) {
-            let number = self.next_to_give_way(&counts, class).ok_or(Refusal::Full)?;
+            let number = self.next_to_give_way(&counts, class, address).ok_or(Refusal::Full)?;
             let known = counts.forget(number).ok_or(Refusal::Full)?;
             counts.class(known.class).sessions -= 1;
             counts.leaving.insert(number);
@@ -279,8 +335,13 @@ impl ConnectionLimiter {
         class == ConnectionClass::Client && counts.clients.sessions + self.reserve >= self.limits.sessions
     }
 
-    /// Returns the number of the connection that gives way to a new one of `class`.
-    fn next_to_give_way(&self, counts: &Counts, class: ConnectionClass) -> Option<u64> {
+    /// Returns the number of the connection that gives way to a new one of `class` from `address`.
+    fn next_to_give_way(
+        &self,
+        counts: &Counts,
+        class: ConnectionClass,
+        address: Option<IpAddr>,
+    ) -> Option<u64> {
         if counts.leaving.len() >= LEAVING_MAX {
             return None;
         }
@@ -295,8 +356,21 @@ impl ConnectionLimiter {
         // Anybody can begin a transaction, so those that have most of the node must not lock out its users.
         let is_crowding =
             class == ConnectionClass::Client && counts.incoming.sessions > self.limits.sessions / 2;
-        let incoming = counts.incoming.line.first().filter(|(rank, _)| *rank <= now || is_crowding);
-        let incoming = incoming.filter(|_| !self.is_at_reserve(counts, class));
+        let oldest = counts.incoming.line.first().filter(|(rank, _)| *rank <= now || is_crowding);
+        let senders = &counts.senders;
+        let crowding = match oldest {
+            // A flood of anonymous connections must not end the transactions of a busy sender.
+            _ if senders.anonymous * 2 > counts.incoming.sessions => None,
+            None if class == ConnectionClass::IncomingMail => {
+                senders.crowding_out(senders.held_by(address) + 1)
+            }
+            // A sender that has just been admitted needs time for its first recipient.
+            Some((rank, number)) if *rank + ACTIVE_BONUS > now => {
+                senders.crowding_out(senders.held_by(counts.known.get(number).and_then(|one| one.address)))
+            }
+            _ => None,
+        };
+        let incoming = crowding.or(oldest).filter(|_| !self.is_at_reserve(counts, class));
         client.into_iter().chain(incoming).min().map(|(_, number)| *number)
     }
 
@@ -337,7 +411,13 @@ impl ConnectionPermit {
     pub fn give_way_by(&self, signal: &Arc<RevocationSignal>) {
         signal.add_place(self.place.clone());
         let signal = Arc::clone(signal);
-        let known = Known { class: self.class, standing: Standing::Anonymous, rank: Instant::now(), signal };
+        let known = Known {
+            class: self.class,
+            address: self.address,
+            standing: Standing::Anonymous,
+            rank: Instant::now(),
+            signal,
+        };
         self.place.counts.lock().remember(self.place.number, known);
     }
 
@@ -356,6 +436,9 @@ impl ConnectionPermit {
         }
         counts.add_address(address);
         self.address = Some(address);
+        if let Some(known) = counts.forget(self.place.number) {
+            counts.remember(self.place.number, Known { address: self.address, ..known });
+        }
         Ok(())
     }
 }
@@ -379,6 +462,11 @@ fn site(address: IpAddr) -> Option<IpAddr> {
         IpAddr::V6(six) => Some(Ipv6Net::new_assert(six, 48).network().into()),
         IpAddr::V4(_) => None,
     }
+}
+
+/// The unit in which senders are compared: one IPv4 address, one IPv6 /48.
+fn sender(address: IpAddr) -> IpAddr {
+    site(address).unwrap_or(address)
 }
 
 /// The unit in which addresses are counted: one IPv4 address, one IPv6 /64.
@@ -445,6 +533,36 @@ mod tests {
         let _client = connect(&limiter, Client, Standing::Kept);
         assert_eq!(limiter.acquire_injected().err(), Some(Refusal::Full));
         assert_eq!(mail.each_ref().map(has_given_way), [true, false]);
+    }
+
+    fn send_from(limiter: &ConnectionLimiter, host: u8, standing: Standing) -> Result<Connection, Refusal> {
+        let permit = limiter.acquire_as(IncomingMail, Some([192, 0, 2, host].into()))?;
+        let signal = Arc::<RevocationSignal>::default();
+        permit.give_way_by(&signal);
+        assert!(signal.set_standing(standing));
+        Ok((permit, signal))
+    }
+
+    #[test]
+    fn the_largest_sender_gives_way_to_a_much_smaller_one() {
+        let limiter = ConnectionLimiter::new(ConnectionLimits { sessions: 8, sessions_per_address: 8 });
+        let storing = send_from(&limiter, 1, Standing::Kept).unwrap();
+        let crowd = [1, 1, 1, 1, 2, 2, 2].map(|host| send_from(&limiter, host, Standing::Active).unwrap());
+        assert_eq!(send_from(&limiter, 2, Standing::Active).err(), Some(Refusal::Full));
+        let newcomer = send_from(&limiter, 3, Standing::Anonymous).unwrap();
+        assert_eq!(crowd.iter().position(has_given_way), Some(0));
+        // The displaced sender returns, and must not take its place back.
+        let _returned = send_from(&limiter, 1, Standing::Active).unwrap();
+        assert!(!has_given_way(&newcomer) && !has_given_way(&storing));
+    }
+
+    #[test]
+    fn a_flood_of_anonymous_senders_ends_no_transaction() {
+        let limiter = ConnectionLimiter::new(ConnectionLimits { sessions: 8, sessions_per_address: 8 });
+        let busy = [1, 1, 1].map(|host| send_from(&limiter, host, Standing::Active).unwrap());
+        let _flood: Vec<_> =
+            (2..30).map(|host| send_from(&limiter, host, Standing::Anonymous).unwrap()).collect();
+        assert!(!busy.iter().any(has_given_way));
     }
 
     #[test]
