@@ -240,6 +240,28 @@ def test_a_removed_delegate_leaves_a_list_whose_entries_can_be_revoked(server):
     assert call(server, tenant.admin, "POST", "/single-use-links/password", {"token": token, "password": PHRASE})[0] >= 400
 
 
+@pytest.mark.parametrize("role", ["domain-administrator", "operator"])
+def test_a_take_back_lists_what_the_account_has_set_for_others(server, role):
+    tenant, spy = Tenant(server), "spy@elsewhere.test"
+    ann, boss = tenant.ann, tenant.create("boss", role=role)
+    webhook = console(server, "POST", "/webhooks", {"url": "https://hook.example.net/secret"})["webhook"]["id"]
+    act(server, boss, "POST", "/aliases", {"address": f"archive@{tenant.name}", "destinations": [spy, ann["address"]]})
+    act(server, boss, "PUT", f"{home(ann)}/forward", {"to": [spy], "keep_copy": True})
+    act(server, tenant.admin, "PUT", f"{home(tenant.bob)}/forward", {"to": ["bob@elsewhere.test"], "keep_copy": True})
+    assert left(server, tenant) == set()
+
+    output = cli(server, "account", "take-back", boss["address"], "--yes")
+    assert f"review: {ann['address']}: forward {spy}" in output and f"review: archive@{tenant.name}: alias {spy}" in output
+    assert (f"webhook {webhook} to hook.example.net (" in output) == (role == "operator")
+    console(server, "DELETE", f"/webhooks/{webhook}")
+    # What the rightful owner sets afterwards is not in doubt.
+    boss |= console(server, "PUT", f"{home(boss)}/password", {"password": PHRASE}) | {"password": PHRASE}
+    act(server, boss, "POST", "/aliases", {"address": f"later@{tenant.name}", "destinations": ["own@elsewhere.test"]})
+    assert left(server, tenant) == {("archive", "alias", spy), ("ann", "forward", spy)}
+    cli(server, "domain", "former-staff", "revoke", tenant.name, "--author", boss["username"])
+    assert (left(server, tenant), console(server, "GET", home(ann))["forward_to"]) == (set(), [])
+
+
 def test_the_list_outlasts_the_account_of_the_delegate(server):
     tenant = Tenant(server)
     ann, delegate = tenant.ann, tenant.bob

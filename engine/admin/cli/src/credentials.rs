@@ -252,6 +252,19 @@ impl CredentialCommand {
     }
 }
 
+/// Lists what an account that is taken back has set outside itself.
+fn settings_to_review(done: &wire::TakenBack) -> Vec<String> {
+    let settings = done.settings.iter().map(crate::leavers::in_prose);
+    let webhooks = done.webhooks.iter().map(|one| format!("webhook {} to {}", one.id, one.host));
+    let mut lines: Vec<String> =
+        settings.chain(webhooks).map(|one| format!("review: {one} (still in effect)")).collect();
+    if done.more_settings || !done.settings.is_empty() {
+        let command = format!("estafette domain former-staff list DOMAIN --author {}", done.username);
+        lines.push(format!("`{command}` shows all its settings in a domain, and `revoke` removes them"));
+    }
+    lines
+}
+
 fn take_back(
     context: &Context,
     client: &mut Client,
@@ -289,6 +302,7 @@ fn take_back(
         format!("review: {} to {} ({state})", forward.kind, forward.to)
     }));
     lines.extend(done.active_script.iter().map(|name| format!("review: the active Sieve script {name}")));
+    lines.extend(settings_to_review(&done));
     lines.extend(done.recent_changes.iter().flatten().map(|entry| {
         let time = timestamp(entry.time_ms);
         let changes = entry.changes();

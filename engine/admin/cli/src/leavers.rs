@@ -127,7 +127,7 @@ fn revoke(
     Ok(all)
 }
 
-fn in_prose(setting: &wire::FormerStaffSetting) -> String {
+pub(super) fn in_prose(setting: &wire::FormerStaffSetting) -> String {
     let value = setting.value.as_ref().map(|value| format!(" {value}")).unwrap_or_default();
     format!("{}: {}{value}", setting.address, setting.kind)
 }

@@ -315,6 +315,16 @@ pub struct TakenBack {
     /// Whether it has set further ones.
     #[serde(default)]
     pub more_passwords: bool,
+    /// What the account has set in other accounts and in aliases, beginning with the latest. It stays in
+    /// effect until `POST /domains/{domain}/former-staff/settings/revoke` revokes it.
+    #[serde(default)]
+    pub settings: Vec<crate::FormerStaffSetting>,
+    /// Whether it may have made further settings, which the list of each domain has.
+    #[serde(default)]
+    pub more_settings: bool,
+    /// The enabled webhooks that the account could have created or changed. They stay in effect.
+    #[serde(default)]
+    pub webhooks: Vec<ReviewedWebhook>,
     /// Whether every step has succeeded. If not, the request should be repeated.
     pub complete: bool,
     /// The nodes that did not confirm the end of their sessions.
@@ -338,6 +348,15 @@ pub struct TakenBack {
     pub recent_changes: Option<Vec<AuditEntry>>,
     /// Whether the audit log has further entries of that period.
     pub more_changes: bool,
+}
+
+/// A webhook that an intruder may have pointed elsewhere.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ReviewedWebhook {
+    /// Its ID.
+    pub id: String,
+    /// The host that gets its events. The rest of the URL may serve as a password.
+    pub host: String,
 }
 
 /// A name with which an account can log in besides its username and addresses.

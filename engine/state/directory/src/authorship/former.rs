@@ -1,19 +1,21 @@
-//! Lists what the former delegates and resellers of a domain have set.
+//! Lists what the former delegates and resellers of a domain have set, and what any account had set when
+//! it was taken back.
 //!
 //! The list follows from the present rights of each author. It therefore covers every way in which a role
 //! ends: a removal, fewer rights, another reseller, and an account that is disabled, moved or deleted.
 
 use super::servers::LoginServer;
-use super::{Setting, digest};
+use super::{Author, Setting, digest};
 use crate::account::acl::Grantee;
 use crate::account::scripts::RULES_SCRIPT;
 use crate::login::credentials::LinkPurpose;
-use crate::model::{Account, Role};
+use crate::model::{Account, AliasId, Role};
 use crate::policy::permissions::Right;
 use crate::resolve::Node;
 use crate::store::tables::Directory;
 use estafette_model::{FormerStaffSetting, ForwardKind, StaffSettingKind};
 use estafette_types::{AccountId, CustomerId, DomainId};
+use std::collections::BTreeSet;
 
 /// Something that an author has left in a holder.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,10 @@ pub struct LeftSetting {
     pub(super) item: Item,
 }
 
+/// An account or an alias that has settings.
+#[derive(Clone, Copy, Debug)]
+pub struct SettingHolder(Node);
+
 impl LeftSetting {
     /// The account that has the setting; `None` for an alias.
     pub fn account(&self) -> Option<AccountId> {
@@ -59,6 +65,30 @@ impl Directory {
             }
         }
         all
+    }
+
+    /// The accounts and aliases in which an account has made settings, beginning with the latest. At most
+    /// `max` changes are examined; the flag says whether there are more.
+    pub fn holders_changed_by(&self, author: AccountId, max: usize) -> (Vec<SettingHolder>, bool) {
+        let range =
+            (author, 0, Node::Account(AccountId(0)))..=(author, u64::MAX, Node::Alias(AliasId(u64::MAX)));
+        let mut all = self.holders_by_author.range(range).rev().map(|(.., holder)| *holder);
+        let mut seen = BTreeSet::new();
+        let holders =
+            all.by_ref().take(max).filter(|holder| seen.insert(*holder)).map(SettingHolder).collect();
+        (holders, all.next().is_some())
+    }
+
+    /// The part of [`Directory::settings_of_former_staff`] that one author has left in one holder, without
+    /// passwords and links, and the holder's domain. `None` if the holder is deleted.
+    pub fn settings_left_by(
+        &self,
+        author: AccountId,
+        SettingHolder(holder): SettingHolder,
+    ) -> Option<(DomainId, Vec<LeftSetting>)> {
+        let home = self.home_of(holder)?;
+        let own = self.doubtful_settings(holder, home).into_iter().filter(|(by, _)| *by == author);
+        Some((home, own.filter_map(|(_, item)| self.describe_left(holder, author, item)).collect()))
     }
 
     /// Whether a setting, a password or a link is still the one that was listed.
@@ -101,15 +131,30 @@ impl Directory {
             }
             found.retain(|(author, _)| *author != id && self.has_lost(*author, (home, Right::Accounts)));
         }
-        let authors = self.authors.get(&holder).into_iter().flat_map(|authors| &authors.of);
-        let mut lost = authors.filter(|(setting, id)| self.has_lost(**id, setting.needs(home))).peekable();
-        if lost.peek().is_some() {
-            let present = self.settings_of(holder);
-            let lost = lost.map(|(setting, author)| (*author, self.present_form(home, setting.clone())));
-            let existing = lost.filter(|(_, setting)| present.contains(setting));
-            found.extend(existing.map(|(author, setting)| (author, Item::Setting(setting))));
-        }
+        found.extend(self.doubtful_settings(holder, home));
         found.into_iter().filter_map(|(author, item)| self.describe_left(holder, author, item)).collect()
+    }
+
+    /// Whether the account of an author has been taken back since, so that an intruder may have acted.
+    fn is_taken_back_since(&self, author: &Author) -> bool {
+        let cut_off = self.kept_account(author.account).and_then(|account| account.cut_off);
+        cut_off.is_some_and(|cut_off| cut_off.taken_back_ms >= author.time_ms)
+    }
+
+    /// The present settings of a holder whose author was a deputy and has lost the right, or was taken back.
+    fn doubtful_settings(&self, holder: Node, home: DomainId) -> Vec<(AccountId, Item)> {
+        let authors = self.authors.get(&holder).into_iter().flat_map(|authors| &authors.of);
+        let is_doubtful = |(setting, by): &(&Setting, &Author)| {
+            self.is_taken_back_since(by) || (by.is_deputy && self.has_lost(by.account, setting.needs(home)))
+        };
+        let mut doubtful = authors.filter(is_doubtful).peekable();
+        if doubtful.peek().is_none() {
+            return Vec::new();
+        }
+        let present = self.settings_of(holder);
+        let stored = doubtful.map(|(setting, by)| (by.account, self.present_form(home, setting.clone())));
+        let existing = stored.filter(|(_, setting)| present.contains(setting));
+        existing.map(|(author, setting)| (author, Item::Setting(setting))).collect()
     }
 
     fn describe_left(&self, holder: Node, author: AccountId, item: Item) -> Option<LeftSetting> {

@@ -1,5 +1,6 @@
-//! Remembers which delegate or reseller has made each setting that leads mail to somebody, or lets
-//! somebody in. When its role has ended, those settings can be listed and revoked (decision 146).
+//! Remembers who has made each setting that leads mail to somebody, or lets somebody in. When the role of
+//! a delegate or a reseller has ended, or an author's account is taken back, those settings can be listed
+//! and revoked (decision 146).
 //!
 //! Invariants:
 //! - Authors follow from the pending writes, so no command can bypass them.
@@ -11,7 +12,7 @@ mod former;
 mod revoke;
 pub(crate) mod servers;
 
-pub use former::LeftSetting;
+pub use former::{LeftSetting, SettingHolder};
 
 use crate::FORMAT_V0_2;
 use crate::account::acl::{Grantee, Shared};
@@ -24,7 +25,7 @@ use crate::login::credentials::{CredentialChange, CredentialEdit};
 use crate::model::{CatchAll, Destination, Role};
 use crate::policy::permissions::Right;
 use crate::resolve::Node;
-use crate::store::table::Owner;
+use crate::store::table::{Indexing, Owner};
 use crate::store::tables::{Directory, Record, RecordName};
 use estafette_model::ForwardKind;
 use estafette_record::{Decode, Encode};
@@ -63,7 +64,25 @@ pub(crate) enum Setting {
 pub(crate) struct Authors {
     /// The account, or the domain of the alias.
     #[n(0)] pub(crate) owner: Owner,
-    #[n(1)] pub(crate) of: BTreeMap<Setting, AccountId>,
+    #[n(1)] pub(crate) of: BTreeMap<Setting, Author>,
+}
+
+/// Who has made a setting.
+#[rustfmt::skip]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Author {
+    #[n(0)] pub(crate) account: AccountId,
+    /// The log time of the change, in milliseconds since the Unix epoch.
+    #[n(1)] pub(crate) time_ms: u64,
+    /// Whether it has acted as a delegate or a reseller, and not as an administrator or an operator.
+    #[n(2)] pub(crate) is_deputy: bool,
+}
+
+impl Authors {
+    pub(crate) fn index(directory: &mut Directory, holder: &Node, authors: &Authors, step: Indexing) {
+        let entries = authors.of.values().map(|author| (author.account, author.time_ms, *holder));
+        step.apply(&mut directory.holders_by_author, entries);
+    }
 }
 
 fn digest(value: &impl Encode<()>) -> u64 {
@@ -179,6 +198,17 @@ impl Directory {
         all
     }
 
+    /// Whether a setting is the daily work of administrators, and opens no way out of the customer. A
+    /// provider has millions of those, so only a deputy is recorded as their author.
+    fn is_routine(&self, home: DomainId, setting: &Setting) -> bool {
+        match setting {
+            Setting::Destination(_, to) | Setting::AliasDestination(to) => self.stays_inside(home, to),
+            // It comes from an invitation, whose password has a record of its own.
+            Setting::RecoveryAddress(_) => true,
+            _ => false,
+        }
+    }
+
     /// Whether an account acts in a domain as its reseller, or as a delegate.
     fn is_deputy(&self, id: AccountId, domain: DomainId) -> bool {
         let is_delegate = || self.delegates_of(domain).any(|(delegate, ..)| delegate == id);
@@ -223,15 +253,23 @@ impl Draft<'_> {
             let Some(home) = self.pending_home(holder) else { continue };
             let author = author.filter(|id| Node::Account(*id) != holder);
             let stored = directory.authors.get(&holder);
-            let author_of =
-                |setting: &Setting| author.filter(|id| directory.is_deputy(*id, setting.needs(home).0));
+            let time_ms = self.time_ms;
+            let author_of = |setting: &Setting| {
+                let account = author?;
+                let is_deputy = directory.is_deputy(account, setting.needs(home).0);
+                (is_deputy || !directory.is_routine(home, setting)).then_some(Author {
+                    account,
+                    time_ms,
+                    is_deputy,
+                })
+            };
             if stored.is_none() && written.iter().all(|setting| author_of(setting).is_none()) {
                 continue;
             }
             let present = directory.settings_of(holder);
             let known = stored.into_iter().flat_map(|authors| &authors.of);
-            let mut of: BTreeMap<Setting, AccountId> =
-                known.map(|(setting, id)| (directory.present_form(home, setting.clone()), *id)).collect();
+            let mut of: BTreeMap<Setting, Author> =
+                known.map(|(setting, by)| (directory.present_form(home, setting.clone()), *by)).collect();
             // This also forgets the author of a setting that was removed, and is now entered anew.
             of.retain(|setting, _| present.contains(setting));
             for setting in written.into_iter().map(|setting| directory.present_form(home, setting)) {

@@ -129,6 +129,8 @@ tables! {
         /// Each issuer with the accounts that hold one of its links, and may be deleted.
         pub(crate) links_by_issuer: BTreeSet<(AccountId, AccountId)>,
         pub(crate) passwords_by_issuer: BTreeSet<IssuerKey>,
+        /// Each author with the times of its settings and their holders.
+        pub(crate) holders_by_author: BTreeSet<(AccountId, u64, Node)>,
         /// The accounts that have API tokens.
         pub(crate) token_holders: BTreeSet<AccountId>,
         /// Each account that has made grants, under each of its grantees. Its domain stands for `anyone`.
@@ -486,11 +488,11 @@ tables! {
             owner: account, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: Some(declines::translate), index: None, secrets: None, review: None,
         }
-        /// The delegates and resellers who have made settings. Their IDs mean nothing on another server.
+        /// The accounts that have made settings for others. Their IDs mean nothing on another server.
         147 Authors(Node => Authors) in authors: BTreeMap<Node, Authors> {
             owner: list, lifetime: SetAside, restore: WithServer,
             cost: |_, _, authors| Some(authors.owner),
-            references: None, index: None, secrets: None, review: None,
+            references: None, index: Some(Authors::index), secrets: None, review: None,
         }
         /// The resellers who have chosen a customer's identity provider, LDAP server and old servers.
         148 ServerAuthors(CustomerId => ServerAuthors) in server_authors: BTreeMap<CustomerId, ServerAuthors> {

@@ -16,6 +16,13 @@ const RESELLER_MAX: usize = 5;
 /// The longest time for which a replaced secret signs as well.
 const OVERLAP_MAX_MS: u64 = 30 * DAY_MS;
 
+impl Webhook {
+    /// The host that gets the events.
+    pub fn host(&self) -> &str {
+        host(&self.url).unwrap_or_default()
+    }
+}
+
 impl Directory {
     /// Operators manage all webhooks, and a reseller its own.
     pub(crate) fn allowed_webhook(&self, actor: &Account, change: &WebhookChange) -> Result<(), Refusal> {

@@ -19,7 +19,7 @@ use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{
     AUDIT_PAGE_MAX, Account, AccountHome, AuditQuery, AuditScope, CredentialEdit, Directory, FORMAT_V0_2,
-    Refusal,
+    Refusal, Role,
 };
 use estafette_jmap_server::{identity_destinations, remove_outside_identity_destinations};
 use estafette_storage::now_ms;
@@ -29,6 +29,8 @@ use std::sync::Arc;
 
 /// The period whose changes are shown for review.
 const REVIEW_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// The most settings in other accounts and in aliases that are listed.
+const SETTINGS_MAX: usize = 500;
 /// The actions by which an intruder can go on reading or hiding mail.
 const REVIEWED_ACTIONS: [&str; 9] = [
     "account.forward",
@@ -112,6 +114,8 @@ async fn run(
     add_settings(&api.directory(), id, &mut result);
     clean_identities(&api, id, &mut result).await;
     add_remaining_access(&api.directory(), caller, id, &mut result);
+    add_settings_of_others(&api, caller, id, &mut result);
+    add_webhooks(&api.directory(), caller, id, &mut result);
     let is_reviewed = result.identities_read && result.recent_changes.is_some();
     result.complete = result.purged && result.unreachable_nodes.is_empty() && is_reviewed;
     let by = caller.name(&api.directory());
@@ -152,6 +156,38 @@ fn add_remaining_access(directory: &Directory, caller: Caller, id: AccountId, re
     if directory.account_home(account) != AccountHome::Here {
         result.external_steps.push(wire::ExternalStep::OldServer);
     }
+}
+
+/// Adds what the account has set elsewhere. The lock of the directory is taken for one holder at a time.
+fn add_settings_of_others(api: &Api, caller: Caller, id: AccountId, result: &mut wire::TakenBack) {
+    let (holders, has_more) = api.directory().holders_changed_by(id, SETTINGS_MAX);
+    result.more_settings = has_more;
+    for holder in holders {
+        let directory = api.directory();
+        let Some((domain, mut left)) = directory.settings_left_by(id, holder) else { continue };
+        if !caller.administers(&directory, domain) {
+            continue;
+        }
+        left.retain(|one| one.account().is_none_or(|id| caller.manages(&directory, id)));
+        result.settings.extend(left.into_iter().map(|one| one.info));
+        if result.settings.len() > SETTINGS_MAX {
+            result.settings.truncate(SETTINGS_MAX);
+            result.more_settings = true;
+            return;
+        }
+    }
+}
+
+/// Adds the webhooks that the account manages. They are few, so no author is recorded for them.
+fn add_webhooks(directory: &Directory, caller: Caller, id: AccountId, result: &mut wire::TakenBack) {
+    if !caller.is_operator(directory) {
+        return;
+    }
+    let manages_all = directory.account(id).is_some_and(|account| account.role == Role::Operator);
+    let managed = directory.webhooks().filter(|one| one.enabled && (manages_all || one.reseller == Some(id)));
+    result.webhooks = managed
+        .map(|one| wire::ReviewedWebhook { id: one.id.clone(), host: one.host().to_owned() })
+        .collect();
 }
 
 fn in_effect(kind: wire::ForwardKind, to: String) -> wire::ReviewedForward {

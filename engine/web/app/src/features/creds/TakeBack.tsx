@@ -13,6 +13,34 @@ type Result = Schemas['TakenBack'];
 const whyOff = (kind: string) =>
   kind.startsWith('identity-') ? 'take-back-removed' : 'take-back-off';
 
+/** What the account has set outside itself. */
+function Elsewhere({ result }: { result: Result }) {
+  const t = useT();
+  const { settings = [], webhooks = [], more_settings: hasMore } = result;
+  return (
+    <>
+      {(settings.length > 0 || hasMore) && (
+        <>
+          <p>{t('take-back-settings')}</p>
+          <ul>
+            {settings.map(({ id, address, kind, value }) => (
+              <li key={id}>
+                {address} <Muted>{t(`former-staff-kind-${kind}`)}</Muted> {value}
+              </li>
+            ))}
+            {hasMore && <li>{t('take-back-more-settings')}</li>}
+          </ul>
+        </>
+      )}
+      {webhooks.length > 0 && (
+        <Alert tone="warning">
+          {t('take-back-webhooks', { hosts: webhooks.map(({ host }) => host).join(', ') })}
+        </Alert>
+      )}
+    </>
+  );
+}
+
 function Outcome({ result }: { result: Result }) {
   const [t, { time, actor, action, fields }] = [useT(), useEntryColumns()];
   const { forwards, active_script: script, recent_changes: changes, passwords = [] } = result;
@@ -44,6 +72,7 @@ function Outcome({ result }: { result: Result }) {
         ))}
         {script && <li>{t('take-back-script', { name: script })}</li>}
       </ul>
+      <Elsewhere result={result} />
       {changes && changes.length > 0 && (
         <>
           <h3>{t('take-back-changes')}</h3>

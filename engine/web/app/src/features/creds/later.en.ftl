@@ -164,4 +164,7 @@ take-back-off = (switched off)
 take-back-paused = (paused until you confirm it on the account’s forwarding page)
 take-back-script = Active rules: { $name }
 take-back-changes = Changes of the last 30 days
+take-back-settings = This account has made these settings for others. They stay in effect until you revoke them on the page Delegates of their domain.
+take-back-more-settings = That page may list further ones.
+take-back-webhooks = This account could change the webhooks, which send to { $hosts }. Delete those that you do not know.
 take-back-more = Not all recent changes are shown. See the audit log.

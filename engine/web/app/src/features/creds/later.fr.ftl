@@ -164,4 +164,7 @@ take-back-off = (désactivé)
 take-back-paused = (en pause jusqu’à votre confirmation sur la page de transfert du compte)
 take-back-script = Règles actives : { $name }
 take-back-changes = Modifications des 30 derniers jours
+take-back-settings = Ce compte a défini ces réglages pour d’autres. Ils restent en vigueur tant que vous ne les révoquez pas sur la page Délégués de leur domaine.
+take-back-more-settings = Cette page peut en présenter d’autres.
+take-back-webhooks = Ce compte pouvait modifier les webhooks, qui envoient à { $hosts }. Supprimez ceux que vous ne connaissez pas.
 take-back-more = Les modifications récentes ne sont pas toutes affichées. Consultez le journal d’audit.
