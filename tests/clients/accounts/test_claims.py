@@ -87,7 +87,8 @@ def test_an_administrator_adds_a_domain_proves_it_by_txt_and_makes_it_live(inter
     tenant, stranger = Tenant(server), Tenant(server)
     made = claim(tenant, name)
     assert (made["state"], made["proof"]["method"]) == ("preparing", None)
-    assert made["proof"]["records"][0]["value"] in server.command("domain", "proof", name).stdout
+    [record] = made["proof"]["records"]
+    assert server.command("domain", "proof", name).stdout.splitlines()[1:] == [f'{record["name"]}. IN TXT "{record["value"]}"']
     jane = add_account(server, f"jane@{name}")
     assert reply_to_sender(server, jane, jane["address"]) == 553
     assert ask(tenant, "PATCH", f"/domains/{name}", {"state": "live"}) == "mx-elsewhere"

@@ -438,8 +438,8 @@ fn delete(
     }
     let query = wire::AccountDeleteQuery { confirm: username.clone(), purge, successor };
     let deletion = client.query(&op::DeleteAccount { account: username.clone() }, &query)?;
-    let note = if places.is_empty() { String::new() } else { format!("\nmail reached it through {list}") };
-    context.output.done(&deletion, &format!("{}{note}", crate::deleted::sentence(&deletion, &what)))
+    context.output.done(&deletion, &crate::deleted::sentence(&deletion, &what))?;
+    if places.is_empty() { Ok(()) } else { context.output.line(&format!("mail reached it through {list}")) }
 }
 
 fn password(

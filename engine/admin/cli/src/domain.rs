@@ -455,6 +455,7 @@ impl Create {
             .done(&created, &format!("domain {name} created; its administrator is {username}{password}"))?;
         if created.details.domain.proof.method.is_none() {
             context.output.line(&crate::domain_proof::describe(&created.details.domain))?;
+            context.output.lines(&crate::domain_proof::records(&created.details.domain))?;
         } else if body.state.is_some() {
             crate::migration::explain_state(context, client, name)?;
         }

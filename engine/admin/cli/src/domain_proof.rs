@@ -29,11 +29,12 @@ impl Proof {
         } else {
             client.call(&op::ShowDomain { domain })?
         };
-        context.output.done(&details.domain.proof, &describe(&details.domain))
+        context.output.done(&details.domain.proof, &describe(&details.domain))?;
+        context.output.lines(&records(&details.domain))
     }
 }
 
-/// Says how a domain is proven, or else lists the records that would prove it, in the form of a zone file.
+/// Says how a domain is proven, or else introduces its [`records`].
 pub(crate) fn describe(domain: &wire::DomainInfo) -> String {
     let name = &domain.name;
     let proof = &domain.proof;
@@ -48,9 +49,13 @@ pub(crate) fn describe(domain: &wire::DomainInfo) -> String {
         }
         None => {
             let claimed = proof.claimed_name.as_ref().unwrap_or(name);
-            let mut lines = vec![format!("the claim to {claimed} is not proven; publish:")];
-            lines.extend(proof.records.iter().map(|one| format!("{}. IN TXT \"{}\"", one.name, one.value)));
-            lines.join("\n")
+            format!("the claim to {claimed} is not proven; publish:")
         }
     }
+}
+
+/// Lists the records that would prove a claim, as lines of a zone file. A proven domain has none.
+pub(crate) fn records(domain: &wire::DomainInfo) -> Vec<String> {
+    let missing = domain.proof.records.iter().filter(|_| domain.proof.method.is_none());
+    missing.map(|one| format!("{}. IN TXT \"{}\"", one.name, one.value)).collect()
 }
