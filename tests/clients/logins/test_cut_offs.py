@@ -227,6 +227,20 @@ def test_access_tokens_from_before_are_refused(server, providers, revocation):
     mail.wait_for(lambda: logs_in(server, name, issuer.tokens(identity)["access_token"]), "a new token that is accepted")
 
 
+def test_a_token_does_not_open_a_later_account_with_its_address(server, providers):
+    company = OpenIdCompany(server, providers)
+    name, username = company.bob["address"], company.bob["username"]
+    issued = int(time.time())
+    old = company.issuer.sign("bob", email=name, email_verified=True, iat=issued)
+    assert logs_in(server, name, old)
+    console(server, "POST", f"{home(company.bob)}/take-back")
+    server.command("account", "delete", username, "--confirm", username, "--purge")
+    mail.wait_for(lambda: time.time() > issued + 1, "the next second")
+    console(server, "POST", "/accounts", {"address": name})
+    assert not logs_in(server, name, old)
+    assert logs_in(server, name, company.issuer.sign("bob", email=name, email_verified=True, iat=int(time.time())))
+
+
 def test_an_administrators_binding_admits_tokens_without_a_time_again(server, providers):
     company = OpenIdCompany(server, providers)
     name = company.ann["address"]

@@ -109,7 +109,9 @@ impl Remote {
             Vouching::Token(None) => {
                 "the token has no claim 'iat', so an administrator must bind the account"
             }
-            _ => "the token, or the sign-in at the provider, is older than the account's last revocation",
+            _ => {
+                "the token, or the sign-in at the provider, is older than the account or its last revocation"
+            }
         }))
     }
 

@@ -174,7 +174,7 @@ impl Directory {
         own.filter_map(move |(.., id)| Some((*id, self.issued_passwords.get(id)?)))
     }
 
-    /// Whether the word of an identity provider is younger than the cut-off of an account.
+    /// Whether the word of an identity provider is younger than an account and its cut-off.
     /// `authenticated_ms` is the time at which the user last signed in at the provider, if it says so.
     pub fn is_vouched_after_cut_off(
         &self,
@@ -182,6 +182,11 @@ impl Directory {
         vouching: Vouching,
         authenticated_ms: Option<u64>,
     ) -> bool {
+        // An older token may be that of an earlier account with this address, whose cut-off is gone. Its
+        // time is rounded down to a second.
+        if matches!(vouching, Vouching::Token(Some(ms)) if ms / 1_000 < account.created_ms / 1_000) {
+            return false;
+        }
         let Some(cut_off) = account.cut_off else { return true };
         let latest_ms = cut_off.time_ms.max(cut_off.unbound_ms);
         let distrusted_ms = cut_off.taken_back_ms.max(cut_off.unbound_ms);
