@@ -7,7 +7,7 @@ use super::net::{self, Number};
 use crate::node;
 use crate::wire;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -29,6 +29,8 @@ pub(super) struct Backend {
 #[derive(Debug, Default)]
 struct State {
     ready: BTreeMap<Number, Backend>,
+    /// The nodes whose latest check timed out.
+    silent: BTreeSet<Number>,
     /// The latest response with which each node had itself taken out.
     reasons: BTreeMap<Number, String>,
 }
@@ -63,6 +65,11 @@ impl Balancer {
         self.state.lock().ready.values().copied().collect()
     }
 
+    /// Whether the latest check of some node timed out, as it also may on a busy machine.
+    pub(super) fn has_silent_node(&self) -> bool {
+        !self.state.lock().silent.is_empty()
+    }
+
     /// Returns the nodes that have called themselves unready at some time, each with its response.
     pub(super) fn reasons(&self) -> BTreeMap<Number, String> {
         self.state.lock().reasons.clone()
@@ -83,8 +90,10 @@ impl Checker {
         let mut state = self.state.lock();
         let Ok(page) = page else {
             state.ready.remove(&node);
+            state.silent.insert(node);
             return;
         };
+        state.silent.remove(&node);
         if page.starts_with("HTTP/1.1 200") {
             self.failures = 0;
             let accepts_mail = !page.contains(r#""accepts_mail":false"#);

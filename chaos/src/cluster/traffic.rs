@@ -46,7 +46,7 @@ pub(super) enum Outcome {
     OnlyRead,
     /// No node was ready, or the node answered with an error or closed the connection.
     Refused(String),
-    /// A response timed out, or the message was accepted but is not yet in the mailbox.
+    /// A response or a readiness check timed out, or the message was accepted but is not yet in the mailbox.
     Delayed(String),
 }
 
@@ -218,9 +218,13 @@ impl Client {
             });
             observed.attempts.len() - 1
         };
+        let balancer = &self.shared.balancer;
         let outcome = match backend {
             Some(backend) => self.visit(backend).await.unwrap_or_else(|failure| failure),
-            None => Outcome::Refused("no node is ready".to_owned()),
+            None if balancer.has_silent_node() => {
+                Outcome::Delayed("the readiness check timed out".to_owned())
+            }
+            None => Outcome::Refused(format!("no node is ready; they last said: {:?}", balancer.reasons())),
         };
         if let Some(attempt) = self.shared.observed.lock().attempts.get_mut(index) {
             attempt.outcome = outcome;

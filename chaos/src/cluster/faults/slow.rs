@@ -1,7 +1,7 @@
 //! Adds latency to links and limits their bandwidth.
 //!
 //! Expected: a node behind a slow link does not delay the others. Votes and heartbeats do not queue
-//! behind bulk transfers.
+//! behind bulk transfers. A leader gives way if the answers to its heartbeats come too late.
 
 use super::Scene;
 use crate::error::Stop;
