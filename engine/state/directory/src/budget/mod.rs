@@ -11,10 +11,11 @@ use crate::FORMAT_V0_2;
 use crate::customer::Customer;
 use crate::store::table::Owner;
 use crate::store::tables::Directory;
+use bytesize::ByteSize;
 pub use estafette_model::CustomerBudgets;
 use estafette_model::{LargestAccount, PlanUsage};
 use estafette_record::{Decode, Encode};
-use estafette_types::{AccountId, CustomerId, DomainId, Size};
+use estafette_types::{AccountId, CustomerId, DomainId};
 use serde::{Deserialize, Serialize};
 
 /// The default budget in the directory: these bytes, and some more for each mailbox.
@@ -40,7 +41,7 @@ pub enum BudgetRefusal {
     #[error(
         "the customer's directory budget of {} is used up; remove aliases, list entries or rules, or ask \
          the provider for more",
-        Size::from_bytes(*allowed)
+        ByteSize(*allowed).display().iec()
     )]
     #[n(0)] Customer {
         /// The budget.
@@ -50,7 +51,7 @@ pub enum BudgetRefusal {
     #[error(
         "the account's share of the directory budget, {}, is used up; remove list entries or rules, or ask \
          the provider for more",
-        Size::from_bytes(*allowed)
+        ByteSize(*allowed).display().iec()
     )]
     #[n(1)] Account {
         /// The share.
@@ -59,7 +60,7 @@ pub enum BudgetRefusal {
     /// One list would become too large.
     #[error(
         "the list would exceed the directory budget of one record, {}; divide it, or remove entries",
-        Size::from_bytes(*allowed)
+        ByteSize(*allowed).display().iec()
     )]
     #[n(2)] Record {
         /// The largest size of a record.

@@ -91,6 +91,12 @@ fn one_account_leaves_a_quarter_of_the_budget_to_the_others() {
 }
 
 #[test]
+fn a_refusal_rounds_the_budget() {
+    let refusal = BudgetRefusal::Customer { allowed: (16 << 20) + (512 << 10) };
+    assert!(refusal.to_string().contains("budget of 16.5 MiB"), "{refusal}");
+}
+
+#[test]
 fn the_defaults_need_the_new_format_and_a_second_customer() {
     for activates_first in [false, true] {
         let mut bench = Bench::new();
