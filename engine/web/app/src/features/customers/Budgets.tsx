@@ -62,6 +62,7 @@ function BudgetsForm({ customer }: { customer: Customer }) {
         <NumberField
           {...form.field('account_messages')}
           label={t('customers-messages')}
+          help={t('customers-messages-help')}
           min={1}
           placeholder={t('customers-budget-default')}
         />

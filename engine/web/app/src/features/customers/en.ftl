@@ -33,6 +33,7 @@ customers-directory = Space in the directory
 customers-largest-account = The largest account is { $name }, with { $size }.
 customers-directory-budget = Directory budget
 customers-messages = Messages per account
+customers-messages-help = By default 10,000, and one more for each 4 KiB of the account’s quota; 10 million with unlimited storage. The only customer of a server has no default.
 customers-budget-default = Default
 customers-budgets-apply = Set the budgets
 customers-connections-title = Sessions and connections

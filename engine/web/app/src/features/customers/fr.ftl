@@ -33,6 +33,7 @@ customers-directory = Espace dans l’annuaire
 customers-largest-account = Le compte le plus volumineux est { $name }, avec { $size }.
 customers-directory-budget = Budget d’annuaire
 customers-messages = Messages par compte
+customers-messages-help = Par défaut 10 000, plus un par tranche de 4 Kio du quota du compte, ou 10 millions si le stockage est illimité. Le client unique d’un serveur n’a pas de limite par défaut.
 customers-budget-default = Par défaut
 customers-budgets-apply = Appliquer les budgets
 customers-connections-title = Sessions et connexions
