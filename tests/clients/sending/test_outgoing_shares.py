@@ -9,14 +9,14 @@ import pytest
 import api
 from internet_hosts import Receiver
 from mail import lmtp, submission, wait_for
-from tenants import Tenant, console
+from tenants import Tenant, console, home
 
 pytestmark = pytest.mark.tier("default", "any_driver")
 
 CONNECTIONS = 40
 CUSTOMER_SHARE = 10
 ACCOUNT_SHARE = 8
-CONFIG = f"[shaping]\nmax_connections = {CONNECTIONS}\nconnections = 4\n"
+CONFIG = f"[public]\nhostname = 'mail.provider.test'\n[shaping]\nmax_connections = {CONNECTIONS}\nconnections = 4\n"
 
 
 class Tarpit(Receiver):
@@ -154,6 +154,31 @@ def test_a_dsn_counts_for_the_customer_that_it_concerns(internet, node, healthy)
     assert outgoing(node, greedy)["used"] == ACCOUNT_SHARE
     tarpit.stalls_at = None
     tarpit.wait(len(senders))
+
+
+def test_a_notice_counts_for_the_customer_that_it_concerns(internet, node, healthy):
+    tarpit = Tarpit(internet, "RCPT")
+    slow = domains_at(internet, "notices.test", tarpit.address, 20)
+    greedy, innocent = Tenant(node), Tenant(node)
+
+    def notify(tenant, to):
+        # Like a security notice, an operator's mail has no author.
+        assert api.local(node, "POST", f"/api/v1{home(tenant.ann)}/welcome", {"to": to})[0] == 202
+
+    for to in slow[:10]:
+        notify(greedy, to)
+    wait_for(lambda: tarpit.waiting == ACCOUNT_SHARE, "the stalled notices")
+    assert outgoing(node, greedy)["used"] == ACCOUNT_SHARE
+    # The DSNs that strangers cause leave room for a customer's notices too.
+    with lmtp(node) as client:
+        for sender in slow[10:]:
+            client.sendmail(sender, innocent.ann["address"], "Subject: receipt\r\n\r\nText\r\n", rcpt_options=["NOTIFY=SUCCESS"])
+    wait_for(lambda: tarpit.waiting == 2 * ACCOUNT_SHARE, "the stalled DSNs")
+    count = len(healthy.messages)
+    notify(innocent, "x@healthy.test")
+    assert healthy.wait(count + 1).recipients == ["x@healthy.test"]
+    tarpit.stalls_at = None
+    tarpit.wait(len(slow))
 
 
 def test_a_shared_destination_keeps_a_connection_for_others(internet, node, other):

@@ -52,7 +52,7 @@ pub struct NewQueueEntry {
     pub generated: bool,
     /// The account that the message concerns, if it is a notice.
     pub about: Option<AccountId>,
-    /// For a DSN, the domain in whose customer's share it is sent. Requires cluster format 4.
+    /// For a DSN or a notice, the domain in whose customer's share it is sent. Requires cluster format 4.
     pub charged_to: Option<DomainId>,
     /// The proof that the remote recipients have passed the check of outgoing mail.
     pub clearance: Clearance,

@@ -26,7 +26,7 @@ use crate::generated::Mail;
 use crate::log::{Description, LogDetails};
 use crate::loops::Forwarded;
 use crate::plan::{self, Mailbox, Owners, Plan};
-use estafette_directory::{Directory, View};
+use estafette_directory::{Directory, FORMAT_V0_2, View};
 use estafette_mailbox::{AccountRef, Action, DeliveryId, NewMessage, Refusal, Response, Target, ThreadLinks};
 use estafette_mailstore::{
     AccountLocator, Author, Clearance, Cleared, Error, MailStore, NewRecipient, QueueClient, RateLimits,
@@ -65,7 +65,7 @@ pub struct Incoming {
     pub submitter: Option<AccountId>,
     /// For a DSN, the submitter of the message that it is about. It passes the lists that admit that account.
     pub reports_to: Option<AccountId>,
-    /// For a DSN, the domain in whose customer's share it is sent. Requires cluster format 4.
+    /// For a DSN or a notice, the domain in whose customer's share it is sent from cluster format 4 on.
     pub charged_to: Option<DomainId>,
     /// Whether a recipient whose mailboxes are all full is deferred. This requires a separate reply for
     /// each recipient, as with LMTP or a single recipient. Otherwise the copies wait in the queue.
@@ -400,6 +400,8 @@ impl Acceptor {
         let Cleared { clearance, reservation } = self.clear(&incoming, reception, &mut plan, &foreign);
         let log = self.describe(options.message, &mut incoming, &plan, &addressees);
         let Incoming { envelope, submitter, charged_to, body, part, .. } = incoming;
+        // A replica that runs version 0.1 would drop the domain, and index the entry differently.
+        let charged_to = charged_to.filter(|_| self.directory().read().format() >= FORMAT_V0_2);
         // A message whose header cannot be read gets a thread of its own.
         let links = ThreadLinks::of_blob(&body).unwrap_or_default();
         let edits = std::mem::take(&mut plan.edits);

@@ -33,8 +33,8 @@ pub struct Control {
     #[cbor(n(9), default)] pub forwarders: BTreeMap<u32, Forwarders>,
     /// The account that a notice concerns. Its erasure cancels the notice; its hold or purge does not.
     #[n(10)] pub about: Option<AccountId>,
-    /// For a DSN, the domain in whose customer's share of the outgoing connections it counts. It is set
-    /// only from cluster format 4 on.
+    /// For a DSN or a notice, the domain in whose customer's share of the outgoing connections it counts.
+    /// It is set only from cluster format 4 on.
     #[n(11)] pub charged_to: Option<DomainId>,
 }
 

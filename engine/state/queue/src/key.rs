@@ -73,7 +73,7 @@ fn destination_start(shard: ShardId, destination: &Destination) -> Key {
 /// The fields are listed here, because a key must not change when its type gains a field. No
 /// encoding is a prefix of another.
 fn lane_start(shard: ShardId, lane: &Lane) -> Key {
-    let Lane { destination, account, sender, forwarded, charged_to } = lane;
+    let Lane { destination, account, sender, forwarded, charged_to, has_notices } = lane;
     let via = match destination {
         Destination::Local => &None,
         Destination::Remote { via, .. } => via,
@@ -81,7 +81,7 @@ fn lane_start(shard: ShardId, lane: &Lane) -> Key {
     // A lane that is charged to no domain has the key that version 0.1 gave it.
     let owner = match charged_to {
         None => encode(&(via, account, sender, forwarded)),
-        Some(domain) => encode(&(via, account, sender, forwarded, domain)),
+        Some(domain) => encode(&(via, account, sender, forwarded, domain, has_notices)),
     };
     destination_start(shard, destination).bytes(&owner)
 }
@@ -89,15 +89,16 @@ fn lane_start(shard: ShardId, lane: &Lane) -> Key {
 /// Decodes a lane, and returns it with the rest of the key.
 fn split_lane(tail: &[u8]) -> Option<(Lane, &[u8])> {
     let (domain, tail) = decode_prefix::<&str>(tail).ok()?;
-    let ((via, account, sender, forwarded, charged_to), tail) = decode_prefix(tail).ok().or_else(|| {
-        let ((via, account, sender, forwarded), tail) = decode_prefix(tail).ok()?;
-        Some(((via, account, sender, forwarded, None), tail))
-    })?;
+    let ((via, account, sender, forwarded, charged_to, has_notices), tail) =
+        decode_prefix(tail).ok().or_else(|| {
+            let ((via, account, sender, forwarded), tail) = decode_prefix(tail).ok()?;
+            Some(((via, account, sender, forwarded, None, false), tail))
+        })?;
     let destination = match domain {
         "" => Destination::Local,
         domain => Destination::Remote { domain: Domain::parse(domain).ok()?, via },
     };
-    Some((Lane { destination, account, sender, forwarded, charged_to }, tail))
+    Some((Lane { destination, account, sender, forwarded, charged_to, has_notices }, tail))
 }
 
 pub(crate) fn due(shard: ShardId, lane: &Lane, time_ms: u64, id: EntryId) -> Vec<u8> {
@@ -199,7 +200,7 @@ mod tests {
         assert!(lane_range(shard, &lane).contains(&key));
         let charged = Lane { charged_to: Some(estafette_types::DomainId(7)), ..lane.clone() };
         let charged_key = due(shard, &charged, 1, id);
-        assert!(charged_key.starts_with(b"\0\0\x01\x02\x06\x60\x85\xf6\xf6\xf6\xf4\x07"));
+        assert!(charged_key.starts_with(b"\0\0\x01\x02\x06\x60\x86\xf6\xf6\xf6\xf4\x07\xf4"));
         assert!(!lane_range(shard, &lane).contains(&charged_key));
         assert_eq!(Parsed::of(&charged_key), Some(Parsed::Due { lane: charged, time_ms: 1, id }));
         assert!(!lane_range(shard, &Lane { forwarded: true, ..lane }).contains(&key));

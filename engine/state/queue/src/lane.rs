@@ -38,8 +38,10 @@ pub struct Lane {
     #[n(2)] pub sender: Option<Domain>,
     /// Whether the mail is forwarded.
     #[n(3)] pub forwarded: bool,
-    /// For DSNs to other servers, the domain that they concern. Unlike `sender`, it selects no route.
+    /// For DSNs and notices to other servers, the domain that they concern. It selects no route.
     #[n(4)] pub charged_to: Option<DomainId>,
+    /// Whether the mail that is charged to a domain consists of notices, and not of DSNs.
+    #[cbor(n(5), default)] pub has_notices: bool,
 }
 
 impl Entry {
@@ -51,6 +53,7 @@ impl Entry {
             sender: None,
             forwarded: false,
             charged_to: None,
+            has_notices: false,
         }
     }
 
@@ -78,6 +81,7 @@ impl Entry {
             sender,
             forwarded: recipient.forwarded,
             charged_to: self.control.charged_to,
+            has_notices: self.control.charged_to.is_some() && self.control.about.is_some(),
         }
     }
 

@@ -225,7 +225,7 @@ impl Acceptor {
             strict_quota: false,
             place: copy.and_then(|copy| copy.spam_target.clone()).map_or(Place::Inbox, Place::Spam),
             reports_to: None,
-            charged_to: None,
+            charged_to: entry.control.charged_to,
             may_auto_reply: copy.map_or(entry.submitter.is_some(), |copy| copy.may_auto_reply),
             may_forward: copy.is_none_or(|copy| copy.may_forward),
             part: 0,

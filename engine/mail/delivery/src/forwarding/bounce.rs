@@ -162,6 +162,17 @@ impl Acceptor {
             }
             metrics::counter!("estafette_failed_forwards_total").increment(1);
         }
+        let forwarder = token.as_ref().and_then(|token| Some(token.owners.first()?.0));
+        let charged_to = {
+            let directory = self.directory().read();
+            let of_forwarder =
+                forwarder.and_then(|one| one.domain.or_else(|| directory.account(one.account?)?.domain));
+            // Without a token, the SRS address names the domain that has forwarded the message.
+            of_forwarder.or_else(|| match &recipient.path {
+                ForwardPath::Address(to) => directory.domain_named(&to.domain).map(|domain| domain.id),
+                ForwardPath::Postmaster => None,
+            })
+        };
         let (tells_sender, written_to) =
             token.map_or((true, None), |token| (token.tells_sender, token.written_to));
         let shard = self.directory().read().shards().first().copied();
@@ -170,7 +181,11 @@ impl Acceptor {
         };
         let mail = self.late_dsn(id, sender, written_to, &bounce.message_id);
         let dsn = Incoming::generated(id, shard, Author::Nobody, mail).caused_by(incoming.id.0);
-        self.accept(dsn).await.problem().filter(Problem::is_transient).map_or(Ok(()), Err)
+        self.accept(Incoming { charged_to, ..dsn })
+            .await
+            .problem()
+            .filter(Problem::is_transient)
+            .map_or(Ok(()), Err)
     }
 
     /// Composes a DSN (RFC 3464), or a plain notice if the address that was written to is unknown.

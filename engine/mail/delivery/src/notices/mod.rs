@@ -8,6 +8,7 @@
 //! - A notice has the null sender and `Auto-Submitted`, so it causes no DSN and no auto-reply.
 //! - Links are built from the settings and the directory, never from a request.
 //! - A customer's text leaves under the provider's address only for the provider's own help desk.
+//! - A notice leaves in the share of the customer that it concerns, who has chosen its recipient.
 //! - A notice without an author is never held, and may exceed the quota by 1 MiB.
 
 mod digest;
@@ -56,7 +57,7 @@ pub struct Notice {
     pub to: Address,
     /// The account whose preferred language is used, and whose erasure removes a notice to a remote address.
     pub about: Option<AccountId>,
-    /// The domain whose language is the default.
+    /// The domain whose language is the default, and in whose customer's share the notice is sent.
     pub domain: Option<DomainId>,
     /// The common prefix of the Fluent messages.
     pub template: &'static str,
@@ -191,6 +192,7 @@ impl Notifier {
         let mail = text::compose(&notice, language, &from, id);
         let mut incoming = Incoming::generated(id, shard, author, mail);
         incoming.log.about = notice.about;
+        incoming.charged_to = notice.domain;
         incoming.may_forward = may_forward;
         match self.acceptor.accept(incoming).await.problem() {
             Some(problem) if problem.is_transient() => Err(Error::Deferred),

@@ -14,11 +14,13 @@ pub(super) struct Owner {
     pub(super) customer: Claimant,
     /// The sending account, or else the forwarding or sending domain.
     sender: (Option<AccountId>, Option<Domain>),
+    /// Notices are a sender of their own, because strangers can cause any number of DSNs.
+    has_notices: bool,
 }
 
 /// Returns for whom the mail of a lane is sent. A forward counts for the customer that has chosen its
-/// destination, and not for the author, who cannot know where it leads. A DSN counts for the customer
-/// that it concerns.
+/// destination, and not for the author, who cannot know where it leads. A DSN or a notice counts for the
+/// customer that it concerns.
 pub(super) fn claimant(directory: &Directory, lane: &Lane) -> Claimant {
     match (lane.account, &lane.sender) {
         (_, Some(domain)) if lane.forwarded => Claimant::domain_named(directory, domain),
@@ -30,7 +32,11 @@ pub(super) fn claimant(directory: &Directory, lane: &Lane) -> Claimant {
 impl Owner {
     pub(super) fn of(directory: &Directory, lane: &Lane) -> Owner {
         let domain = if lane.account.is_none() { lane.sender.clone() } else { None };
-        Owner { customer: claimant(directory, lane).customer(), sender: (lane.account, domain) }
+        Owner {
+            customer: claimant(directory, lane).customer(),
+            sender: (lane.account, domain),
+            has_notices: lane.has_notices && lane.account.is_none(),
+        }
     }
 }
 
@@ -131,7 +137,7 @@ impl<T> Fair<T> {
 #[cfg(test)]
 impl Owner {
     pub(super) fn sample(customer: Claimant, account: u64) -> Owner {
-        Owner { customer, sender: (Some(AccountId(account)), None) }
+        Owner { customer, sender: (Some(AccountId(account)), None), has_notices: false }
     }
 }
 
