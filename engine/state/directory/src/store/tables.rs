@@ -285,8 +285,11 @@ tables! {
             owner: retired_in, lifetime: UntilPurge, restore: Copied, cost: to_key,
             references: None, index: None, secrets: None, review: None,
         }
-        /// The digests of the names that several customers have claimed, or that were domain aliases.
-        71 DisputedName([u8; 32] => ()) in disputed_names: BTreeMap<[u8; 32], ()> { ..Table::SERVER }
+        /// The digests of the names that several customers have claimed, or that were domain aliases. Each
+        /// names the customer that has caused it and pays for it, and outlasts that customer.
+        71 DisputedName([u8; 32] => CustomerId) in disputed_names: BTreeMap<[u8; 32], CustomerId> {
+            cost: |_, _, payer| Some(Owner::Customer(*payer)), ..Table::SERVER
+        }
         /// The aliases that the sync with an LDAP server maintains. The cost of each alias covers its mark.
         73 LdapAlias(AliasId => LdapAliasKind) in ldap_aliases: BTreeMap<AliasId, LdapAliasKind> {
             owner: domain_by_alias, lifetime: SetAside, restore: Copied, cost: to_nobody,

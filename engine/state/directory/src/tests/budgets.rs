@@ -167,3 +167,20 @@ fn the_lists_of_an_older_policy_move_to_rows_and_are_then_never_rewritten() {
     assert_eq!(policy.threshold_tenths, Some(60));
     assert_eq!(reloaded, bench.directory);
 }
+
+#[test]
+fn the_names_that_a_customer_has_given_up_use_its_budget() {
+    let mut bench = Bench::new();
+    bench.done(ACTIVATE);
+    let (domain, _) = bench.domain("one.test");
+    bench.set_budget(domain, bench.used(domain) + 2_000);
+    let is_refused = |number: &u32| {
+        let name = name(&format!("alias{number}.test"));
+        let added = bench.ask(Change::AddDomainAlias { domain, name: name.clone() });
+        if added.is_ok() {
+            bench.done(Change::RemoveDomainAlias { name });
+        }
+        matches!(added, Err(Refusal::Budget(_)))
+    };
+    assert!((0..100).find(is_refused).is_some_and(|number| number > 5));
+}

@@ -69,7 +69,7 @@ impl Draft<'_> {
         let claimed = (basis == NameBasis::Contest).then(|| domain.name.clone());
         if let Some(name) = &claimed {
             domain.name = self.provisional_name(domain.id, name)?;
-            self.note_disputed(name);
+            self.note_disputed(name, domain);
         }
         domain.ownership = Some(Ownership::Claimed { name: claimed });
         domain.state = DomainState::Preparing;
@@ -100,10 +100,11 @@ impl Draft<'_> {
         }
     }
 
-    /// Remembers that an MX record no longer says whose a name is.
-    pub(crate) fn note_disputed(&mut self, name: &Domain) {
-        if self.directory.records_proofs() {
-            self.put(Record::DisputedName(disputed_key(name), ()));
+    /// Remembers that an MX record no longer says whose a name is. The customer of `cause` pays for that.
+    pub(crate) fn note_disputed(&mut self, name: &Domain, cause: &HostedDomain) {
+        let key = disputed_key(name);
+        if self.directory.records_proofs() && !self.directory.disputed_names.contains_key(&key) {
+            self.put(Record::DisputedName(key, cause.customer));
         }
     }
 
@@ -147,7 +148,7 @@ impl Draft<'_> {
             return self.remove_domain_alias(name).map(drop);
         }
         let provisional = self.provisional_name(domain.id, name)?;
-        self.note_disputed(name);
+        self.note_disputed(name, &domain);
         self.drop_name(&domain)?;
         domain.ownership = Some(Ownership::Claimed { name: Some(name.clone()) });
         self.put_renamed(domain, &provisional);

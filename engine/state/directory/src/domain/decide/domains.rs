@@ -324,7 +324,7 @@ impl Draft<'_> {
         self.remove(RecordName::DomainAlias(name.clone()));
         self.remove(RecordName::Dkim(name.clone()));
         self.forget_srs_domain(name);
-        self.note_disputed(name);
+        self.note_disputed(name, domain);
         Ok(Reply::Done)
     }
 
