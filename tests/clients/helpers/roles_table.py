@@ -35,8 +35,8 @@ SUPPORT = {
         preferences rules send-as sieve sieve-scripts sieve-scripts/{=mine} sign-in-settings sign-ins tickets"""),
     *requests("GET", D, """address-test administrators alias-export delegates dkim dns filter migration migration/accounts
         permissions reports/summary sending tickets usage warnings"""),
-    *requests("GET", "", """accounts aliases aliases/{alias} audit audit/export certificates cluster cluster/activity customers
-        customers/{domain} customers/{domain}/sending deleted/accounts deleted/domains deleted/settings domains filter
+    *requests("GET", "", """accounts aliases aliases/{alias} audit audit/export certificates cluster cluster/activity cluster/time
+        customers customers/{domain} customers/{domain}/sending deleted/accounts deleted/domains deleted/settings domains filter
         filter/status imap-imports login-blocks plans plans/{=large} queue queue/destinations queue/summary queue/{=1-1}
         search senders senders/{account} sending/rates sessions statistics status status/checks status/jobs tickets tickets/{ticket}
         traces status/checks"""),

@@ -61,7 +61,8 @@ def test_the_commands_for_one_node(tmp_path):
         tenant = Tenant(node)
         append(node, tenant.ann, "INBOX", message("one"))
         values = dict(ACCOUNT=tenant.ann["address"], ADDRESS=tenant.ann["address"], DOMAIN=tenant.name, NAME=f"mail.{tenant.name}",
-                      FILE=node.config_file, FOLDER="INBOX", UID=1, PATH=repository.path, KEY=repository.key, CHAIN=chain, SECRET=secret)
+                      FILE=node.config_file, FOLDER="INBOX", UID=1, PATH=repository.path, KEY=repository.key, CHAIN=chain, SECRET=secret,
+                      GROUP="shard-1")
         lines = dict.fromkeys(commands("monitoring.md") + commands("troubleshooting.md"))
         assert len(lines) > 40 and {*REPLACEMENT, RECOVERY} <= set(lines)
         for line in (line for line in lines if line.startswith("estafette") and line not in (*REPLACEMENT, RECOVERY)):
