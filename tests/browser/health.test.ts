@@ -179,3 +179,35 @@ test('the page of the cluster shows the problems of the cold tier, if it is in u
   await page.getByText('node 1 cannot reach the bucket').waitFor();
   await axe(page);
 });
+
+test('the page of the cluster names a slow disk, a broken link and a wrong clock', async () => {
+  const node = (id: number, standing: string) => ({
+    id,
+    standing,
+    address: `mx${id}.provider.test:7400`,
+    zone: `rack-${id}`,
+    state: 'active',
+    safe_to_stop: false,
+  });
+  const json = {
+    ...(await site.api<object>('GET', '/cluster')),
+    nodes: [node(1, 'well'), node(2, 'unfit'), node(3, 'impaired')],
+    faults: [
+      { node: 2, kind: 'slow-disk', callers: [], data_directory: '/srv/mail', latency_ms: 2150 },
+      { node: 2, kind: 'wrong-clock', callers: [], offset_ms: -7_200_000 },
+      { node: 3, kind: 'broken-link', callers: [1, 2], address: 'mx3.provider.test:7400' },
+    ],
+  };
+  const expected = {
+    en: ['A write to /srv/mail takes 2.2 s.', '2 hours behind', 'Nodes 1 and 2 cannot call node 3'],
+    fr: ['dans /srv/mail prend 2,2', 'retarde de 2', 'Les nœuds 1 et 2 ne peuvent pas joindre'],
+  };
+  for (const language of ['en', 'fr'] as const) {
+    const page = await site.signIn('operator', '/operator', { language });
+    await page.route('**/api/v1/cluster', (route) => route.fulfill({ json }));
+    await page.goto('/operator/cluster');
+    for (const text of expected[language]) await page.getByText(text).waitFor();
+    await axe(page);
+    await screenshot(page, `cluster-faults-${language}`);
+  }
+});

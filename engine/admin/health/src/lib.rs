@@ -160,10 +160,24 @@ impl Health {
     /// Whether the directory is current, and every group is running and knows a leader. The stale leader
     /// of a shard counts while another group has a quorum, because the node can still serve other accounts.
     pub fn has_leaders(&self) -> bool {
+        self.waiting_for().is_none()
+    }
+
+    /// Describes why [`Health::has_leaders`] is false, as the object of "waits for". Anybody may read
+    /// the text, so it names no path and no address.
+    pub fn waiting_for(&self) -> Option<String> {
+        if let Some(reason) = self.peers.waiting_for() {
+            return Some(reason);
+        }
         // A partitioned node still remembers the previous leaders.
-        !self.peers.is_partitioned()
-            && self.peers.waiting_for().is_none()
-            && self.groups().iter().all(|(_, status)| status.running && status.leader.is_some())
+        if self.peers.is_partitioned() {
+            return Some(self.peers.describe_quorum());
+        }
+        self.groups().into_iter().find_map(|(name, status)| match status.leader {
+            _ if !status.running => Some(format!("a restart, because its replica of {name} has stopped")),
+            None => Some(format!("the election of a leader of {name}")),
+            Some(_) => None,
+        })
     }
 
     /// Queries the file system of the store; `None` if that fails. This function blocks.

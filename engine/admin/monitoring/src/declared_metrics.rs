@@ -60,6 +60,18 @@ pub const METRICS: &[Metric] = &[
         &[],
         "0 if the node is partitioned: for some seconds, none of its Raft groups has had a quorum.",
     ),
+    gauge(
+        Cluster,
+        "estafette_cluster_standing",
+        &[],
+        "The fitness of the node to lead: 0 is well, 1 recovering, 2 impaired and 3 unfit.",
+    ),
+    gauge(
+        Cluster,
+        "estafette_cluster_link_broken",
+        &[PEER, ("direction", &["out", "in"])],
+        "1 if no probe to (`out`) or from (`in`) the peer has succeeded for some seconds.",
+    ),
     gauge(Cluster, "estafette_cluster_nodes", &[], "Nodes that are members of the cluster."),
     gauge(
         Cluster,
@@ -88,6 +100,12 @@ pub const METRICS: &[Metric] = &[
         "estafette_raft_failed_command",
         &[("entry", &[]), ("account", &[]), ("state", &["stalled", "diverged", "set-aside"])],
         "1 for each failed command, with its ID and the IDs of its accounts.",
+    ),
+    gauge(
+        Storage,
+        "estafette_storage_disk_latency_seconds",
+        &[],
+        "The time that a commit takes at present. It grows while a write hangs.",
     ),
     gauge(Storage, "estafette_storage_disk_size_bytes", &[], "Size of the file system that holds the store."),
     gauge(

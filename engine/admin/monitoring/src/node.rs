@@ -2,7 +2,7 @@
 
 use estafette_api_types::{FailedCommand, JobStatus};
 use estafette_health::Health;
-use estafette_raft::Status;
+use estafette_raft::{Standing, Status};
 use metrics::{counter, gauge};
 
 /// Records the gauges in the current recorder. Blocks for one `statvfs` call.
@@ -36,9 +36,28 @@ pub(super) fn record(health: &Health) {
     for group in health.peers.raft().groups() {
         record_group(health, &health.peers.without_stale_leader(group.status()));
     }
+    record_standing(health);
     health.record_metrics();
     health.peers.jobs().list().into_iter().for_each(record_job);
     health.cluster.local_failed_commands().into_iter().for_each(record_failed_command);
+}
+
+fn record_standing(health: &Health) {
+    let report = health.peers.raft().health();
+    let standing: u8 = match report.standing {
+        Standing::Well => 0,
+        Standing::Recovering => 1,
+        Standing::Impaired => 2,
+        Standing::Unfit => 3,
+    };
+    gauge!("estafette_cluster_standing").set(standing);
+    gauge!("estafette_storage_disk_latency_seconds").set(report.disk_latency_ms as f64 / 1000.0);
+    for peer in health.peers.members().into_iter().filter(|node| *node != health.peers.id()) {
+        for (direction, broken) in [("out", &report.cannot_call), ("in", &report.not_called_by)] {
+            let labels = [("peer", peer.to_string()), ("direction", direction.to_owned())];
+            gauge!("estafette_cluster_link_broken", &labels).set(u8::from(broken.contains(&peer)));
+        }
+    }
 }
 
 /// Accounts are named by their IDs, because the metrics need no login.

@@ -1,7 +1,7 @@
 //! The cluster status, including whether each node can be stopped safely, and the comparison of
 //! replicas.
 
-use crate::{ClusterController, StoreFailure};
+use crate::{ClusterController, HealthReports, StoreFailure};
 use estafette_api_types::{
     ClusterGroup, ClusterNode, ClusterStatus, FailedCommand, FailedCommandState, GroupComparison, Migration,
     Replica, ReplicaChecksum,
@@ -27,28 +27,39 @@ impl ClusterController {
                 directory.cluster().map(|cluster| estafette_mesh::ClusterId(cluster.id).to_string());
             (cluster, directory.nodes().cloned().collect::<Vec<_>>(), directory.shards().to_vec())
         };
-        let mut groups = Vec::new();
-        let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
-        for group in ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0))) {
-            groups.push((group, self.peers.leader_status(group).await));
-        }
-        let failed_commands = self.failed_commands().await;
-        let (degraded, mut healthy) =
-            tokio::join!(degraded(self, nodes.iter().map(|node| node.id)), healthy_voters(self, &groups));
+        // The calls run at once, so that a silent node delays the status by few timeouts.
+        let of_groups = async {
+            let ids = [GroupId::CONTROL, GroupId::SHARED_STATE].into_iter();
+            let ids = ids.chain(shards.iter().map(|shard| GroupId::shard(shard.0)));
+            let groups = ids.map(async |group| (group, self.peers.leader_status(group).await));
+            let groups = futures_util::future::join_all(groups).await;
+            let healthy = healthy_voters(self, &groups).await;
+            (groups, healthy)
+        };
+        let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
+        let health = self.health_reports();
+        let ((groups, mut healthy), failed_commands, degraded, formats, faults) = tokio::join!(
+            of_groups,
+            self.failed_commands(),
+            degraded(self, nodes.iter().map(|node| node.id)),
+            futures_util::future::join_all(formats),
+            self.faults(&health)
+        );
         healthy.retain(|(_, node)| !degraded.contains_key(node));
         let peers = self.peers.network().links();
-        let formats = nodes.iter().map(async |node| (node.id, self.peers.format_of(node.id).await));
-        let formats: BTreeMap<_, _> = futures_util::future::join_all(formats).await.into_iter().collect();
+        let formats: BTreeMap<_, _> = formats.into_iter().collect();
         let reports = nodes.iter().map(|node| {
             let peer = peers.get(&node.id);
             let links = peer.map(|peer| peer.links.as_slice()).unwrap_or_default();
-            let (safe_to_stop, advice) = advice(self, node.id, &healthy, &groups, &failed_commands);
+            let (safe_to_stop, advice) = advice(self, node.id, &healthy, &health, &groups, &failed_commands);
             let (state, advice) = state(self, node, degraded.get(&node.id), safe_to_stop, advice);
             ClusterNode {
                 id: node.id.0,
                 address: node.address.clone(),
                 zone: node.zone.clone(),
                 state,
+                standing: health.standing(node.id),
+                disk_latency_ms: health.disk_latency_ms(node.id),
                 reachable: self.peers.reaches(node.id),
                 problem: links.iter().find_map(|link| link.last_error.as_ref()).map(|text| text.to_string()),
                 round_trip_us: links
@@ -73,6 +84,7 @@ impl ClusterController {
             groups,
             migrations: moves,
             failed_commands,
+            faults,
             migration_rate_kib: directory.shard_move_rate_kib(),
             format: directory.format(),
             auto_rebalance: directory.rebalancing().automatic,
@@ -231,7 +243,7 @@ fn state(
         Some(Degraded::Rebuilding) => {
             ("rebuilding", format!("{advice} It started from an old copy of its data directory."))
         }
-        Some(Degraded::Behind) => ("behind", format!("{advice} It is starting, or no leader reaches it.")),
+        Some(Degraded::Behind) => ("behind", format!("{advice} It is starting, ill or cut off.")),
         None if cluster.peers.reaches(node.id) => ("active", advice),
         None => ("unreachable", advice),
     };
@@ -305,6 +317,7 @@ fn advice(
     cluster: &ClusterController,
     node: NodeId,
     healthy: &BTreeSet<(GroupId, NodeId)>,
+    health: &HealthReports,
     groups: &[(GroupId, Option<Status>)],
     failed_commands: &[FailedCommand],
 ) -> (bool, String) {
@@ -326,8 +339,9 @@ fn advice(
         {
             return (false, format!("No: a replica is stalled at the failed command {}.", one.id));
         }
-        let good = |other: &&NodeId| healthy.contains(&(*group, **other));
-        let others = voting.iter().filter(|other| **other != node).filter(good).count();
+        let is_good = |other: &NodeId| *other != node && healthy.contains(&(*group, *other));
+        let others: Vec<NodeId> = voting.iter().copied().filter(is_good).collect();
+        let others = health.count_dependable(&others);
         let needed = voting.len() / 2 + 1;
         if others < needed {
             let text = match voting.len() {

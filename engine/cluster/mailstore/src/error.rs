@@ -22,6 +22,9 @@ pub enum Error {
     /// The disk is full or has failed, so no new mail is accepted.
     #[error("the disk is nearly full, so new mail is deferred; free some space")]
     DiskFull,
+    /// A write to the disk of this node hangs.
+    #[error("the disk of this node has stalled; try another node")]
+    DiskStalled,
     /// The shard's group did not commit the proposal, or its outcome is unknown.
     #[error(transparent)]
     Raft(#[from] estafette_raft::Error),
@@ -104,7 +107,7 @@ impl Error {
             Error::Refused(_) | Error::MailboxGone | Error::Relocated | Error::Remote => false,
             Error::DiskFull | Error::NoShard(_) | Error::ShardMoveInProgress(_) | Error::NoQueue => false,
             Error::AwaitingData(_) | Error::NotCleared | Error::FetchFailed | Error::Random => false,
-            Error::Cold(_) | Error::FormatNotActive(_) => false,
+            Error::Cold(_) | Error::FormatNotActive(_) | Error::DiskStalled => false,
             Error::Busy(_) | Error::SortTooLarge | Error::Abandoned => false,
         }
     }

@@ -3,7 +3,7 @@
 //! Each piece is parsed for its MIME structure, copied, hashed and written in one pass, while it is
 //! in the CPU cache. A spool that is dropped before its message is proposed leaves nothing behind.
 //!
-//! The methods write to disk, so they must not run on a session thread.
+//! The methods write to disk, so they must not run on a session thread; see [`spooling`].
 
 use crate::{Error, LineEndings};
 use bytes::Bytes;
@@ -11,6 +11,34 @@ use estafette_mailbox::Structures;
 use estafette_mime::{CrlfConverter, Scanner};
 use estafette_raft::NewBlob;
 use estafette_storage::{SpoolWriter, Store};
+use std::time::Duration;
+
+/// A request stops waiting for its spool once a commit of the store has taken this long.
+const STALL_TIME_MAX: Duration = Duration::from_secs(20);
+const STALL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Runs `work`, which writes to a [`Spool`], on a blocking thread. It may take any time while the disk works.
+///
+/// # Errors
+/// That of `work`, or [`Error::DiskStalled`]. The work then still ends when the disk returns.
+pub async fn spooling<T: Send + 'static>(
+    store: &Store,
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
+    let require_progress = || match store.commit_latency() {
+        latency if latency >= STALL_TIME_MAX && store.idle_for().is_none() => Err(Error::DiskStalled),
+        _ => Ok(()),
+    };
+    // Each attempt during a stall would hold another thread.
+    require_progress()?;
+    let mut task = tokio::task::spawn_blocking(work);
+    loop {
+        match tokio::time::timeout(STALL_CHECK_INTERVAL, &mut task).await {
+            Ok(done) => return done.unwrap_or(Err(Error::Unexpected)),
+            Err(_) => require_progress()?,
+        }
+    }
+}
 
 /// A message that is being written into the store.
 #[derive(Debug)]

@@ -6,7 +6,8 @@
 //! of a length, a CRC-32C, and the events of one write.
 //!
 //! The journal never calls fsync and never causes mail to be rejected. If a file cannot be written,
-//! its segment is kept in memory only.
+//! its segment is kept in memory only. A thread of its own writes the files, so that a stalled disk
+//! blocks no session.
 
 use super::stats::count_lost;
 use estafette_spam_checks::state::Event;
@@ -17,6 +18,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::time::Instant;
 
 /// The initial capacity of a record buffer.
@@ -28,6 +30,8 @@ const SEGMENTS_MAX: usize = 128;
 /// The backlog at which events about rejected clients are dropped, so that a connection flood
 /// cannot displace more valuable events.
 const SEGMENTS_BACKLOG: usize = 8;
+/// The most records that wait for the disk. Further ones are kept in memory only.
+const UNWRITTEN_MAX: usize = 1024;
 /// The file mode. Events contain subjects and message excerpts.
 const OWNER_ALONE: u32 = 0o600;
 
@@ -38,13 +42,20 @@ pub(crate) struct Segment {
     pub(crate) events: Vec<Event>,
     /// The creation time, or `None` for a segment that was recovered from disk.
     pub(crate) begun: Option<Instant>,
-    path: Option<PathBuf>,
+    /// The sequence number, which begins the name of the file.
+    number: u64,
+}
+
+/// A request to the thread that writes the files. A file is given by its name.
+enum Order {
+    Append(String, Vec<u8>),
+    /// Deletes a file, and then drops the sender.
+    Remove(String, mpsc::Sender<()>),
 }
 
 /// The segment that receives new events.
 struct Open {
     segment: Segment,
-    file: Option<File>,
     bytes: usize,
 }
 
@@ -59,7 +70,7 @@ struct Segments {
 /// The queue of segments. The default journal has no directory and is kept in memory only.
 #[derive(Default)]
 pub(crate) struct Journal {
-    folder: Option<PathBuf>,
+    writer: Option<SyncSender<Order>>,
     segments: Mutex<Segments>,
 }
 
@@ -83,42 +94,33 @@ impl Journal {
             if !rest.is_empty() {
                 tracing::warn!(file = %path.display(), bytes = rest.len(), "filter journal segment is truncated or corrupt, ignoring its tail");
             }
-            segments.closed.push_back(Segment { name, events, begun: None, path: Some(path) });
+            segments.closed.push_back(Segment { name, events, begun: None, number });
         }
-        Journal { folder: Some(folder), segments: Mutex::new(segments) }
+        let (writer, orders) = mpsc::sync_channel(UNWRITTEN_MAX);
+        let thread = std::thread::Builder::new().name("filter-journal".to_owned());
+        let started = count_error(thread.spawn(move || write_files(&folder, &orders)));
+        Journal { writer: started.map(|_| writer), segments: Mutex::new(segments) }
     }
 
-    /// Appends events. They then survive a process crash, unless the write failed or the backlog
-    /// has reached [`SEGMENTS_MAX`].
+    /// Appends events. They survive a process crash as soon as the thread has written them, unless the
+    /// backlog has reached [`SEGMENTS_MAX`] or [`UNWRITTEN_MAX`].
     pub(crate) fn write(&self, events: Vec<Event>) {
         let record = record(&events);
         let mut segments = self.segments.lock();
         if segments.closed.len() >= SEGMENTS_MAX {
             return count_lost(events.len());
         }
-        let mut open = segments.open.take().unwrap_or_else(|| self.begin(&mut segments));
-        // Stop using the file after a failed write: records after a partial one are unreadable.
-        open.file.take_if(|file| count_error(file.write_all(&record)).is_none());
+        let mut open = segments.open.take().unwrap_or_else(|| segments.begin());
         open.bytes += record.len();
+        if let Some(writer) = &self.writer {
+            let sent = writer.try_send(Order::Append(open.segment.file_name(), record));
+            count_error(sent.map_err(|_| io::Error::other("the disk does not keep up")));
+        }
         open.segment.events.extend(events);
         if open.bytes < SEGMENT_FULL_BYTES {
             segments.open = Some(open);
         } else {
             segments.closed.push_back(open.segment);
-        }
-    }
-
-    fn begin(&self, segments: &mut Segments) -> Open {
-        segments.last_number = segments.last_number.saturating_add(1);
-        let number = segments.last_number;
-        let name = RandomState::new().hash_one(segments.last_number);
-        let path = self.folder.as_ref().map(|folder| folder.join(format!("{number}-{name}")));
-        let file = path.as_deref().and_then(|path| count_error(create(path)));
-        let path = path.filter(|_| file.is_some());
-        Open {
-            segment: Segment { name, events: Vec::new(), begun: Some(Instant::now()), path },
-            file,
-            bytes: 0,
         }
     }
 
@@ -143,13 +145,55 @@ impl Journal {
     pub(crate) fn put_back(&self, segment: Segment) {
         self.segments.lock().closed.push_front(segment);
     }
+
+    /// Returns a function that deletes the file of a replicated segment. That function blocks.
+    pub(crate) fn removal(&self, segment: Segment) -> impl FnOnce() + use<> {
+        let writer = self.writer.clone();
+        move || {
+            let (done, removed) = mpsc::channel();
+            if writer.is_some_and(|writer| writer.send(Order::Remove(segment.file_name(), done)).is_ok()) {
+                let _ = removed.recv();
+            }
+        }
+    }
+}
+
+impl Segments {
+    fn begin(&mut self) -> Open {
+        self.last_number = self.last_number.saturating_add(1);
+        let number = self.last_number;
+        let name = RandomState::new().hash_one(number);
+        Open { segment: Segment { name, events: Vec::new(), begun: Some(Instant::now()), number }, bytes: 0 }
+    }
 }
 
 impl Segment {
-    /// Deletes the file of a replicated segment. Blocks.
-    pub(crate) fn remove(self) {
-        if let Some(path) = self.path {
-            count_error(fs::remove_file(path));
+    fn file_name(&self) -> String {
+        format!("{}-{}", self.number, self.name)
+    }
+}
+
+/// Carries out the orders until the journal is dropped.
+fn write_files(folder: &Path, orders: &Receiver<Order>) {
+    let mut open_name = String::new();
+    let mut open_file = None;
+    for order in orders {
+        match order {
+            Order::Append(name, record) => {
+                if name != open_name {
+                    open_file = count_error(create(&folder.join(&name)));
+                    open_name = name;
+                }
+                // Stop using the file after a failed write: records after a partial one are unreadable.
+                open_file.take_if(|file| count_error(file.write_all(&record)).is_none());
+            }
+            Order::Remove(name, _done) => {
+                open_file.take_if(|_| name == open_name);
+                let path = folder.join(name);
+                if path.exists() {
+                    count_error(fs::remove_file(path));
+                }
+            }
         }
     }
 }
@@ -209,6 +253,19 @@ mod tests {
         std::iter::from_fn(|| journal.take()).map(|segment| (segment.name, segment.events)).collect()
     }
 
+    /// Returns once the thread has carried out all earlier orders.
+    fn await_writes(journal: &Journal) {
+        journal.removal(Segments::default().begin().segment)();
+    }
+
+    #[test]
+    fn a_stalled_disk_blocks_no_writer() {
+        let (writer, _unread) = mpsc::sync_channel(UNWRITTEN_MAX);
+        let journal = Journal { writer: Some(writer), ..Journal::default() };
+        (0..2 * UNWRITTEN_MAX).for_each(|_| journal.write(event(1)));
+        assert_eq!(journal.take().unwrap().events.len(), 2 * UNWRITTEN_MAX);
+    }
+
     #[test]
     fn recovery_keeps_segment_order_and_names() {
         let top = tempfile::tempdir().unwrap();
@@ -219,9 +276,11 @@ mod tests {
             journal.write(event(bytes));
             handed.extend(all(&journal));
         }
+        await_writes(&journal);
         let journal = open();
-        journal.take().unwrap().remove();
+        journal.removal(journal.take().unwrap())();
         journal.write(event(99));
+        await_writes(&journal);
         let found = all(&open());
         assert_eq!((&found[..11], &found[11].1), (&handed[1..], &event(99)));
     }

@@ -85,7 +85,7 @@ impl SpamFilter {
                 return Err(error);
             }
             *self.pending_since.lock() = None;
-            let _ = spawn_blocking(|| segment.remove()).await;
+            let _ = spawn_blocking(journal.removal(segment)).await;
         }
         // A flush that panicked or was cancelled has left its time behind.
         *self.pending_since.lock() = None;

@@ -11,7 +11,7 @@ use crate::pipeline::{Content, Pipeline, Transaction};
 use crate::replies;
 use bytes::Bytes;
 use estafette_delivery::compose::{Text, subject_tag};
-use estafette_mailstore::{Error, Spool};
+use estafette_mailstore::{Error, Spool, spooling};
 use estafette_raft::NewBlob;
 use estafette_smtp::Reply;
 use estafette_spam_checks::READ_MAX_BYTES;
@@ -51,8 +51,8 @@ impl Prefix {
         self.written =
             self.trace_headers.iter().chain(self.received.pieces().next()).flatten().copied().collect();
         let frame = Frame { head: [&self.written[..], b"\r\n"].concat().into(), tail: Bytes::new() };
-        let store = store.clone();
-        blocking(move || copy(Spool::new(&store)?, frame, &body, start)).await
+        let spool = Spool::new(store).map_err(replies::of_error)?;
+        writing(store, move || copy(spool, frame, &body, start)).await
     }
 
     /// Reads as much of a spooled submission as the filter examines, without this server's headers.
@@ -93,7 +93,7 @@ impl Pipeline<'_> {
                 (Box::new(spool), prefix, pieces)
             }
         };
-        let spool = blocking(move || spool.push(&pieces).map(|()| spool)).await?;
+        let spool = writing(self.inbound.mail.store(), move || spool.push(&pieces).map(|()| spool)).await?;
         Ok(Partial::Spooling(spool, prefix))
     }
 
@@ -105,7 +105,8 @@ impl Pipeline<'_> {
     ) -> Result<Content, Reply> {
         match self.spool(partial, rest, transaction).await? {
             Partial::Spooling(spool, prefix) => {
-                Ok(Content::Spooled(blocking(move || spool.finish()).await?, prefix))
+                let blob = writing(self.inbound.mail.store(), move || spool.finish()).await?;
+                Ok(Content::Spooled(blob, prefix))
             }
             // The whole message is header.
             Partial::Header(pieces) => self.check_header(Text::split(pieces)).await.map(Content::Memory),
@@ -173,13 +174,14 @@ impl Pipeline<'_> {
         all: &[Group],
     ) -> Result<NewBlob, Reply> {
         let frame = self.frame_for(group, all, prefix, scan, Some(blob));
-        let store = self.inbound.mail.store().clone();
+        let store = self.inbound.mail.store();
         let blob = blob.clone();
         let from = prefix.written.len() as u64;
-        match frame.head == prefix.written {
-            true => Ok(blob),
-            false => blocking(move || copy(Spool::new(&store)?, frame, &blob, from)).await,
+        if frame.head == prefix.written {
+            return Ok(blob);
         }
+        let spool = Spool::new(store).map_err(replies::of_error)?;
+        writing(store, move || copy(spool, frame, &blob, from)).await
     }
 
     /// The frame for `group` and for the groups that share its blob. It has a warning only with the
@@ -238,6 +240,14 @@ fn copy(mut into: Spool, frame: Frame, blob: &NewBlob, from: u64) -> Result<NewB
     }
     into.push(&[frame.tail])?;
     into.finish()
+}
+
+/// Writes to a spool on a blocking thread, and defers the message if the disk stalls.
+async fn writing<T: Send + 'static>(
+    store: &Store,
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Reply> {
+    spooling(store, work).await.map_err(replies::of_error)
 }
 
 /// Runs disk I/O on a blocking thread. A panic there has been logged.

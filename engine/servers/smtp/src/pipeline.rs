@@ -413,7 +413,9 @@ impl Pipeline<'_> {
                 let outcomes = recipients.addresses.iter().zip(delivered.received());
                 self.inbound.retries.deferred(key, content, (self.id.0, earlier), outcomes.collect()).await;
             }
-            (None, Some(earlier)) => self.inbound.retries.accepted(key, earlier, &recipients.addresses),
+            (None, Some(earlier)) => {
+                self.inbound.retries.accepted(key, earlier, &recipients.addresses).await;
+            }
             _ => {}
         }
     }

@@ -32,6 +32,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 const SEND_INTERVAL: Duration = Duration::from_millis(500);
 /// The most records that wait for one node. The oldest are dropped.
 const UNSENT_MAX: usize = 10_000;
+/// The longest time for which a reply waits for the local copy of a record.
+const STORE_TIME_MAX: Duration = Duration::from_secs(2);
 /// Gives a node the key and the row of a record.
 const PUBLISH: PeerCall<ByteVec, ()> = PeerCall::new("partial-delivery", Channel::Entries, SEND_INTERVAL);
 
@@ -103,15 +105,17 @@ pub struct Retries {
     mail: Arc<MailStore>,
     /// For each node, the keys and rows that it has not acknowledged.
     unsent: Mutex<BTreeMap<NodeId, VecDeque<Bytes>>>,
+    /// Is held during a write. It keeps their order, and lets a stalled disk block only one thread.
+    writing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Retries {
     /// Creates the records of a node, and accepts those of the others.
     pub fn new(mail: &Arc<MailStore>) -> Arc<Retries> {
-        let retries = Arc::new(Retries { mail: Arc::clone(mail), unsent: Mutex::default() });
-        mail.peers().serve(PUBLISH, &retries, |retries, _, record| {
-            retries.store(&record);
-            std::future::ready(())
+        let retries =
+            Arc::new(Retries { mail: Arc::clone(mail), unsent: Mutex::default(), writing: Arc::default() });
+        mail.peers().serve(PUBLISH, &retries, |retries, _, record| async move {
+            retries.store(&record).await;
         });
         retries
     }
@@ -152,28 +156,32 @@ impl Retries {
             attempt.owed.insert(address.clone());
             attempt.done.extend(is_done.then(|| address.clone()));
         }
-        self.update(key, &attempt);
+        self.update(key, &attempt).await;
     }
 
     /// Records that a retry was accepted for `recipients`. Once that is so for all, an equal message is a
     /// new one.
-    pub(crate) fn accepted(&self, key: Fingerprint, mut attempt: Attempt, recipients: &[String]) {
+    pub(crate) async fn accepted(&self, key: Fingerprint, mut attempt: Attempt, recipients: &[String]) {
         for address in recipients {
             attempt.owed.remove(address);
         }
-        self.update(key, &attempt);
+        self.update(key, &attempt).await;
     }
 
-    fn update(&self, key: Fingerprint, attempt: &Attempt) {
-        if attempt.owed.is_empty() {
-            self.publish(Bytes::copy_from_slice(&key.0));
+    async fn update(&self, key: Fingerprint, attempt: &Attempt) {
+        let record = if attempt.owed.is_empty() {
+            Bytes::copy_from_slice(&key.0)
         } else {
-            self.publish(estafette_record::encode_after(&key.0, attempt).into());
+            estafette_record::encode_after(&key.0, attempt).into()
+        };
+        self.publish(&record);
+        if tokio::time::timeout(STORE_TIME_MAX, self.store(&record)).await.is_err() {
+            tracing::warn!("cannot record a deferred message in time; its retry may be delivered twice");
         }
     }
 
-    fn publish(&self, record: Bytes) {
-        self.store(&record);
+    /// Queues a record for the other nodes.
+    fn publish(&self, record: &Bytes) {
         let mut unsent = self.unsent.lock();
         for node in self.mail.peers().network().nodes() {
             let waiting = unsent.entry(node).or_default();
@@ -183,14 +191,20 @@ impl Retries {
     }
 
     /// Writes a key and its row. A key alone deletes the row.
-    fn store(&self, record: &[u8]) {
+    async fn store(&self, record: &[u8]) {
         let mut batch = Batch::new();
         match record.split_first_chunk::<33>().filter(|(key, _)| key.starts_with(&[PREFIX])) {
             Some((key, [])) => batch.delete(Family::SharedState, key),
             Some((key, row)) => batch.put(Family::SharedState, key, row),
             None => return,
         }
-        if let Err(error) = self.mail.store().apply_batch(batch) {
+        let turn = Arc::clone(&self.writing).lock_owned().await;
+        let store = self.mail.store().clone();
+        let write = move || {
+            let _turn = turn;
+            store.apply_batch(batch)
+        };
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
             tracing::warn!(%error, "cannot record a deferred message; its retry may be delivered twice");
         }
     }

@@ -3,11 +3,11 @@
 //! 1. the memory;
 //! 2. a row next to the blob, which the store deletes together with the blob;
 //! 3. the outline that the caller has from the search index, and the header in the blob;
-//! 4. the whole blob. The row is then written, without an fsync because it can be recomputed.
+//! 4. the whole blob. The row is then written in the background, so that no read waits for a stalled disk.
 
 use crate::error::{Error, HexKey};
 use estafette_mime::{DecodeError, HEADER_KEPT_MAX_BYTES, PRINTED_MAX_BYTES, Scanner, Structure};
-use estafette_storage::{Batch, Blob, BlobHash, Family, Read, Store};
+use estafette_storage::{Blob, BlobHash, Family, Read, Store};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use std::sync::Arc;
@@ -143,7 +143,7 @@ fn load(store: &Store, hash: &BlobHash, outline: Option<&[u8]>) -> Result<Option
     }
     let Some(blob) = store.open_blob(hash)? else { return Ok(None) };
     let row = scan(&blob)?.encode();
-    write_row(store, &blob, &row);
+    store.keep_structure(*hash, row.clone());
     let damaged = |_| Error::Damaged { what: "structure", key: HexKey(hash.as_ref().to_vec()) };
     known(&row).map(Some).map_err(|error| Miss::Error(damaged(error)))
 }
@@ -157,20 +157,9 @@ fn add_header(store: &Store, hash: &BlobHash, outline: Known) -> Result<Known, e
     let header = blob.read(0..end)?.concat();
     let structure = Arc::new(Arc::unwrap_or_clone(outline.structure).with_header(header.into()));
     if size > HEADER_IN_BLOB_MAX_BYTES {
-        write_row(store, &blob, &structure.encode());
+        store.keep_structure(*hash, structure.encode());
     }
     Ok(Known { structure, bytes: outline.bytes.saturating_add(end), is_outline: false })
-}
-
-fn write_row(store: &Store, blob: &Blob, row: &[u8]) {
-    // Nothing would ever delete the row of a blob that is not stored.
-    if blob.is_transient() {
-        return;
-    }
-    let mut batch = Batch::new();
-    batch.put(Family::Structure, blob.hash(), row);
-    // Reads must work even if the store rejects writes.
-    let _unwritten = store.apply_batch(batch);
 }
 
 /// Decodes a copy of the row, so that the cache neither pins database memory nor holds the parser's
@@ -196,7 +185,7 @@ fn scan(blob: &Blob) -> Result<Structure, estafette_storage::Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_storage::Settings;
+    use estafette_storage::{Batch, Settings};
     use std::sync::mpsc;
 
     #[test]
@@ -222,6 +211,7 @@ mod tests {
         assert_eq!(first.list_bytes(), size_of_val(first.parts()) + size_of::<estafette_mime::Envelope>());
 
         // A new cache reads the row, even without the blob.
+        store.commit_and_wait(Batch::new()).unwrap();
         let mut batch = Batch::new();
         batch.delete_range(Family::Blob, Vec::new()..Vec::new());
         store.apply_batch(batch).unwrap();

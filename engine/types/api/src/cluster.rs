@@ -31,6 +31,70 @@ pub struct ClusterStatus {
     /// The failed commands of all nodes that respond; at most 100 per group are listed as set aside.
     #[serde(default)]
     pub failed_commands: Vec<FailedCommand>,
+    /// The faults of disks, links and clocks, as far as the responding node has heard of them.
+    #[serde(default)]
+    pub faults: Vec<NodeFault>,
+}
+
+/// A fault of a running node, or of the links to a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NodeFault {
+    /// The node ID. For a broken link, it is the node that cannot be called.
+    pub node: u64,
+    /// The kind of fault, which decides which of the other members have a value.
+    pub kind: FaultKind,
+    /// The fault in English.
+    pub message: String,
+    /// For a slow disk, the data directory on it; `null` if the node has not told it in time.
+    pub data_directory: Option<String>,
+    /// For a slow disk, the time that a write takes or has taken so far, in milliseconds.
+    pub latency_ms: Option<u64>,
+    /// For a broken link, the nodes whose calls fail.
+    pub callers: Vec<u64>,
+    /// For a broken link, the address that they call.
+    pub address: Option<String>,
+    /// For a wrong clock, the milliseconds by which it is ahead of the majority; negative if it is behind.
+    pub offset_ms: Option<i64>,
+}
+
+/// The kind of a fault of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultKind {
+    /// The disk is much slower than those of the other nodes, or has stalled.
+    SlowDisk,
+    /// Some nodes cannot call the node.
+    BrokenLink,
+    /// The clock is far from those of the majority.
+    WrongClock,
+    /// The node has been told to stop.
+    Stopping,
+}
+
+/// The fitness of a node to lead Raft groups, by its own report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeStanding {
+    /// It has no fault.
+    Well,
+    /// Its fault has ended recently. It serves, but is given no lead back yet.
+    Recovering,
+    /// It has broken links that other nodes do not have, and hands its groups to those.
+    Impaired,
+    /// Its disk is slow or full, it lacks links to a majority, its clock is wrong, or it is stopping.
+    Unfit,
+}
+
+impl NodeStanding {
+    /// The name in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            NodeStanding::Well => "well",
+            NodeStanding::Recovering => "recovering",
+            NodeStanding::Impaired => "impaired",
+            NodeStanding::Unfit => "unfit",
+        }
+    }
 }
 
 /// A committed command on which the state machine of a Raft group has failed.
@@ -93,6 +157,12 @@ pub struct ClusterNode {
     /// `active`, `unreachable`, `leaving` or `dead`; `failed` or `full` if its store cannot be written;
     /// `rebuilding` after a start from an old copy of its data; or `behind` if its directory is not current.
     pub state: String,
+    /// Its fitness to lead; `null` if the responding node has no recent report from it.
+    #[serde(default)]
+    pub standing: Option<NodeStanding>,
+    /// The time that a write to its disk takes, in milliseconds; `null` without a recent report.
+    #[serde(default)]
+    pub disk_latency_ms: Option<u64>,
     /// Whether the responding node can reach it.
     pub reachable: bool,
     /// The last connection error.
@@ -103,7 +173,7 @@ pub struct ClusterNode {
     pub format: Option<u32>,
     /// The negotiated version of the mesh protocol.
     pub protocol: Option<u16>,
-    /// Whether every group keeps a quorum without this node.
+    /// Whether every group keeps a quorum of healthy voters without this node.
     pub safe_to_stop: bool,
     /// The reason for `safe_to_stop`, in words.
     pub advice: String,

@@ -25,9 +25,11 @@ async fn live(State(api): State<ClusterApi>) -> Json<wire::Liveness> {
 async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wire::Readiness>) {
     let stall = api.health.disabling_stall().await;
     let health = api.mail.store().health();
-    let led = api.health.has_leaders();
+    let obstacle = api.health.waiting_for();
+    let led = obstacle.is_none();
     let ready = led && health != Health::Failed && stall.is_none();
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: api.peers.waiting_for().or(stall) }))
+    let failure = (health == Health::Failed).then(|| "an operator, because its store has failed".to_owned());
+    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: failure.or(obstacle).or(stall) }))
 }

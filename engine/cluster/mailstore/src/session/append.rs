@@ -1,8 +1,8 @@
 //! Appends and replaces messages (RFC 9051 §6.3.12, RFC 3502, RFC 8508). All messages of a batch are
 //! one command, so either all arrive or none.
 
-use super::{AccountSession, INLINE_BYTES_MAX, Snapshot, blocking};
-use crate::{Error, LineEndings, Spool};
+use super::{AccountSession, INLINE_BYTES_MAX, Snapshot};
+use crate::{Error, LineEndings, Spool, spooling};
 use bytes::Bytes;
 use estafette_mailbox::{
     Action, COMMAND_MESSAGES_MAX, Flags, MailboxName, MailboxRef, NewMessage, Refusal, Response, read,
@@ -78,7 +78,7 @@ impl AccountSession {
                 Spool::new(&self.mail.store)?.with_line_endings(line_endings)
             }
         };
-        blocking(move || spool.push(&pieces).map(|()| spool)).await
+        spooling(&self.mail.store, move || spool.push(&pieces).map(|()| spool)).await
     }
 
     /// Appends one message; see [`AccountSession::stage`].
@@ -132,7 +132,8 @@ impl AccountSession {
         let describe = move |blob: NewBlob| Ok::<_, Error>((NewMessage::of(&blob, flags, date_ms)?, blob));
         let (message, blob) = match spool {
             Some(mut spool) => {
-                blocking(move || describe(spool.push(&pieces).and_then(|()| spool.finish())?)).await?
+                let finish = move || describe(spool.push(&pieces).and_then(|()| spool.finish())?);
+                spooling(&self.mail.store, finish).await?
             }
             None if is_large => self.compute(true, move || describe(NewBlob::of(pieces))).await?,
             None => {

@@ -1,7 +1,7 @@
 //! Composes a message from new bytes and parts of stored messages (RFC 4469), with bounded memory.
 
 use super::{AccountSession, AppendBatch, blocking};
-use crate::{Error, LineEndings, Spool};
+use crate::{Error, LineEndings, Spool, spooling};
 use bytes::Bytes;
 use estafette_mailbox::{Flags, MailboxName, NewMessage, Refusal, read};
 use estafette_mime::Structure;
@@ -73,7 +73,7 @@ impl AccountSession {
     /// [`Error::is_disk_full`].
     #[crate::boxed]
     pub async fn finish_spool(&self, mut spool: Spool, pieces: Vec<Bytes>) -> Result<NewBlob, Error> {
-        blocking(move || spool.push(&pieces).and_then(|()| spool.finish())).await
+        spooling(&self.mail.store, move || spool.push(&pieces).and_then(|()| spool.finish())).await
     }
 
     /// Returns the blob and the structure of a message in any mailbox. Returns `None` if there is no

@@ -6,6 +6,7 @@ import { useState } from 'react';
 import { ColdTier } from './ColdTier';
 import { CompareDialog, JoinDialog, MoveDialog, RebalanceDialog } from './dialogs';
 import { FailedCommands } from './FailedCommands';
+import { Faults } from './Faults';
 import { Nodes } from './Nodes';
 
 const LIVE = { refetchInterval: 5000 };
@@ -145,6 +146,7 @@ export default function Cluster() {
       <Loaded query={cluster}>
         {(data) => (
           <>
+            <Faults faults={data.faults ?? []} />
             {data.failed_commands?.length ? (
               <FailedCommands commands={data.failed_commands} />
             ) : null}

@@ -6,6 +6,7 @@ import {
   confirm,
   Meter,
   Muted,
+  Row,
   Stack,
   Table,
   toast,
@@ -15,7 +16,10 @@ import {
 } from '@/ui';
 import { Play, Trash2, Unplug, Waves } from 'lucide-react';
 
-type Node = Pick<Schemas['ClusterNode'], 'id' | 'state' | 'zone' | 'address' | 'safe_to_stop'>;
+type Node = Pick<
+  Schemas['ClusterNode'],
+  'id' | 'state' | 'standing' | 'zone' | 'address' | 'safe_to_stop'
+>;
 
 const TONES: Record<string, Tone> = {
   active: 'success',
@@ -23,6 +27,8 @@ const TONES: Record<string, Tone> = {
   unreachable: 'warning',
   rebuilding: 'warning',
   behind: 'warning',
+  recovering: 'info',
+  impaired: 'warning',
 };
 
 export function Nodes({ cluster }: { cluster: Schemas['ClusterStatus'] }) {
@@ -33,7 +39,14 @@ export function Nodes({ cluster }: { cluster: Schemas['ClusterStatus'] }) {
     { refetchInterval: 15000 },
   );
   const about = (row: Node) => activity.data?.nodes.find(({ node }) => node === row.id);
-  const alone = { id: cluster.node, state: 'active', zone: '', address: '', safe_to_stop: false };
+  const alone = {
+    id: cluster.node,
+    state: 'active',
+    standing: null,
+    zone: '',
+    address: '',
+    safe_to_stop: false,
+  };
   const rows: Node[] = cluster.nodes.length > 0 ? cluster.nodes : [alone];
   const replicas = (row: Node) =>
     cluster.groups.filter(({ members }) => members.some(({ node }) => node === row.id)).length;
@@ -119,8 +132,13 @@ export function Nodes({ cluster }: { cluster: Schemas['ClusterStatus'] }) {
     {
       id: 'state',
       header: t('state'),
-      cell: ({ state }) => (
-        <Badge tone={TONES[state] ?? 'danger'}>{t(`cluster-state-${state}`)}</Badge>
+      cell: ({ state, standing }) => (
+        <Row>
+          <Badge tone={TONES[state] ?? 'danger'}>{t(`cluster-state-${state}`)}</Badge>
+          {standing && standing !== 'well' && (
+            <Badge tone={TONES[standing] ?? 'danger'}>{t(`cluster-standing-${standing}`)}</Badge>
+          )}
+        </Row>
       ),
     },
     { id: 'version', header: t('cluster-version'), cell: (row) => about(row)?.version },

@@ -1,6 +1,6 @@
 cluster-help = The nodes, and where the accounts are stored. Before you restart a node, check that it is safe to stop.
 cluster-nodes = Nodes
-cluster-nodes-help = A node is safe to stop if every shard keeps a quorum (more than half of its replicas) without it.
+cluster-nodes-help = A node is safe to stop if every shard keeps a quorum (more than half of its replicas) on healthy nodes without it.
 cluster-standalone = This server is a single node. With three, it keeps working when one fails.
 cluster-node = Node { $node }
 cluster-version = Version
@@ -18,6 +18,21 @@ cluster-state-failed = Store failed
 cluster-state-full = Disk full
 cluster-state-rebuilding = Rebuilding
 cluster-state-behind = Not up to date
+cluster-standing-recovering = Recovering
+cluster-standing-impaired = Broken links
+cluster-standing-unfit = Unfit to lead
+cluster-fault-slow-disk = The disk of node { $node } is slow or stalled.
+cluster-fault-slow-disk-help = A write to { $place } takes { $seconds } s. Check the disk or its volume.
+cluster-fault-data-directory = its data directory
+cluster-fault-broken-link = { $count ->
+    [one] Node { $callers } cannot call node { $node }.
+   *[other] Nodes { $callers } cannot call node { $node }.
+}
+cluster-fault-broken-link-help = Check that the node runs at { $address }, and the firewall, the routes and the MTU on the way.
+cluster-fault-wrong-clock = The clock of node { $node } is wrong.
+cluster-fault-clock-ahead = It is { $time } ahead of the other nodes. Check its time service.
+cluster-fault-clock-behind = It is { $time } behind the other nodes. Check its time service.
+cluster-fault-stopping = Node { $node } is stopping.
 cluster-drain = Drain
 cluster-draining = The replicas of node { $node } are moving to other nodes.
 cluster-activate = Stop draining

@@ -1,6 +1,6 @@
 cluster-help = Les nœuds et l’emplacement des comptes. Avant de redémarrer un nœud, vérifiez que son arrêt est sans risque.
 cluster-nodes = Nœuds
-cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui le quorum (plus de la moitié de ses répliques).
+cluster-nodes-help = Un nœud peut être arrêté sans risque si chaque partition conserve sans lui le quorum (plus de la moitié de ses répliques) sur des nœuds en bon état.
 cluster-standalone = Ce serveur n’a qu’un nœud. Avec trois, il continue de fonctionner si l’un d’eux tombe en panne.
 cluster-node = Nœud { $node }
 cluster-version = Version
@@ -18,6 +18,21 @@ cluster-state-failed = Stockage en panne
 cluster-state-full = Disque plein
 cluster-state-rebuilding = En reconstruction
 cluster-state-behind = Pas à jour
+cluster-standing-recovering = En rétablissement
+cluster-standing-impaired = Liaisons coupées
+cluster-standing-unfit = Inapte au rôle de leader
+cluster-fault-slow-disk = Le disque du nœud { $node } est lent ou bloqué.
+cluster-fault-slow-disk-help = Une écriture dans { $place } prend { $seconds } s. Vérifiez le disque ou son volume.
+cluster-fault-data-directory = son répertoire de données
+cluster-fault-broken-link = { $count ->
+    [one] Le nœud { $callers } ne peut pas joindre le nœud { $node }.
+   *[other] Les nœuds { $callers } ne peuvent pas joindre le nœud { $node }.
+}
+cluster-fault-broken-link-help = Vérifiez que le nœud fonctionne à l’adresse { $address }, ainsi que le pare-feu, les routes et la MTU sur le trajet.
+cluster-fault-wrong-clock = L’horloge du nœud { $node } est déréglée.
+cluster-fault-clock-ahead = Elle avance de { $time } sur les autres nœuds. Vérifiez son service de temps.
+cluster-fault-clock-behind = Elle retarde de { $time } sur les autres nœuds. Vérifiez son service de temps.
+cluster-fault-stopping = Le nœud { $node } est en cours d’arrêt.
 cluster-drain = Vider
 cluster-draining = Les répliques du nœud { $node } sont déplacées vers d’autres nœuds.
 cluster-activate = Arrêter le vidage
