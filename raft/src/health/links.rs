@@ -17,6 +17,13 @@ const SILENCE_MAX: Duration = Duration::from_secs(3);
 const FAILURES_MIN: u32 = 2;
 /// The interval between probes of a node whose program does not know them, and logs each as an error.
 const UNSUPPORTED_PAUSE: Duration = Duration::from_secs(60);
+/// Raft waits this long for the answer to a heartbeat. A leader confirms nothing over a slower link, yet its
+/// heartbeats still arrive and prevent an election.
+const SLOW_ROUND_TRIP: Duration = Duration::from_millis(400);
+/// A link with a shorter round trip is fast.
+const FAST_ROUND_TRIP: Duration = Duration::from_millis(100);
+/// How long a link counts as fast. It is so short that no link breaks when all become slow at once.
+const FAST_LINK_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The links with all other nodes.
 #[derive(Debug, Default)]
@@ -28,6 +35,8 @@ struct Link {
     answered_at: Instant,
     /// When a probe of the peer last arrived, or else when it became known.
     called_at: Instant,
+    /// When the peer last answered within [`FAST_ROUND_TRIP`].
+    fast_at: Option<Instant>,
     /// The number of probes that have failed since the last answer.
     failures: u32,
     /// Whether the last answer said that the peer runs an older program.
@@ -52,17 +61,40 @@ impl Links {
     pub(super) fn set_peers(&mut self, peers: &BTreeSet<NodeId>, now: Instant) {
         self.0.retain(|node, _| peers.contains(node));
         for peer in peers {
-            let new =
-                Link { answered_at: now, called_at: now, failures: 0, is_unsupported: false, report: None };
+            let new = Link {
+                answered_at: now,
+                called_at: now,
+                fast_at: None,
+                failures: 0,
+                is_unsupported: false,
+                report: None,
+            };
             self.0.entry(*peer).or_insert(new);
         }
     }
 
     /// Records the answer to a probe. An older program answers without a report.
-    pub(super) fn answered(&mut self, peer: NodeId, report: Option<HealthReport>, now: Instant) {
+    ///
+    /// A slow answer counts as a failure if either node has a fast link. Otherwise all may be overloaded.
+    pub(super) fn answered(
+        &mut self,
+        peer: NodeId,
+        report: Option<HealthReport>,
+        round_trip: Duration,
+        now: Instant,
+    ) {
+        let is_too_slow = round_trip >= SLOW_ROUND_TRIP
+            && report.as_ref().is_some_and(|report| report.has_fast_link || self.has_fast_link(now));
         let Some(link) = self.0.get_mut(&peer) else { return };
-        link.answered_at = now;
-        link.failures = 0;
+        if is_too_slow {
+            link.failures = link.failures.saturating_add(1);
+        } else {
+            link.answered_at = now;
+            link.failures = 0;
+        }
+        if round_trip < FAST_ROUND_TRIP {
+            link.fast_at = Some(now);
+        }
         link.is_unsupported = report.is_none();
         link.report = report.map(|report| (report, now));
     }
@@ -92,6 +124,12 @@ impl Links {
     /// The number of probes of `peer` that have failed since its last answer.
     pub(super) fn failures(&self, peer: NodeId) -> u32 {
         self.0.get(&peer).map_or(0, |link| link.failures)
+    }
+
+    /// See [`HealthReport::has_fast_link`].
+    pub(super) fn has_fast_link(&self, now: Instant) -> bool {
+        let mut fast = self.0.values().filter_map(|link| link.fast_at);
+        fast.any(|at| now.saturating_duration_since(at) < FAST_LINK_LIFETIME)
     }
 
     /// See [`HealthReport::cannot_call`].

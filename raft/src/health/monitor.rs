@@ -133,6 +133,7 @@ impl Monitor {
             cannot_call: links.cannot_call(now),
             not_called_by: links.not_called_by(client.id, now),
             followed: followed.into_iter().collect(),
+            has_fast_link: links.has_fast_link(now),
             ..HealthReport::default()
         };
         Observation {
@@ -206,14 +207,16 @@ impl Monitor {
 
 /// Probes `peer`, and records the outcome.
 async fn probe(client: Arc<PeerClient>, peer: NodeId, is_padded: bool) -> Option<TransportError> {
+    let sent = Instant::now();
     let outcome = client.probe(peer, is_padded).await;
     let mut links = client.health.links.lock();
     match outcome {
         Ok(report) => {
-            if links.failures(peer) > 0 {
+            let had_failed = links.failures(peer) > 0;
+            links.answered(peer, report, sent.elapsed(), Instant::now());
+            if had_failed && links.failures(peer) == 0 {
                 client.health.news.notify_one();
             }
-            links.answered(peer, report, Instant::now());
             None
         }
         Err(error) => {

@@ -16,12 +16,14 @@ pub struct HealthReport {
     #[n(1)] pub obstacle: Option<Obstacle>,
     /// The milliseconds that its last write to disk took, or that the present one has taken if that is more.
     #[n(2)] pub disk_latency_ms: u64,
-    /// The nodes that have answered none of its probes for some seconds, in ascending order.
+    /// The nodes that have answered none of its probes in time for some seconds, in ascending order.
     #[n(3)] pub cannot_call: Vec<NodeId>,
     /// The nodes that answer its probes, but whose own probes do not arrive, in ascending order.
     #[n(4)] pub not_called_by: Vec<NodeId>,
     /// The active leaders of its groups, in ascending order. The node itself can be one of them.
     #[n(5)] pub followed: Vec<NodeId>,
+    /// Whether some node has just answered it quickly, which shows that it is not overloaded itself.
+    #[n(6)] pub has_fast_link: bool,
 }
 
 /// How fit a node is to lead. A lower value is better.

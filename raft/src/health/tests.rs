@@ -154,11 +154,33 @@ fn a_link_breaks_after_several_failures_and_some_seconds() {
     assert_eq!(links.cannot_call(late - ROUND), []);
     assert_eq!(links.cannot_call(late), [peer]);
 
-    links.answered(peer, Some(cannot_call(&[1])), late);
+    links.answered(peer, Some(cannot_call(&[1])), Duration::ZERO, late);
     assert_eq!(links.cannot_call(late), []);
     assert_eq!(links.not_called_by(OWN, late), [peer]);
     links.called(peer, cannot_call(&[1]), late);
     assert_eq!(links.not_called_by(OWN, late), [], "the report is older than its probe");
+}
+
+#[test]
+fn a_slow_link_breaks_unless_all_links_are_slow() {
+    let fast = Duration::from_millis(1);
+    let slow = Duration::from_millis(600);
+    // Node 2 answers slowly. All links were fast before.
+    let broken = |round_trip_to_third, has_fast_link| {
+        let mut now = Instant::now();
+        let mut links = Links::default();
+        links.set_peers(&nodes(&[2, 3]), now);
+        links.answered(NodeId(3), Some(disk(1)), fast, now);
+        for _ in 0..8 {
+            now += ROUND;
+            links.answered(NodeId(2), Some(HealthReport { has_fast_link, ..disk(1) }), slow, now);
+            links.answered(NodeId(3), Some(disk(1)), round_trip_to_third, now);
+        }
+        links.cannot_call(now)
+    };
+    assert_eq!(broken(fast, false), [NodeId(2)], "this node has a fast link");
+    assert_eq!(broken(slow, true), [NodeId(2)], "the peer has a fast link");
+    assert_eq!(broken(slow, false), []);
 }
 
 #[test]
@@ -167,7 +189,7 @@ fn an_older_program_is_rarely_probed_until_it_sends_a_probe() {
     let peer = NodeId(2);
     let mut links = Links::default();
     links.set_peers(&BTreeSet::from([peer]), now);
-    links.answered(peer, None, now);
+    links.answered(peer, None, Duration::ZERO, now);
     assert_eq!(links.due(now + ROUND * 100), []);
     assert_eq!(links.cannot_call(now + ROUND * 100), []);
     links.called(peer, disk(1), now);
@@ -233,6 +255,7 @@ fn probes_keep_their_format() {
         cannot_call: nodes(&[2]),
         not_called_by: nodes(&[3]),
         followed: nodes(&[4]),
+        has_fast_link: true,
     };
     let obstacles = [
         Obstacle::SlowDisk { latency_ms: 900, peers_ms: 2 },
