@@ -192,7 +192,7 @@ impl GroupClient {
     ) -> Result<Bytes, Error> {
         let attempt = || self.attempt(proposal.clone(), wait.until);
         // A node with a stalled disk cannot store the term of the next leader, so it never finds that leader.
-        let works = || self.group.status().running && !self.group.0.client.health.report().has_slow_disk();
+        let works = || self.group.status().running && !self.group.has_slow_disk();
         propose_with_retries(self.group.id(), attempt, works, || self.group.advanced_at(), retry, wait).await
     }
 

@@ -5,8 +5,9 @@
 //! index after a crash. Responses are sent only after the transaction is written and the state
 //! machine has published it.
 //!
-//! A round holds a thread of Raft only for a few milliseconds of brief commands. All further work, and
-//! its write, run aside, while another thread serves the heartbeats and the other groups.
+//! A round holds a thread of Raft only for a few milliseconds of brief commands. All further work runs
+//! aside, while another thread serves the heartbeats and the other groups. So does the write of a group
+//! that has peers.
 
 mod stall;
 
@@ -344,10 +345,11 @@ impl StateMachine {
         };
         round.tx.put(Family::RaftMeta, key, codec::encode_applied(&self.applied));
         // Even a write without an fsync can hang, and the node must then still answer its peers.
-        let mut written = aside_if(true, || self.shared.store.try_apply(&round.tx));
+        let may_block = round.is_long() || self.shared.has_peers.load(Ordering::Relaxed);
+        let mut written = aside_if(may_block, || self.shared.store.try_apply(&round.tx));
         while self.shared.waits_for_space(&written) {
             tokio::time::sleep(SPACE_RETRY_INTERVAL).await;
-            written = aside_if(true, || self.shared.store.try_apply(&round.tx));
+            written = aside_if(may_block, || self.shared.store.try_apply(&round.tx));
         }
         written?;
         let round = std::mem::replace(round, Round::new(&self.shared, &self.row_cache));

@@ -268,6 +268,8 @@ def test_open_sessions_of_a_node_with_a_frozen_disk_get_their_answers(three):
             # The first read of a message stores its structure, and a large message is spooled.
             assert reader.fetch("*", "(BODYSTRUCTURE)")[0] == "OK"
             assert 400 <= sender.data(large)[0] < 500
+            # The node could not read this change back, so it must not answer with the old flags.
+            assert reader.store("*", "+FLAGS", r"\Flagged")[0] == "NO"
             assert "shared thread is stalled" not in ill.whole_log()
 
 
