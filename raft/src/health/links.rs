@@ -31,7 +31,7 @@ pub(super) struct Links(BTreeMap<NodeId, Link>);
 
 #[derive(Debug)]
 struct Link {
-    /// When the peer last answered a probe, or else when it became known.
+    /// When the peer last answered a probe, or when it became known or returned if that is later.
     answered_at: Instant,
     /// When a probe of the peer last arrived, or else when it became known.
     called_at: Instant,
@@ -108,6 +108,10 @@ impl Links {
     /// Records a probe that `peer` has sent.
     pub(super) fn called(&mut self, peer: NodeId, report: HealthReport, now: Instant) {
         let Some(link) = self.0.get_mut(&peer) else { return };
+        // A peer that returns gets the time to accept this node's connection, like a new one.
+        if now.saturating_duration_since(link.called_at) >= SILENCE_MAX {
+            link.answered_at = now;
+        }
         link.called_at = now;
         link.is_unsupported = false;
         link.report = Some((report, now));

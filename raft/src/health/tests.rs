@@ -162,6 +162,25 @@ fn a_link_breaks_after_several_failures_and_some_seconds() {
 }
 
 #[test]
+fn a_peer_that_returns_gets_some_seconds_to_answer() {
+    let mut now = Instant::now();
+    let peer = NodeId(2);
+    let mut links = Links::default();
+    links.set_peers(&BTreeSet::from([peer]), now);
+    links.failed(peer);
+    links.failed(peer);
+    now += Duration::from_secs(60);
+    assert_eq!(links.cannot_call(now), [peer]);
+    for _ in 0..6 {
+        links.called(peer, disk(1), now);
+        assert_eq!(links.cannot_call(now), []);
+        now += ROUND;
+    }
+    links.called(peer, disk(1), now);
+    assert_eq!(links.cannot_call(now), [peer], "its port is closed");
+}
+
+#[test]
 fn a_slow_link_breaks_unless_all_links_are_slow() {
     let fast = Duration::from_millis(1);
     let slow = Duration::from_millis(600);
