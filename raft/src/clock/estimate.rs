@@ -185,7 +185,8 @@ impl Estimate {
                 origins.filter(|origin_ms| *origin_ms >= floor_ms).min().unwrap_or(floor_ms)
             }
             ClockState::Jumped { .. } if self.holds_back(now) => self.trusted.origin_ms,
-            ClockState::Jumped { .. } => own_ms,
+            // What is stamped too early would expire early, once the clock has been corrected.
+            ClockState::Jumped { .. } => own_ms.max(self.trusted.origin_ms),
         };
         origin_ms.saturating_add(now.monotonic_ms)
     }

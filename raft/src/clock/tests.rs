@@ -183,7 +183,7 @@ fn a_single_node_believes_a_jump_after_a_day() {
         assert_eq!(node.set_error(offset_ms), Jumped { offset_ms, remaining_ms: DAY.unsigned_abs() });
         assert_eq!(node.stamp_error(), 0);
         node.wait(5 * MINUTE);
-        assert_eq!(node.stamp_error(), offset_ms);
+        assert_eq!(node.stamp_error(), offset_ms.max(0));
         assert!(matches!(node.wait(DAY - 6 * MINUTE), Jumped { .. }));
         assert_eq!(node.wait(MINUTE), Confirmed);
     }
@@ -233,6 +233,13 @@ fn after_a_long_downtime_mail_has_the_right_date_and_the_doubt_ends_by_itself() 
     node.wait(13 * HOUR);
     assert!(matches!(node.restart(MINUTE, 0, true), Jumped { .. }));
     assert_eq!(node.wait(11 * HOUR), Confirmed);
+}
+
+#[test]
+fn a_clock_that_is_behind_after_a_reboot_dates_nothing_before_the_last_run() {
+    let mut node = Node::settled(1);
+    assert!(matches!(node.restart(MINUTE, -30 * DAY, true), Jumped { .. }));
+    assert!(node.stamp_error().abs() <= 2 * MINUTE, "{}", node.stamp_error());
 }
 
 #[test]

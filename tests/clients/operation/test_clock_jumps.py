@@ -1,5 +1,7 @@
 """Tests that a single node destroys nothing after a jump of its clock, until the time is confirmed."""
 
+import base64
+import hmac
 import pathlib
 import time
 
@@ -14,6 +16,7 @@ from mail import wait_for
 from nodes import Node, free_port
 from tenants import Tenant, console
 from test_relay import queued, send, settings
+from test_srs import refusal, srs
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
@@ -127,3 +130,16 @@ def test_entries_with_an_unconfirmed_time_expire_nothing(node):
     delete_account(node, node.accounts[3]["username"])
     node.command("cluster", "time", "repair", "control")
     assert audit_actions(node)[-len(before):] == before and len(deleted_accounts(node)) == 3
+
+
+def test_a_bounce_is_not_rejected_on_the_word_of_one_clock(node):
+    day = int(time.time() // 86400)
+    digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+    stamp = digits[day // 32 % 32] + digits[day % 32]
+    digest = base64.b64encode(hmac.digest(b"known", f"{stamp}example.netann".lower().encode(), "sha1"))
+    address = f"SRS0={digest[:4].decode()}={stamp}=example.net=ann@{node.domain}"
+    srs(node, "import", "-", input="known\n")
+    node.clock.ahead(30)
+    assert refusal(node, address).startswith("450")
+    node.clock.advance(30)
+    assert "Expired SRS address" in refusal(node, address)

@@ -2,7 +2,8 @@
 //!
 //! The audit log is ordered by time, and webhooks follow it. Its entries from the future all get the
 //! new time, and their sequence numbers keep them in order. Deletions get it too, so that they become
-//! final. Cut-offs keep their time, because an earlier one could revive a credential.
+//! final, and so do the times that would delay a security notice or suspend hijack detection. Cut-offs
+//! keep their time, because an earlier one could revive a credential.
 
 use crate::audit::{self, AuditEntry};
 use crate::error::Error;
@@ -32,7 +33,7 @@ pub(crate) fn audit_moves(rows: &dyn RowSource, time_ms: u64) -> Result<Moves, E
 }
 
 impl Directory {
-    /// Redates the records that refer to the audit log, and the deletions.
+    /// Redates the records that refer to the audit log, the deletions, the security notices and the holds.
     pub(crate) fn rewind(&mut self, time_ms: u64, rows: &mut impl Rows) -> Result<(), Error> {
         let mut changed: Vec<Record> = Vec::new();
         let redated = |at: EventPosition| EventPosition { time_ms: at.time_ms.min(time_ms), ..at };
@@ -52,6 +53,23 @@ impl Directory {
             let mut deleted = DeletedDomain::clone(old);
             deleted.note.time_ms = time_ms;
             changed.push(deleted.into());
+        }
+        for (id, old) in &self.announcements {
+            let redated = old.redated(time_ms);
+            if redated != *old {
+                changed.push(Record::Announcements(*id, redated));
+            }
+        }
+        for (id, old) in &self.account_sending {
+            let mut sending = old.clone();
+            sending.released_ms = old.released_ms.min(time_ms);
+            sending.appointed_ms = old.appointed_ms.map(|appointed_ms| appointed_ms.min(time_ms));
+            if let Some(hold) = &mut sending.hold {
+                hold.since_ms = hold.since_ms.min(time_ms);
+            }
+            if sending != *old {
+                changed.push(Record::AccountSending(*id, sending));
+            }
         }
         if self.counters.audit_from_ms > time_ms {
             let mut counters = self.counters;

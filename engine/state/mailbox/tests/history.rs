@@ -302,11 +302,13 @@ fn records_from_the_future_expire_after_a_rewind() {
     node.time_ms += 400 * DAY_MS;
     node.append_and_expunge(200, 1);
     node.time_ms = now_ms;
+    // This deletion comes between two steps of the repair.
+    node.append_and_expunge(1, 1);
     let mut tx = node.store.transaction();
     assert!(!rewind(AT.shard, now_ms, &mut tx).unwrap());
     node.store.apply(tx).unwrap();
-    assert_eq!(node.references(), 201);
-    for expired in [1, 200] {
+    assert_eq!(node.references(), 202);
+    for expired in [1, 201] {
         node.time_ms += DAY_MS / 2;
         assert_eq!(node.run(Action::History(HistoryAction::Expire)), outcome(expired, false));
     }

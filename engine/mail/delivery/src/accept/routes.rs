@@ -194,6 +194,8 @@ impl Acceptor {
             return Ok(resolution);
         }
         let has_route = || self.verifier.has_route(&to.domain);
+        let is_time_in_doubt =
+            || self.mail.as_ref().is_some_and(|mail| mail.peers().confirmed_time_ms().is_none());
         match (crate::srs::resolve(directory, self.directory().data_key(), to), start) {
             (Ok(Resolution::OldServer), Start::Here) => Ok(directory.resolve_here(to)),
             (Ok(Resolution::Unknown), Start::Address)
@@ -204,6 +206,10 @@ impl Acceptor {
             // The old server forwards mail too, under SRS addresses of its own.
             (Err(_), Start::Address) if directory.resolve(to) == Resolution::OldServer => {
                 Ok(Resolution::OldServer)
+            }
+            // The refusal would be permanent, and would rest on this node's clock alone.
+            (Err(Problem::Srs(estafette_srs::Error::Expired)), _) if is_time_in_doubt() => {
+                Err(Problem::Unverified)
             }
             (resolved, _) => resolved,
         }

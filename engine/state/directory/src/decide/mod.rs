@@ -134,6 +134,8 @@ fn apply_each(
 pub(crate) struct Draft<'a> {
     pub(crate) directory: &'a Directory,
     pub(crate) time_ms: u64,
+    /// See [`At::time_in_doubt`].
+    pub(crate) time_in_doubt: bool,
     pub(crate) actor: String,
     /// Whether the actor has the permissions of an operator.
     pub(crate) by_operator: bool,
@@ -157,7 +159,7 @@ impl Directory {
     /// # Errors
     /// The [`Refusal`] that the command would get now.
     pub fn validate(&self, command: &Command) -> Result<(), Refusal> {
-        self.decide(0, command).map(drop)
+        self.decide(At::default(), command).map(drop)
     }
 
     /// Like [`Directory::validate`], but also returns the bytes of the rows of customers that the
@@ -166,7 +168,7 @@ impl Directory {
     /// # Errors
     /// The [`Refusal`] that the command would get now.
     pub fn weigh(&self, command: &Command) -> Result<u64, Refusal> {
-        self.decide(0, command).map(|(draft, _)| draft.written_bytes())
+        self.decide(At::default(), command).map(|(draft, _)| draft.written_bytes())
     }
 
     /// Applies a committed command, or refuses it and changes nothing. The result is deterministic.
@@ -188,7 +190,7 @@ impl Directory {
     }
 
     pub(crate) fn decide_all(&self, at: &At, command: &Command) -> Result<(Vec<Write>, Conclusion), Refusal> {
-        let (Draft { counters, writes, mut audit, actor, .. }, reply) = self.decide(at.time_ms, command)?;
+        let (Draft { counters, writes, mut audit, actor, .. }, reply) = self.decide(*at, command)?;
         audit.events.extend(self.events_of(&writes));
         let names = self.name_changes(&writes);
         Ok((writes, Conclusion { counters, names, actor, audit, reply }))
@@ -293,7 +295,8 @@ impl Directory {
         Ok(())
     }
 
-    pub(crate) fn decide(&self, time_ms: u64, command: &Command) -> Result<(Draft<'_>, Reply), Refusal> {
+    pub(crate) fn decide(&self, at: At, command: &Command) -> Result<(Draft<'_>, Reply), Refusal> {
+        let At { time_ms, time_in_doubt, .. } = at;
         let actor = match command.actor {
             Actor::System => "system".to_owned(),
             _ if matches!(command.change, Change::ColdTier(crate::ColdTierChange::Init { .. })) => {
@@ -325,6 +328,7 @@ impl Directory {
         let mut draft = Draft {
             directory: self,
             time_ms,
+            time_in_doubt,
             actor,
             by_operator,
             reseller,

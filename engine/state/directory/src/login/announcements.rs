@@ -83,8 +83,9 @@ impl Announcements {
     }
 
     /// Records an attempt that has announced the events up to the sequence number `through`, or has
-    /// failed. A failure counts in the rate too, because it may have reached some recipients.
-    pub(crate) fn attempted(&mut self, through: Option<u64>, now_ms: u64) {
+    /// failed. A failure counts in the rate too, because it may have reached some recipients. No
+    /// event is given up while the time is in doubt.
+    pub(crate) fn attempted(&mut self, through: Option<u64>, now_ms: u64, time_in_doubt: bool) {
         if self.events.is_empty() {
             return;
         }
@@ -93,8 +94,20 @@ impl Announcements {
             self.events.retain(|event| event.sequence > through);
             self.omitted = 0;
         } else {
-            self.events.retain(|event| now_ms.saturating_sub(event.time_ms) < GIVE_UP_MS);
+            self.events.retain(|event| time_in_doubt || now_ms.saturating_sub(event.time_ms) < GIVE_UP_MS);
             self.retry_ms = now_ms.saturating_add(RETRY_MS);
+        }
+    }
+
+    /// Returns the record with no time later than `time_ms`. A whole burst is then available.
+    pub(crate) fn redated(&self, time_ms: u64) -> Announcements {
+        let redated =
+            |event: &SecurityEvent| SecurityEvent { time_ms: event.time_ms.min(time_ms), ..event.clone() };
+        Announcements {
+            events: self.events.iter().map(redated).collect(),
+            omitted: self.omitted,
+            refilled_ms: self.refilled_ms.min(time_ms),
+            retry_ms: self.retry_ms.min(time_ms),
         }
     }
 

@@ -14,6 +14,8 @@ use estafette_types::ShardId;
 
 /// The number of records after which a call takes no further account.
 const RECORDS_MAX: u64 = 50_000;
+/// Writes go on between the calls of one repair, so records of this age can hide some from the future.
+const REPAIR_TIME_MAX_MS: u64 = 60 * 60 * 1000;
 
 /// Gives the time `time_ms` to the records of the histories that have a later one. Returns whether it
 /// has stopped at a limit, and must be called again.
@@ -44,10 +46,11 @@ fn rewind_account(at: AccountRef, time_ms: u64, tx: &mut Transaction) -> Result<
         let range = queue.range(at, before.extent(queue).first, u64::MAX);
         for row in tx.scan(Family::Row, range, Direction::Backward)? {
             let (sequence, entry) = Entry::of(&row?)?;
-            if entry.time_ms <= time_ms {
+            if entry.time_ms > time_ms {
+                later.push((sequence, entry));
+            } else if entry.time_ms.saturating_add(REPAIR_TIME_MAX_MS) < time_ms {
                 break;
             }
-            later.push((sequence, entry));
         }
         for (sequence, Entry { mut record, .. }) in later {
             records = records.saturating_add(record.place().1);

@@ -4,7 +4,7 @@
 use crate::account::forwards::{Forwards, forwarding_scripts, forwards, may_forward};
 use crate::account::scripts::ScriptLibrary;
 use crate::account::user_rules::UserRules;
-use crate::command::{Actor, Change, Command, Origin};
+use crate::command::{Actor, At, Change, Command, Origin};
 use crate::decide::{Draft, Write};
 use crate::login::announcements::SecurityEvent;
 use crate::login::credentials::{AccountCredentials, CredentialChange, CredentialEdit};
@@ -123,7 +123,7 @@ impl Directory {
     /// # Errors
     /// The [`Refusal`] that the command would get now.
     pub fn diverts_mail(&self, command: &Command) -> Result<bool, Refusal> {
-        let (draft, _) = self.decide(0, command)?;
+        let (draft, _) = self.decide(At::default(), command)?;
         let Some((before, after)) = draft.subject(&command.change) else { return Ok(false) };
         let diverting = [SecurityChange::Forward, SecurityChange::NoCopy, SecurityChange::Rules];
         let changes = self.forward_changes(before, after);
@@ -259,7 +259,7 @@ impl Draft<'_> {
     pub(crate) fn announced(&mut self, attempts: &[(AccountId, Option<u64>)]) {
         for (id, through) in attempts {
             let Some(mut waiting) = self.directory.announcements.get(id).cloned() else { continue };
-            waiting.attempted(*through, self.time_ms);
+            waiting.attempted(*through, self.time_ms, self.time_in_doubt);
             if waiting.events.is_empty() && waiting.due_ms() <= self.time_ms {
                 self.remove(RecordName::Announcements(*id));
             } else {
