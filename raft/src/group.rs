@@ -57,8 +57,6 @@ pub(crate) struct Limits {
 /// progress of the group's transfers. After this, the call still succeeds, although the write is not yet
 /// readable on this node.
 const READABLE_WAIT: Duration = Duration::from_secs(30);
-/// The interval at which that wait checks the health of the disk.
-const DISK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a forwarded proposal's blobs stay pinned while its entry has not yet reached this node.
 const PIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The interval between attempts to reach a leader while the leader state is unchanged.
@@ -165,7 +163,7 @@ impl Group {
                 let (index, response) =
                     self.until_replaced(leader, forwarded, Error::Interrupted { group }).await?;
                 if until == Until::Readable {
-                    self.wait_readable(index).await?;
+                    self.wait_readable(index).await;
                 } else {
                     self.pin_until_written(pin, index);
                 }
@@ -213,11 +211,7 @@ impl Group {
 
     /// Waits for a committed entry to be applied here. A lagging replica delays the caller but does
     /// not fail the call.
-    ///
-    /// # Errors
-    /// [`Error::Interrupted`] if the disk proves to be stalled. The caller would read the state from
-    /// before its own write.
-    async fn wait_readable(&self, index: u64) -> Result<(), Error> {
+    async fn wait_readable(&self, index: u64) {
         let mut left = self.0.shared.left.subscribe();
         let mut readable = self.0.shared.readable.subscribe();
         let applied = async { readable.wait_for(|readable| *readable >= index).await.is_ok() };
@@ -226,23 +220,13 @@ impl Group {
             let latest = self.advanced_at().map_or(began, |at| at.max(began));
             (latest + READABLE_WAIT).min(began + TRANSFER_TIME_MAX)
         };
-        let stalled = async {
-            loop {
-                tokio::time::sleep(DISK_POLL_INTERVAL).await;
-                if self.has_slow_disk() {
-                    break;
-                }
-            }
-        };
         tokio::select! {
             applied = until_moving_deadline(deadline, applied) => if applied != Some(true) {
                 let group = self.id();
                 tracing::warn!(%group, index, "replica is lagging; a committed write is not yet readable on this node");
             },
             _ = left.wait_for(|left| *left) => {}
-            () = stalled => return Err(Error::Interrupted { group: self.id() }),
         }
-        Ok(())
     }
 
     /// Returns whether this node's disk is stalled, or much slower than those of its peers.

@@ -74,8 +74,9 @@ impl Observation {
         self.voters.is_empty() || self.voters.iter().filter(is_linked).count() > self.voters.len() / 2
     }
 
+    /// The peers that could serve in place of this node, and that know the state of all their links.
     fn fit_peers(&self) -> impl Iterator<Item = &HealthReport> {
-        self.peers.values().filter(|peer| peer.standing != Standing::Unfit)
+        self.peers.values().filter(|peer| peer.standing != Standing::Unfit && !peer.has_doubtful_link)
     }
 
     fn has_better_linked_peer(&self) -> bool {

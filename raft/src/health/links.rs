@@ -37,6 +37,8 @@ struct Link {
     called_at: Instant,
     /// When the peer last answered within [`FAST_ROUND_TRIP`].
     fast_at: Option<Instant>,
+    /// Whether the peer has ever answered.
+    has_answered: bool,
     /// The number of probes that have failed since the last answer.
     failures: u32,
     /// Whether the last answer said that the peer runs an older program.
@@ -65,6 +67,7 @@ impl Links {
                 answered_at: now,
                 called_at: now,
                 fast_at: None,
+                has_answered: false,
                 failures: 0,
                 is_unsupported: false,
                 report: None,
@@ -95,6 +98,7 @@ impl Links {
         if round_trip < FAST_ROUND_TRIP {
             link.fast_at = Some(now);
         }
+        link.has_answered = true;
         link.is_unsupported = report.is_none();
         link.report = report.map(|report| (report, now));
     }
@@ -134,6 +138,12 @@ impl Links {
     pub(super) fn has_fast_link(&self, now: Instant) -> bool {
         let mut fast = self.0.values().filter_map(|link| link.fast_at);
         fast.any(|at| now.saturating_duration_since(at) < FAST_LINK_LIFETIME)
+    }
+
+    /// See [`HealthReport::has_doubtful_link`]. A node that is joining knows no peers at first.
+    pub(super) fn has_doubtful_link(&self, now: Instant) -> bool {
+        let is_doubtful = |link: &Link| (link.failures > 0 || !link.has_answered) && !link.is_silent(now);
+        self.0.is_empty() || self.0.values().any(is_doubtful)
     }
 
     /// See [`HealthReport::cannot_call`].

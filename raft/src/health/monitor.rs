@@ -1,7 +1,7 @@
 //! The task that probes the peers, assesses this node and acts on the result, twice a second.
 //!
 //! It runs on the threads of Raft, so that no user's work can make a node look ill. At most one
-//! [`Errand`] of each kind and subject is in progress, and a round waits for none of them.
+//! [`Operation`] of each kind and subject is in progress, and a round waits for none of them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,14 +32,14 @@ const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(2);
 
 /// Work that continues between rounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Errand {
+enum Operation {
     Probe(NodeId),
     GiveWay(GroupId),
     ReplaceLeader(GroupId),
 }
 
-/// An errand that has ended, and the error if it was a probe that failed.
-type Ended = (Errand, Option<TransportError>);
+/// An operation that has ended, and the error if it was a probe that failed.
+type Ended = (Operation, Option<TransportError>);
 
 struct Monitor {
     client: Arc<PeerClient>,
@@ -47,8 +47,8 @@ struct Monitor {
     lease: Duration,
     assessor: Assessor,
     rounds: u64,
-    begun: BTreeSet<Errand>,
-    errands: FuturesUnordered<BoxFuture<'static, Ended>>,
+    begun: BTreeSet<Operation>,
+    operations: FuturesUnordered<BoxFuture<'static, Ended>>,
 }
 
 /// Monitors the node for as long as `groups` returns its open groups.
@@ -59,22 +59,22 @@ pub(crate) async fn run(client: Arc<PeerClient>, lease: Duration, groups: impl F
         assessor: Assessor::default(),
         rounds: 0,
         begun: BTreeSet::new(),
-        errands: FuturesUnordered::new(),
+        operations: FuturesUnordered::new(),
     };
     let mut ticks = interval(ROUND_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let ended = tokio::select! {
             biased;
-            Some(ended) = monitor.errands.next() => Some(ended),
+            Some(ended) = monitor.operations.next() => Some(ended),
             _ = ticks.tick() => None,
             () = client.health.news.notified() => None,
         };
         let refusing = match ended {
-            Some((errand, error)) => {
-                monitor.begun.remove(&errand);
-                match (errand, error) {
-                    (Errand::Probe(peer), Some(TransportError::NotSent)) => Some(peer),
+            Some((operation, error)) => {
+                monitor.begun.remove(&operation);
+                match (operation, error) {
+                    (Operation::Probe(peer), Some(TransportError::NotSent)) => Some(peer),
                     _ => continue,
                 }
             }
@@ -89,9 +89,13 @@ pub(crate) async fn run(client: Arc<PeerClient>, lease: Duration, groups: impl F
 }
 
 impl Monitor {
-    fn begin(&mut self, errand: Errand, work: impl Future<Output = Option<TransportError>> + Send + 'static) {
-        if self.begun.insert(errand) {
-            self.errands.push(Box::pin(async move { (errand, work.await) }));
+    fn begin(
+        &mut self,
+        operation: Operation,
+        work: impl Future<Output = Option<TransportError>> + Send + 'static,
+    ) {
+        if self.begun.insert(operation) {
+            self.operations.push(Box::pin(async move { (operation, work.await) }));
         }
     }
 
@@ -104,7 +108,7 @@ impl Monitor {
         self.measure_disk(&seen);
         self.probe_peers(&seen, now);
         for group in groups.into_iter().filter(|group| group.follow_health(&report)) {
-            self.begin(Errand::GiveWay(group.id()), async move {
+            self.begin(Operation::GiveWay(group.id()), async move {
                 group.give_way().await;
                 None
             });
@@ -133,6 +137,7 @@ impl Monitor {
             cannot_call: links.cannot_call(now),
             not_called_by: links.not_called_by(client.id, now),
             followed: followed.into_iter().collect(),
+            has_doubtful_link: links.has_doubtful_link(now),
             has_fast_link: links.has_fast_link(now),
             ..HealthReport::default()
         };
@@ -187,7 +192,10 @@ impl Monitor {
             let has_failed = self.client.health.links.lock().failures(peer) > 0;
             let is_padded = has_failed || self.rounds.wrapping_add(peer.0).is_multiple_of(period);
             let client = Arc::clone(&self.client);
-            self.begin(Errand::Probe(peer), probe(client, peer, is_padded && !is_planted("probe-is-small")));
+            self.begin(
+                Operation::Probe(peer),
+                probe(client, peer, is_padded && !is_planted("probe-is-small")),
+            );
         }
     }
 
@@ -197,7 +205,7 @@ impl Monitor {
         // The elections of a group that has long been without its leader are openraft's.
         let is_affected = |group: &Group| group.remote_leader() == Some(peer) && group.is_led(lease * 2);
         for group in groups.into_iter().filter(is_affected) {
-            self.begin(Errand::ReplaceLeader(group.id()), async move {
+            self.begin(Operation::ReplaceLeader(group.id()), async move {
                 group.replace_leader(peer, lease).await;
                 None
             });

@@ -24,6 +24,8 @@ pub struct HealthReport {
     #[n(5)] pub followed: Vec<NodeId>,
     /// Whether some node has just answered it quickly, which shows that it is not overloaded itself.
     #[n(6)] pub has_fast_link: bool,
+    /// Whether it cannot tell yet if some link works, as after its start. `cannot_call` may then be too short.
+    #[n(7)] pub has_doubtful_link: bool,
 }
 
 /// How fit a node is to lead. A lower value is better.
@@ -34,7 +36,7 @@ pub enum Standing {
     /// The node takes its share of the leaderships.
     #[default]
     #[n(0)] Well,
-    /// The node was impaired or unfit a short time ago. It leads only in place of a worse node.
+    /// The node was impaired or unfit a short time ago. It gets no leadership back.
     #[n(1)] Recovering,
     /// The node has more broken links than another node, and gives way to a better connected one.
     #[n(2)] Impaired,

@@ -126,6 +126,21 @@ fn a_dead_peer_impairs_nobody_but_a_cut_link_does() {
 }
 
 #[test]
+fn a_peer_that_has_just_started_is_not_better_linked() {
+    let start = Instant::now();
+    let mut links = Links::default();
+    links.set_peers(&nodes(&[2]), start);
+    assert!(links.has_doubtful_link(start));
+    links.failed(NodeId(2));
+    links.failed(NodeId(2));
+    assert!(links.has_doubtful_link(start + ROUND));
+    assert!(!links.has_doubtful_link(start + ROUND * 6));
+
+    let starting = HealthReport { has_doubtful_link: true, ..disk(1) };
+    assert_eq!(History::new().after(3, &seen(cannot_call(&[2]), &[(3, starting)])).standing, Standing::Well);
+}
+
+#[test]
 fn a_node_that_a_majority_cannot_call_is_unfit() {
     let own = HealthReport { not_called_by: nodes(&[2, 3]), ..HealthReport::default() };
     let closed_port = seen(own, &[(2, cannot_call(&[1])), (3, cannot_call(&[1]))]);
@@ -275,6 +290,7 @@ fn probes_keep_their_format() {
         not_called_by: nodes(&[3]),
         followed: nodes(&[4]),
         has_fast_link: true,
+        has_doubtful_link: true,
     };
     let obstacles = [
         Obstacle::SlowDisk { latency_ms: 900, peers_ms: 2 },

@@ -327,6 +327,23 @@ def test_a_connected_majority_of_five_replaces_a_leader_that_reaches_only_one_of
 
 
 @pytest.mark.needs(*PROGRAMS)
+def test_the_last_replica_of_a_shard_serves_the_other_shards(tmp_path):
+    with running(tmp_path, nodes=5) as five:
+        members = {group["group"]: {member["node"] for member in group["members"]}
+                   for group in five.status()["groups"] if group["group"] in five.by_shard}
+        lost = next(iter(members))
+        survivor = leader(five, lost)
+        gone = members[lost] - {survivor.number}
+        for node in others(five):
+            if node.number in gone:
+                node.kill()
+        wait_for(lambda: any("giving up the leadership" in line and lost in line for line in survivor.whole_log().splitlines()),
+                 "that the survivor resigns", SECONDS_MAX)
+        served = [shard for shard, nodes in members.items() if len(nodes - gone) >= 2]
+        wait_for(lambda: await_service(five, served) == others(five), "that all running nodes are ready", SECONDS_MAX)
+
+
+@pytest.mark.needs(*PROGRAMS)
 def test_the_health_check_names_the_stalled_disk_of_a_standalone_node(tmp_path):
     with contextlib.ExitStack() as cleanup:
         node = MachineNode(tmp_path, cleanup, config=CONFIG).start()

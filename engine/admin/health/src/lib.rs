@@ -157,8 +157,8 @@ impl Health {
         groups
     }
 
-    /// Whether the directory is current, and every group is running and knows a leader. The stale leader
-    /// of a shard counts while another group has a quorum, because the node can still serve other accounts.
+    /// Whether the directory is current, and every group is running and knows a leader. A shard without
+    /// a quorum needs none, because the node can still serve the other accounts.
     pub fn has_leaders(&self) -> bool {
         self.waiting_for().is_none()
     }
@@ -175,6 +175,7 @@ impl Health {
         }
         self.groups().into_iter().find_map(|(name, status)| match status.leader {
             _ if !status.running => Some(format!("a restart, because its replica of {name} has stopped")),
+            None if !self.peers.can_call_majority(&status) => None,
             None => Some(format!("the election of a leader of {name}")),
             Some(_) => None,
         })

@@ -84,6 +84,15 @@ impl Peers {
         }
     }
 
+    /// Whether this node can call enough voters of a group to elect a leader. That is assumed while the
+    /// voters are unknown.
+    pub fn can_call_majority(&self, status: &Status) -> bool {
+        let voters = status.voter_ids();
+        let silent = self.raft.health().cannot_call;
+        let callable = voters.iter().filter(|node| self.reaches(**node) && !silent.contains(node));
+        voters.is_empty() || callable.count() > voters.len() / 2
+    }
+
     /// Whether no group of this node has a quorum.
     fn has_no_quorum(&self) -> bool {
         self.raft.groups().iter().all(|group| self.lacks_quorum(group))

@@ -2,6 +2,7 @@
 
 use estafette_delivery::Problem;
 use estafette_mailstore::Error;
+use estafette_raft::Obstacle;
 use estafette_smtp::Reply;
 use std::sync::Arc;
 
@@ -68,9 +69,18 @@ pub(crate) fn directory_unavailable(error: &estafette_raft::Error) -> Reply {
     Reply::new(451, (4, 4, 3), "Temporary lookup failure, try again later")
 }
 
-/// This node has no quorum (4.4.1, no answer from host).
-pub(crate) fn no_quorum() -> Reply {
-    Reply::new(451, (4, 4, 1), "Service unavailable: no cluster quorum, try another server")
+/// This node defers all mail, because of its health (4.3.2, system not accepting network messages) or
+/// else because it has no quorum (4.4.1, no answer from host).
+pub(crate) fn deferred(obstacle: Option<Obstacle>) -> Reply {
+    match obstacle {
+        Some(Obstacle::SlowDisk { .. }) => {
+            Reply::new(451, (4, 3, 2), "Service unavailable: slow disk, try another server")
+        }
+        Some(Obstacle::WrongClock { .. }) => {
+            Reply::new(451, (4, 3, 2), "Service unavailable: wrong clock, try another server")
+        }
+        _ => Reply::new(451, (4, 4, 1), "Service unavailable: no cluster quorum, try another server"),
+    }
 }
 
 /// The server hosts no domain (4.3.5, system incorrectly configured). It may have lost its data, so a

@@ -190,7 +190,7 @@ impl SmtpService {
                 }
             }
             Request::Mail { .. } | Request::Data { .. } if self.inbound.mail.peers().defers_mail() => {
-                Response::Refused(replies::no_quorum())
+                Response::Refused(replies::deferred(self.inbound.mail.peers().raft().health().obstacle))
             }
             Request::Mail { envelope, peer } => {
                 let checked = self.mail(&envelope, peer.identity.as_ref()).await;
