@@ -7,6 +7,7 @@ of the fault fails them.
 import contextlib
 import imaplib
 import itertools
+import json
 import os
 import re
 import smtplib
@@ -19,6 +20,7 @@ import pytest
 import mail
 from clustered import CONFIG, advice, group_of, leader, text
 from ill_nodes import ANSWER_SECONDS_MAX, MESH_PORT, PROGRAMS, MachineCluster, MachineNode, all_of, cut_links
+from jmap import Jmap
 from mail import wait_for
 from programs import fixture_needs
 
@@ -271,6 +273,19 @@ def test_open_sessions_of_a_node_with_a_frozen_disk_get_their_answers(three):
             # The node could not read this change back, so it must not answer with the old flags.
             assert reader.store("*", "+FLAGS", r"\Flagged")[0] == "NO"
             assert "shared thread is stalled" not in ill.whole_log()
+
+
+def test_large_jmap_writes_on_a_node_with_a_frozen_disk_get_their_answers(three):
+    ill = three.nodes[0]
+    large = text("large", os.urandom(3 << 20).hex("\n", 35).replace("\n", "\r\n").encode() + b"\r\n")
+    with ill.machine.network():
+        client = Jmap(ill, three.accounts[0])
+        imported = {"blobId": client.upload(large), "mailboxIds": {client.mailbox("inbox"): True}}
+        with ill.frozen_disk():
+            assert client.open("POST", f"/jmap/upload/{client.id}", large + b"more\r\n").status == 503
+            call = ["Email/import", {"accountId": client.id, "emails": {"new": imported}}, "0"]
+            status, body = client.json("POST", "/jmap/api", json.dumps({"using": client.using, "methodCalls": [call]}))
+            assert status == 503 or "serverUnavailable" in json.dumps(body), (status, body)
 
 
 def test_a_leader_with_a_slow_disk_gives_way(three):

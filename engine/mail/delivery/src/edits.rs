@@ -9,7 +9,7 @@
 use crate::user_rules::MessagePrefix;
 use bytes::Bytes;
 use estafette_directory::Directory;
-use estafette_mailstore::{Error, NewRecipient, Spool};
+use estafette_mailstore::{Error, NewRecipient, Spool, spooling};
 use estafette_mime::{field_values, fields};
 use estafette_queue::LocalAction;
 use estafette_raft::NewBlob;
@@ -156,19 +156,16 @@ impl Edits {
             let header = Bytes::copy_from_slice(&edited.header);
             let made = if message.memory_bytes() as u64 >= message.len() {
                 let body = message.read(body_start..message.len()).map_err(Error::from);
-                Ok(body.map(|body| NewBlob::of([header].into_iter().chain(body).collect())))
+                body.map(|body| NewBlob::of([header].into_iter().chain(body).collect()))
             } else {
-                let store = store.clone();
+                let target = store.clone();
                 let message = message.clone();
-                tokio::task::spawn_blocking(move || spooled(&store, header, &message, body_start)).await
+                spooling(store, move || spooled(&target, header, &message, body_start)).await
             };
-            // A panic of the task has been logged.
-            edited.blob = made.ok().and_then(|made| {
-                made.inspect_err(
-                    |error| tracing::warn!(%error, "cannot store a Sieve header edit; it is ignored"),
-                )
-                .ok()
-            });
+            if let Err(error) = &made {
+                tracing::warn!(%error, "cannot store a Sieve header edit; it is ignored");
+            }
+            edited.blob = made.ok();
         }
     }
 }

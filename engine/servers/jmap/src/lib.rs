@@ -48,6 +48,7 @@ mod quota;
 mod settings;
 mod shared;
 mod snooze;
+mod spool;
 mod states;
 mod submission;
 mod subscription;

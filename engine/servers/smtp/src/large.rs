@@ -243,7 +243,7 @@ fn copy(mut into: Spool, frame: Frame, blob: &NewBlob, from: u64) -> Result<NewB
 }
 
 /// Writes to a spool on a blocking thread, and defers the message if the disk stalls.
-async fn writing<T: Send + 'static>(
+pub(crate) async fn writing<T: Send + 'static>(
     store: &Store,
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Reply> {

@@ -6,12 +6,12 @@ use super::flags_of;
 use super::get::{find, render};
 use crate::context::Context;
 use crate::error::OrFail;
+use crate::spool::MessageSpool;
 use bytes::Bytes;
 use estafette_jmap::email::header::{is_message, received_ms};
 use estafette_jmap::email::{Draft, Piece, PieceEncoder, Placement, Shape, Update};
 use estafette_jmap::{BlobId, BlobRoot, Error, Fields, Id, Object, Set, SetResponse, object, patched};
 use estafette_mailbox::{AccountView, DataType, Edit, NewMessage, Outcome, Patch};
-use estafette_mailstore::Spool;
 use estafette_mime::HEADER_KEPT_MAX_BYTES;
 use estafette_raft::NewBlob;
 use estafette_storage::now_ms;
@@ -25,17 +25,13 @@ const BATCH_BYTES: u64 = 4 << 20;
 /// Writes a new message, within the size limit.
 struct Writer<'a> {
     context: &'a Context,
-    spool: Spool,
+    spool: MessageSpool<'a>,
     room: u64,
 }
 
 impl<'a> Writer<'a> {
-    fn new(context: &'a Context) -> Result<Writer<'a>, Error> {
-        Ok(Writer {
-            context,
-            spool: Spool::new(context.mail().store()).or_fail()?,
-            room: context.jmap.message_max_bytes(),
-        })
+    fn new(context: &'a Context) -> Writer<'a> {
+        Writer { context, spool: MessageSpool::new(context), room: context.jmap.message_max_bytes() }
     }
 
     fn push(&mut self, piece: Bytes) -> Result<(), Error> {
@@ -44,7 +40,7 @@ impl<'a> Writer<'a> {
             let limit = Size::from_bytes(self.context.jmap.message_max_bytes());
             Error::new("tooLarge", format!("the message exceeds the limit of {limit}"))
         })?;
-        self.spool.push(&[piece]).or_fail()
+        self.spool.push(piece)
     }
 
     fn attach(&mut self, content: crate::blob::Content, is_message: bool) -> Result<(), Error> {
@@ -69,7 +65,7 @@ fn compose(
         random: u128::from_be_bytes(crate::random()?),
         hostname: &inbound.hostname,
     };
-    let mut writer = Writer::new(context)?;
+    let mut writer = Writer::new(context);
     let mut missing = Vec::new();
     for piece in draft.compose(fields)? {
         match piece {
@@ -84,7 +80,7 @@ fn compose(
     if !missing.is_empty() {
         return Err(Error::new("blobNotFound", "an attachment does not exist").with("notFound", missing));
     }
-    writer.spool.finish().or_fail()
+    writer.spool.finish()
 }
 
 /// Copies a blob with its line endings repaired, as IMAP needs them.
@@ -98,9 +94,9 @@ fn copy(
     fields.finish()?;
     let content =
         context.content_named(view, &id)?.ok_or_else(|| Error::property("blobId", "no such blob"))?;
-    let mut writer = Writer::new(context)?;
+    let mut writer = Writer::new(context);
     writer.attach(content, true)?;
-    let blob = writer.spool.finish().or_fail()?;
+    let blob = writer.spool.finish()?;
     let start = blob.read(0..HEADER_KEPT_MAX_BYTES as u64).or_fail()?.concat();
     if !is_message(&start) {
         return Err(Error::new("invalidEmail", "the blob does not begin with a header field"));

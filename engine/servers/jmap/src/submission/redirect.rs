@@ -7,7 +7,7 @@
 use super::Record;
 use crate::blob::Content;
 use crate::context::Context;
-use crate::error::OrFail;
+use crate::spool::MessageSpool;
 use crate::unsubscribe::is_delivered;
 use bytes::Bytes;
 use estafette_delivery::compose::{date, header_address};
@@ -15,7 +15,6 @@ use estafette_jmap::Error;
 use estafette_jmap::email::unsubscribe::QUEUE_ID_FIELD;
 use estafette_jmap::email::{Source, chunks};
 use estafette_jmap::submission::{Envelope, Path};
-use estafette_mailstore::Spool;
 use estafette_message::originators;
 use estafette_mime::encode::{folded_field, phrase};
 use estafette_mime::{address_list, decode_words, field_values, fields, unfolded};
@@ -177,11 +176,12 @@ pub(super) fn compose(
     if record.redirect == Some(Author::Replaced) {
         header = replace_author(&header, &sender).into();
     }
-    let mut spool = Spool::new(context.mail().store()).or_fail()?;
+    let mut spool = MessageSpool::new(context);
     let content = Content::stored(blob.clone());
-    spool.push(&[resent.into(), header]).or_fail()?;
+    spool.push(resent.into())?;
+    spool.push(header)?;
     for chunk in chunks(&content, body) {
-        spool.push(&[chunk?]).or_fail()?;
+        spool.push(chunk?)?;
     }
-    spool.finish().or_fail()
+    spool.finish()
 }

@@ -2,7 +2,8 @@
 //!
 //! Invariant: a spooled body is read in pieces, and its replacement is spooled too.
 
-use crate::large::blocking;
+use crate::large::{blocking, writing};
+use crate::replies;
 use bytes::Bytes;
 use estafette_mailstore::Spool;
 use estafette_milter::{Client, Step, Verdict};
@@ -68,25 +69,24 @@ struct NewBody {
 impl NewBody {
     async fn push(&mut self, piece: &[u8], store: Option<&Store>) -> Result<(), Reply> {
         if let Some(store) = store.filter(|_| self.rest.len() >= PIECE_BYTES && !piece.is_empty()) {
-            let store = store.clone();
             let NewBody { spool, rest } = std::mem::take(self);
-            let write = move || {
-                let mut spool = spool.map_or_else(|| Spool::new(&store), Ok)?;
-                spool.push(&[rest.into()]).map(|()| spool)
-            };
-            self.spool = Some(blocking(write).await?);
+            let mut spool = spool.map_or_else(|| Spool::new(store), Ok).map_err(replies::of_error)?;
+            let write = move || spool.push(&[rest.into()]).map(|()| spool);
+            self.spool = Some(writing(store, write).await?);
         }
         self.rest.extend_from_slice(piece);
         Ok(())
     }
 
-    async fn finish(mut self) -> Result<Body, Reply> {
+    async fn finish(mut self, store: Option<&Store>) -> Result<Body, Reply> {
         if self.rest.last().is_some_and(|last| *last != b'\n') {
             self.rest.extend_from_slice(b"\r\n");
         }
         let rest = vec![Bytes::from(self.rest)];
-        let blob = match self.spool {
-            Some(mut spool) => blocking(move || spool.push(&rest).and_then(|()| spool.finish())).await?,
+        let blob = match self.spool.zip(store) {
+            Some((mut spool, store)) => {
+                writing(store, move || spool.push(&rest).and_then(|()| spool.finish())).await?
+            }
             None => NewBlob::of(rest),
         };
         Ok(Body { blob, start: 0 })
@@ -140,7 +140,7 @@ pub(super) async fn converse(
     // The verdict stands even if the milter has hung up.
     let _ = socket.write_all(Client::QUIT).await;
     match new {
-        Some(new) => Ok((verdict, Some(new.finish().await?))),
+        Some(new) => Ok((verdict, Some(new.finish(store).await?))),
         None => Ok((verdict, None)),
     }
 }
