@@ -15,20 +15,31 @@ from conftest import needs
 from mail import wait_for
 from nodes import Node, free_port
 from tenants import Tenant, console
+from test_limits import send as submit
+from test_limits import strangers, wait_held
+from test_message_log import search
 from test_relay import queued, send, settings
 from test_srs import refusal, srs
+from test_store import MIB, attachment, blob_bytes, compact, erase_inbox
 
 pytestmark = pytest.mark.tier("full", "any_driver")
 
 # Several runs of the jobs that purge and expire.
 PURGE_SECONDS = 7
+CONFIG = """
+[filter]
+junk_retention = "3d"
+[limits]
+hijack_new_recipients = 2
+[storage]
+history_retention = "1s"
+"""
 
 
 @pytest.fixture
 def node(tmp_path):
     clock = Clock(tmp_path)
-    config = settings(free_port("127.0.0.1")) + '[filter]\njunk_retention = "3d"\n'
-    made = Node(tmp_path, config=config, environment=clock.environment).start()
+    made = Node(tmp_path, config=settings(free_port("127.0.0.1")) + CONFIG, environment=clock.environment).start()
     made.clock = clock
     yield made
     made.stop()
@@ -132,6 +143,40 @@ def test_entries_with_an_unconfirmed_time_expire_nothing(node):
     assert audit_actions(node)[-len(before):] == before and len(deleted_accounts(node)) == 3
 
 
+@needs("gcc")
+def test_aliases_traces_held_mail_and_content_wait_for_the_confirmation(node):
+    tenant = Tenant(node)
+    aliases = f"/accounts/{tenant.ann['username']}/disposable-aliases"
+    console(node, "POST", aliases, {"expires_ms": round(time.time() + 86400) * 1000})
+    deliver(node, tenant.bob, attachment(1, 4 * MIB))
+    erase_inbox(node, tenant.bob)
+    submit(node, tenant.ann, strangers(3))
+    wait_held(node, tenant.ann, 1)
+    trace = wait_for(lambda: search(node, f"search={tenant.bob['address']}"), "the trace")[0]["queue_id"]
+    # The history expires, and the grace period of the content begins.
+    time.sleep(1)
+    compact(node)
+
+    def survivors():
+        compact(node)
+        return {
+            "alias": not console(node, "GET", aliases)["items"][0]["expired"],
+            "trace": bool(search(node, f"search={trace}")),
+            "held mail": any(entry["hold"] for entry in queued(node)),
+            "content": blob_bytes(node) > 3 * MIB,
+        }
+
+    # After a start, every job is due at once.
+    node.stop()
+    node.clock.ahead(40)
+    node.start()
+    time.sleep(PURGE_SECONDS)
+    assert all(survivors().values()), survivors()
+    node.command("cluster", "time", "confirm")
+    wait_for(lambda: not any(survivors().values()), "the expiry of everything")
+
+
+@needs("gcc")
 def test_a_bounce_is_not_rejected_on_the_word_of_one_clock(node):
     day = int(time.time() // 86400)
     digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"

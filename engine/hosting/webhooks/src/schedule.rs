@@ -267,6 +267,15 @@ mod tests {
     }
 
     #[test]
+    fn no_event_is_given_up_while_the_time_is_in_doubt() {
+        let mut schedule = Schedule::default();
+        schedule.record(event(1), KIND, rejected(), START_MS);
+        schedule.time_in_doubt = true;
+        schedule.record(event(1), KIND, rejected(), START_MS + GIVE_UP_MS);
+        assert_eq!((schedule.progress.retries.len(), schedule.progress.given_up), (1, 0));
+    }
+
+    #[test]
     fn many_rejected_events_delay_the_others_for_one_day_at_most() {
         let mut schedule = Schedule::default();
         (0..RETRIES_MAX as u64).for_each(|number| schedule.record(event(number), KIND, rejected(), START_MS));

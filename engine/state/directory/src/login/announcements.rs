@@ -129,3 +129,40 @@ impl Directory {
         waiting.events.iter().filter_map(|event| event.recovery.as_ref()).filter_map(address).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW_MS: u64 = 1_790_000_000_000;
+
+    fn waiting_since(time_ms: u64) -> Announcements {
+        let event = SecurityEvent {
+            sequence: 1,
+            time_ms,
+            change: SecurityChange::Forward,
+            addresses: Vec::new(),
+            client: None,
+            had_mailbox: true,
+            recovery: None,
+        };
+        Announcements { events: vec![event], ..Announcements::default() }
+    }
+
+    #[test]
+    fn no_event_is_given_up_while_the_time_is_in_doubt() {
+        let mut waiting = waiting_since(NOW_MS);
+        waiting.attempted(None, NOW_MS + GIVE_UP_MS, true);
+        assert_eq!(waiting.events.len(), 1);
+        waiting.attempted(None, NOW_MS + GIVE_UP_MS, false);
+        assert_eq!(waiting.events.len(), 0);
+    }
+
+    #[test]
+    fn a_notice_from_the_future_is_due_once_it_is_redated() {
+        let future_ms = NOW_MS + 100 * GIVE_UP_MS;
+        let mut waiting = waiting_since(future_ms);
+        waiting.attempted(None, future_ms, false);
+        assert_eq!(waiting.redated(NOW_MS).due_ms(), NOW_MS);
+    }
+}
