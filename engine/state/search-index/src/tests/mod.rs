@@ -14,6 +14,7 @@ use estafette_mailbox::{
 use estafette_mime::Folded;
 use estafette_storage::{Batch, BlobHash, Direction, Family, NewBlob, Read, Row, Settings, Store};
 use estafette_types::{AccountId, EmailId, ShardId};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
@@ -92,6 +93,38 @@ fn body(text: &str) -> Search {
     Search::Body(text.to_owned())
 }
 
+/// The files below a folder, with their lengths.
+fn files(folder: &Path) -> std::io::Result<BTreeMap<PathBuf, u64>> {
+    let mut found = BTreeMap::new();
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            found.extend(files(&path)?);
+        } else {
+            let length = path.metadata()?.len();
+            found.insert(path, length);
+        }
+    }
+    Ok(found)
+}
+
+/// Copies the folder of an open store. RocksDB compacts in the background, so a copy during which a
+/// file has changed is repeated.
+fn copy_at_rest(folder: &Path) -> TempDir {
+    const ATTEMPTS_MAX: usize = 1000;
+    let attempt = || {
+        let copy = tempfile::tempdir()?;
+        let before = files(folder)?;
+        for path in before.keys() {
+            let target = copy.path().join(path.strip_prefix(folder).unwrap());
+            std::fs::create_dir_all(target.parent().unwrap())?;
+            std::fs::copy(path, target)?;
+        }
+        std::io::Result::Ok((files(folder)? == before).then_some(copy))
+    };
+    (0..ATTEMPTS_MAX).find_map(|_| attempt().ok().flatten()).expect("the store never comes to rest")
+}
+
 /// A store with one account.
 struct Fixture {
     store: Store,
@@ -119,17 +152,7 @@ impl Fixture {
 
     /// Opens a copy of the files after a power loss that has kept `wal_bytes` of the write-ahead log.
     fn crashed(&self, wal_bytes: u64) -> Fixture {
-        fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
-            std::fs::create_dir_all(to)?;
-            for entry in std::fs::read_dir(from)? {
-                let path = entry?.path();
-                let target = to.join(path.file_name().unwrap());
-                if path.is_dir() { copy(&path, &target)? } else { std::fs::copy(&path, &target).map(drop)? }
-            }
-            Ok(())
-        }
-        let folder = tempfile::tempdir().unwrap();
-        copy(self.folder.path(), folder.path()).unwrap();
+        let folder = copy_at_rest(self.folder.path());
         let wal = std::fs::File::options().write(true).open(newest_wal(folder.path())).unwrap();
         wal.set_len(wal_bytes).unwrap();
         Fixture::open(folder)

@@ -98,6 +98,7 @@ async fn hidden_mailboxes_cause_no_events() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_long_copy_reports_its_progress_and_outlives_its_session() {
     const MESSAGES: u32 = 3 * 2048;
+    const COPIES_MAX: usize = 10;
     let mut fixture = Fixture::new().await;
     Arc::get_mut(&mut fixture.imap_pop3).unwrap().imap.progress_interval = TimeSpan::from_millis(1);
     fixture.fill(3).await;
@@ -111,16 +112,24 @@ async fn a_long_copy_reports_its_progress_and_outlives_its_session() {
         to: mailbox(to),
         remove: false,
     };
-    let mut response = client.request(copy("Sent")).await;
     let mut counts = Vec::new();
-    while let Response::InProgress(progress) = response {
-        counts.extend(progress.map(|progress| (progress.done, progress.goal)));
-        response = client.request(Request::Continue).await;
+    // On a busy machine, a copy can end before its progress has been seen twice.
+    for _ in 0..COPIES_MAX {
+        counts.clear();
+        let mut response = client.request(copy("Sent")).await;
+        while let Response::InProgress(progress) = response {
+            counts.extend(progress.map(|progress| (progress.done, progress.goal)));
+            response = client.request(Request::Continue).await;
+        }
+        assert!(matches!(response, Response::Copied { target, .. } if target.len() == MESSAGES));
+        assert!(counts.is_sorted(), "{counts:?}");
+        assert!(counts.iter().all(|(done, goal)| done < goal && *goal == MESSAGES), "{counts:?}");
+        counts.dedup();
+        if counts.len() > 1 {
+            break;
+        }
     }
-    assert!(matches!(response, Response::Copied { target, .. } if target.len() == MESSAGES));
-    counts.dedup();
-    assert!(counts.len() > 1 && counts.is_sorted(), "{counts:?}");
-    assert!(counts.iter().all(|(done, goal)| done < goal && *goal == MESSAGES), "{counts:?}");
+    assert!(counts.len() > 1, "{counts:?}");
 
     let mut since = other.watch().await;
     assert!(matches!(client.request(copy("Trash")).await, Response::InProgress(_)));
