@@ -276,13 +276,16 @@ def test_open_sessions_of_a_node_with_a_frozen_disk_get_their_answers(three):
 
 
 def test_large_jmap_writes_on_a_node_with_a_frozen_disk_get_their_answers(three):
-    ill = three.nodes[0]
+    # Beside another customer, this one gets only a share of the processors. The upload must give it back.
+    three.command("domain", "create", "neighbour.test", "--plan", "large")
+    ill = others(three, leader(three, "control"))[0]
     large = text("large", os.urandom(3 << 20).hex("\n", 35).replace("\n", "\r\n").encode() + b"\r\n")
     with ill.machine.network():
         client = Jmap(ill, three.accounts[0])
         imported = {"blobId": client.upload(large), "mailboxIds": {client.mailbox("inbox"): True}}
         with ill.frozen_disk():
             assert client.open("POST", f"/jmap/upload/{client.id}", large + b"more\r\n").status == 503
+            assert metric(ill, "estafette_admission_used_ratio")['{pool="jmap-cpu"}'] == 0
             call = ["Email/import", {"accountId": client.id, "emails": {"new": imported}}, "0"]
             status, body = client.json("POST", "/jmap/api", json.dumps({"using": client.using, "methodCalls": [call]}))
             assert status == 503 or "serverUnavailable" in json.dumps(body), (status, body)
@@ -344,7 +347,8 @@ def test_a_connected_majority_of_five_replaces_a_leader_that_reaches_only_one_of
 @pytest.mark.needs(*PROGRAMS)
 def test_the_last_replica_of_a_shard_serves_the_other_shards(tmp_path):
     with running(tmp_path, nodes=5) as five:
-        members = {group["group"]: {member["node"] for member in group["members"]}
+        # The node that has moved the accounts is still a learner of their shards.
+        members = {group["group"]: {member["node"] for member in group["members"] if member["voter"]}
                    for group in five.status()["groups"] if group["group"] in five.by_shard}
         lost = next(iter(members))
         survivor = leader(five, lost)

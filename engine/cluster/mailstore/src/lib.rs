@@ -93,7 +93,7 @@ pub use session::{
 };
 pub use settings::Settings;
 pub use shard::{ShardMachine, Shards};
-pub use spool::{Spool, spooling, unless_stalled};
+pub use spool::{Spool, spooling};
 pub use store::{FeedbackObserver, ImportedMessage, Location, MailStore};
 
 /// The first key byte of the records of deferred messages, in the shared-state column family.

@@ -11,7 +11,6 @@ use estafette_mailbox::Structures;
 use estafette_mime::{CrlfConverter, Scanner};
 use estafette_raft::NewBlob;
 use estafette_storage::{SpoolWriter, Store};
-use std::pin::pin;
 use std::time::Duration;
 
 /// A request stops waiting for its spool once a commit of the store has taken this long.
@@ -26,28 +25,16 @@ pub async fn spooling<T: Send + 'static>(
     store: &Store,
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
-    let task = async { tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Unexpected)) };
-    unless_stalled(store, task).await
-}
-
-/// Waits for `write`, which writes to a [`Spool`] on another thread, for as long as the disk works.
-///
-/// # Errors
-/// That of `write`, or [`Error::DiskStalled`].
-pub async fn unless_stalled<T>(
-    store: &Store,
-    write: impl Future<Output = Result<T, Error>>,
-) -> Result<T, Error> {
     let require_progress = || match store.commit_latency() {
         latency if latency >= STALL_TIME_MAX && store.idle_for().is_none() => Err(Error::DiskStalled),
         _ => Ok(()),
     };
     // Each attempt during a stall would hold another thread.
     require_progress()?;
-    let mut write = pin!(write);
+    let mut task = tokio::task::spawn_blocking(work);
     loop {
-        match tokio::time::timeout(STALL_CHECK_INTERVAL, &mut write).await {
-            Ok(done) => return done,
+        match tokio::time::timeout(STALL_CHECK_INTERVAL, &mut task).await {
+            Ok(done) => return done.unwrap_or(Err(Error::Unexpected)),
             Err(_) => require_progress()?,
         }
     }

@@ -111,6 +111,14 @@ impl Workers {
     ) -> Result<T, JoinError> {
         self.admit(claimant).await.run(work).await
     }
+
+    /// Holds a place and a turn while `work` waits for a short task on another thread. Both are free once
+    /// `work` has ended, even if it has given up that task, such as a write to a stalled disk.
+    pub async fn await_in_turn<T>(&self, claimant: Claimant, work: impl Future<Output = T>) -> T {
+        let _place = self.places.acquire(claimant).await;
+        let _turn = self.turns.acquire(claimant).await;
+        work.await
+    }
 }
 
 impl Worker {

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header}
 use axum::response::{IntoResponse, Response};
 use estafette_jmap::{BlobId, BlobRoot, Budget, Error, Id, Problem, byte_range};
 use estafette_mailbox::{AccountRef, Edit, HeldBlob, Object, ObjectKind, Outcome};
-use estafette_mailstore::{Error as StoreError, Spool, unless_stalled};
+use estafette_mailstore::{Error as StoreError, Spool, spooling};
 use estafette_node::admission::Permit;
 use estafette_storage::{CHUNK_BYTES, now_ms};
 use estafette_types::{Rights, Size};
@@ -70,8 +70,8 @@ impl Jmap {
         work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, Problem> {
         let claimant = self.mail.peers().claimant(user.account);
-        let write = async { self.workers.run(claimant, work).await.unwrap_or(Err(StoreError::Unexpected)) };
-        unless_stalled(self.mail.store(), write).await.or_fail().map_err(problem)
+        let write = spooling(self.mail.store(), work);
+        self.workers.await_in_turn(claimant, write).await.or_fail().map_err(problem)
     }
 
     fn check_upload_size(&self, at: AccountRef, size: u64) -> Result<(), Problem> {
