@@ -217,36 +217,65 @@ def assert_retry_completes(cluster, node, accounts, message):
             assert copies(cluster, accounts, message) == [count] * len(accounts)
 
 
-def defer(node, accounts, message, frozen):
-    """Sends a message, and freezes some nodes between its envelope and its content."""
+def send_while_freezing(node, accounts, message, frozen, meanwhile=lambda: None):
+    """Sends a message, and freezes some nodes between its envelope and its content. Returns the reply code."""
     with smtplib.SMTP(*node.address("smtp"), timeout=OUTCOME_SECONDS_MAX) as client:
         client.ehlo("mx.elsewhere.test")
         assert client.mail("a@elsewhere.test")[0] == 250
         assert {client.rcpt(account["address"])[0] for account in accounts} == {250}
-        for other in frozen:
-            other.process.send_signal(signal.SIGSTOP)
-        assert client.data(message)[0] == 451
+        assert client.docmd("DATA")[0] == 354
+        signal_all(frozen, signal.SIGSTOP)
+        client.send(message + b".\r\n")
+        meanwhile()
+        return client.getreply()[0]
 
 
-def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(tmp_path):
-    """Of five nodes, the two followers of one shard hang. Other shards keep their quorum."""
+def signal_all(nodes, number):
+    for node in nodes:
+        node.process.send_signal(number)
+
+
+@pytest.fixture
+def five(tmp_path):
+    """Five nodes with `spread` accounts. If the `followers` of `here` hang, only `served` keep their quorum."""
     cluster = Cluster(tmp_path, nodes=5, accounts=1, shards=1, config=CONFIG)
     try:
-        accounts, groups, members = spread_accounts(cluster.start())
-        followers = {group: members[group] - {leader(cluster, group).number} for group in groups}
+        cluster.spread, groups, members = spread_accounts(cluster.start())
+        leaders = {group: leader(cluster, group) for group in groups}
+        followers = {group: members[group] - {leaders[group].number} for group in groups}
         group = next(one for one in groups if any(not followers[one] <= members[other] for other in groups))
-        here, frozen = leader(cluster, group), [node for node in cluster.nodes if node.number in followers[group]]
-        there = next(node for node in cluster.nodes if node.number not in members[group])
-        try:
-            defer(here, accounts, letter(1), frozen)
-        finally:
-            for node in frozen:
-                node.process.send_signal(signal.SIGCONT)
-        cluster.settle()
-        assert any(copies(cluster, accounts, letter(1))), "no copy was left, so nothing was shown"
-        assert_retry_completes(cluster, there, accounts, letter(1))
+        cluster.here = leaders[group]
+        cluster.followers = [node for node in cluster.nodes if node.number in followers[group]]
+        cluster.outsider = next(node for node in cluster.nodes if node.number not in members[group])
+        cluster.served = [account for account, other in zip(cluster.spread, groups) if not followers[group] <= members[other]]
+        yield cluster
     finally:
         cluster.stop()
+
+
+def test_a_delivery_with_an_unknown_outcome_waits_in_another_queue_and_is_stored_once(five):
+    try:
+        assert send_while_freezing(five.here, five.spread, letter(1), five.followers) == 250
+    finally:
+        signal_all(five.followers, signal.SIGCONT)
+    five.settle()
+    wait_for(lambda: not json.loads(five.here.command("queue", "list", "--json").stdout), "an empty queue", OUTCOME_SECONDS_MAX)
+    assert copies(five, five.spread, letter(1)) == [1] * len(five.spread)
+
+
+def test_the_retry_of_a_deferred_message_reaches_only_the_other_recipients(five):
+    others = [node for node in five.nodes if node is not five.here]
+
+    def freeze_the_other_queues():
+        for account in five.served:
+            wait_for(lambda account=account: letter(1) in found(five.here, account), "a copy in a shard that has a quorum")
+        signal_all(others, signal.SIGSTOP)
+
+    try:
+        assert send_while_freezing(five.here, five.spread, letter(1), five.followers, freeze_the_other_queues) == 451
+    finally:
+        signal_all(others, signal.SIGCONT)
+    assert_retry_completes(five.settle(), five.outsider, five.spread, letter(1))
 
 
 @pytest.mark.tier("long", "cluster")
@@ -256,7 +285,7 @@ def test_the_retry_of_a_delivery_with_an_unknown_outcome_is_ignored(own_cluster)
     node = leader(own_cluster, group_of(own_cluster, accounts[0]))
     one, two = (other for other in own_cluster.nodes if other is not node)
     try:
-        defer(node, accounts, letter(1), [one, two])
+        assert send_while_freezing(node, accounts, letter(1), [one, two]) == 451
     finally:
         # Without the second follower, only the node with the longest log can be elected.
         two.kill()
