@@ -109,6 +109,42 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'estafette_cluster_link_broken{job="estafette", instance="a", peer="2", direction="out"}'
+        values: 0 0 1x30
+      - series: 'estafette_cluster_link_broken{job="estafette", instance="b", peer="1", direction="in"}'
+        values: 0 0 1x30
+      - series: 'estafette_storage_disk_latency_seconds{job="estafette", instance="a"}'
+        values: 0x9 2x20
+      - series: 'estafette_cluster_standing{job="estafette", instance="a"}'
+        values: 0 0 3 1 3 1 2x30
+    alert_rule_test:
+      - {alertname: EstafetteLinkBroken, eval_time: 6m, exp_alerts: []}
+      - alertname: EstafetteLinkBroken
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a, peer: "2", direction: out}
+            exp_annotations:
+              summary: a cannot call node 2.
+              runbook_url: docs/guides/monitoring.md#estafettelinkbroken
+      - {alertname: EstafetteDiskStalled, eval_time: 11m, exp_alerts: []}
+      - alertname: EstafetteDiskStalled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: estafette, instance: a}
+            exp_annotations:
+              summary: The disk of a is slow or stalled.
+              runbook_url: docs/guides/monitoring.md#estafettediskstalled
+      - {alertname: EstafetteNodeIll, eval_time: 16m, exp_alerts: []}
+      - alertname: EstafetteNodeIll
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: estafette, instance: a}
+            exp_annotations:
+              summary: a has not been fit to lead for 15 minutes.
+              runbook_url: docs/guides/monitoring.md#estafettenodeill
+
+  - interval: 1m
+    input_series:
       - series: 'estafette_raft_term{job="estafette", instance="a", group="shard-0"}'
         values: 1x10 2x10 3+1x40
     alert_rule_test:
@@ -380,42 +416,6 @@ tests:
             exp_annotations:
               summary: The background job queue-sender on a keeps failing.
               runbook_url: docs/guides/monitoring.md#estafettejobfailing
-
-  - interval: 1m
-    input_series:
-      - series: 'estafette_cluster_link_broken{job="estafette", instance="a", peer="2", direction="out"}'
-        values: 0 0 1x30
-      - series: 'estafette_cluster_link_broken{job="estafette", instance="b", peer="1", direction="in"}'
-        values: 0 0 1x30
-      - series: 'estafette_storage_disk_latency_seconds{job="estafette", instance="a"}'
-        values: 0x9 2x20
-      - series: 'estafette_cluster_standing{job="estafette", instance="a"}'
-        values: 0 0 3 1 3 1 2x30
-    alert_rule_test:
-      - {alertname: EstafetteLinkBroken, eval_time: 6m, exp_alerts: []}
-      - alertname: EstafetteLinkBroken
-        eval_time: 8m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: estafette, instance: a, peer: "2", direction: out}
-            exp_annotations:
-              summary: a cannot call node 2.
-              runbook_url: docs/guides/monitoring.md#estafettelinkbroken
-      - {alertname: EstafetteDiskSlow, eval_time: 11m, exp_alerts: []}
-      - alertname: EstafetteDiskSlow
-        eval_time: 15m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: estafette, instance: a}
-            exp_annotations:
-              summary: The disk of a is slow or stalled.
-              runbook_url: docs/guides/monitoring.md#estafettediskslow
-      - {alertname: EstafetteNodeIll, eval_time: 16m, exp_alerts: []}
-      - alertname: EstafetteNodeIll
-        eval_time: 18m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: estafette, instance: a}
-            exp_annotations:
-              summary: a has not been fit to lead for 15 minutes.
-              runbook_url: docs/guides/monitoring.md#estafettenodeill
 
   - interval: 1m
     input_series:

@@ -75,14 +75,14 @@ groups:
           summary: '{{ $labels.instance }} cannot call node {{ $labels.peer }}.'
           runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettelinkbroken'
 
-      - alert: EstafetteDiskSlow
+      - alert: EstafetteDiskStalled
         expr: quantile_over_time(0.5, estafette_storage_disk_latency_seconds[2m]) >= 0.5
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: 'The disk of {{ $labels.instance }} is slow or stalled.'
-          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettediskslow'
+          runbook_url: '{{ or $externalLabels.estafette_docs "docs" }}/guides/monitoring.md#estafettediskstalled'
 
       - alert: EstafetteNodeIll
         expr: estafette_cluster_standing > 0
