@@ -152,7 +152,7 @@ def test_aliases_traces_held_mail_and_content_wait_for_the_confirmation(node):
     erase_inbox(node, tenant.bob)
     submit(node, tenant.ann, strangers(3))
     wait_held(node, tenant.ann, 1)
-    trace = wait_for(lambda: search(node, f"search={tenant.bob['address']}"), "the trace")[0]["queue_id"]
+    trace = wait_for(lambda: search(node, f"search={tenant.bob['address']}"), "the trace")[0]["id"]
     # The history expires, and the grace period of the content begins.
     time.sleep(1)
     compact(node)
