@@ -161,19 +161,31 @@ def test_aliases_traces_held_mail_and_content_wait_for_the_confirmation(node):
         compact(node)
         return {
             "alias": not console(node, "GET", aliases)["items"][0]["expired"],
-            "trace": bool(search(node, f"search={trace}")),
             "held mail": any(entry["hold"] for entry in queued(node)),
             "content": blob_bytes(node) > 3 * MIB,
         }
 
-    # After a start, every job is due at once.
-    node.stop()
-    node.clock.ahead(40)
-    node.start()
-    time.sleep(PURGE_SECONDS)
+    def run_jobs():
+        # After a start, every job is due at once.
+        node.stop()
+        node.clock.ahead(40)
+        node.start()
+        time.sleep(PURGE_SECONDS)
+
+    def trace_is_kept():
+        # A search omits what is older than the retention, even while it is stored.
+        node.clock.ahead(0)
+        found = search(node, f"search={trace}")
+        node.clock.ahead(40)
+        return bool(found)
+
+    run_jobs()
     assert all(survivors().values()), survivors()
+    assert trace_is_kept()
     node.command("cluster", "time", "confirm")
     wait_for(lambda: not any(survivors().values()), "the expiry of everything")
+    run_jobs()
+    assert not trace_is_kept()
 
 
 @needs("gcc")
