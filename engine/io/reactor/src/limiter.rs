@@ -26,6 +26,10 @@ const ACTIVE_BONUS: Duration = Duration::from_secs(60);
 const CROWD_FACTOR: usize = 2;
 /// The most connections that have given way and are not closed yet. They hold descriptors beyond the limit.
 const LEAVING_MAX: usize = 128;
+/// A low limit on open files leaves few spare descriptors. One such connection is therefore allowed for
+/// this many sessions, but at least [`LEAVING_MIN`].
+const SESSIONS_PER_LEAVING: usize = 8;
+const LEAVING_MIN: usize = 16;
 
 /// What a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -342,7 +346,8 @@ impl ConnectionLimiter {
         class: ConnectionClass,
         address: Option<IpAddr>,
     ) -> Option<u64> {
-        if counts.leaving.len() >= LEAVING_MAX {
+        let leaving_max = (self.limits.sessions / SESSIONS_PER_LEAVING).clamp(LEAVING_MIN, LEAVING_MAX);
+        if counts.leaving.len() >= leaving_max {
             return None;
         }
         let now = Instant::now();
