@@ -54,7 +54,7 @@ use admission::{ChangeLimits, Claimant};
 use bytes::Bytes;
 use estafette_boxed::boxed;
 use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
-use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Status};
+use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Standing, Status};
 use estafette_types::{AccountId, ShardId};
 use job::{Done, Job, Jobs};
 use parking_lot::{Mutex, RwLock};
@@ -227,10 +227,14 @@ impl Peers {
         placed
     }
 
-    /// Whether another node says that it is not ready, or answers none of this node's probes.
+    /// Whether another node says that it is not ready or unfit, or answers none of this node's probes.
     pub fn is_ill(&self, node: NodeId) -> bool {
-        let has_obstacle = self.raft.health_of(node).is_some_and(|report| report.obstacle.is_some());
-        has_obstacle || self.raft.health().cannot_call.contains(&node)
+        // A node that is cut off from a majority has no obstacle while it reaches the leaders that it knows.
+        let says_so = self
+            .raft
+            .health_of(node)
+            .is_some_and(|report| report.obstacle.is_some() || report.standing == Standing::Unfit);
+        says_so || self.raft.health().cannot_call.contains(&node)
     }
 
     /// Like [`Peers::replicas_of`], with the healthy nodes of this node's zone first.
