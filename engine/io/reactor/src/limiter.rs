@@ -566,7 +566,9 @@ mod tests {
         let limiter = ConnectionLimiter::new(ConnectionLimits { sessions: 8, sessions_per_address: 8 });
         let busy = [1, 1, 1].map(|host| send_from(&limiter, host, Standing::Active).unwrap());
         let _flood: Vec<_> =
-            (2..30).map(|host| send_from(&limiter, host, Standing::Anonymous).unwrap()).collect();
+            (2..23).map(|host| send_from(&limiter, host, Standing::Anonymous).unwrap()).collect();
+        // Sixteen connections have given way, and still hold their descriptors.
+        assert_eq!(send_from(&limiter, 23, Standing::Anonymous).err(), Some(Refusal::Full));
         assert!(!busy.iter().any(has_given_way));
     }
 
