@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 /// The RocksDB directory, relative to the data directory.
 const DATABASE: &str = "store/db";
+/// The directory of the content files, and their extension.
+const CONTENT: (&str, &str) = ("store/content", "content");
 /// Extensions of immutable files, which a copy may hard-link.
 const UNCHANGING: [&str; 2] = ["sst", "blob"];
 
@@ -40,10 +42,14 @@ pub(crate) fn remove(folder: &Path) -> Result<(), ChaosError> {
     }
 }
 
-/// Lists the non-empty database files with this extension and their sizes, oldest first.
+/// Lists the non-empty files of the store with this extension and their sizes, oldest first.
 pub(crate) fn files(data: &Path, ending: &str) -> Result<Vec<(PathBuf, u64)>, ChaosError> {
-    let database = data.join(DATABASE);
+    let database = data.join(if ending == CONTENT.1 { CONTENT.0 } else { DATABASE });
     let mut files = Vec::new();
+    // The directory of the content files is created with the first message.
+    if ending == CONTENT.1 && !database.exists() {
+        return Ok(files);
+    }
     for entry in fs::read_dir(&database).map_err(ChaosError::file(&database))? {
         let path = entry.map_err(ChaosError::file(&database))?.path();
         if has_ending(&path, &[ending]) {

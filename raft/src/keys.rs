@@ -34,7 +34,8 @@ pub(crate) enum Meta {
     SetAsideCommand = 10,
 }
 
-/// The key of the row that holds this node's ID. No group uses this prefix.
+/// The key of the row that holds this node's ID. No group uses this prefix. The store has rows of its
+/// own where the next byte is 0xff too.
 pub(crate) const NODE: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 1];
 
 /// The key of this node's generation.

@@ -245,6 +245,12 @@ impl Node {
         })
     }
 
+    /// Returns the store that holds all groups of this node.
+    #[must_use]
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
     /// Returns this node's clock.
     #[must_use]
     pub fn clock(&self) -> &Arc<Clock> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use estafette_storage::{Batch, BlobHash, Direction, Family, Mark, NewBlob, Read, Store};
+use estafette_storage::{Batch, BlobHash, Direction, Family, FormerCounts, Mark, NewBlob, Read, Store};
 
 use crate::codec::{self, Applied};
 use crate::error::Error;
@@ -106,7 +106,9 @@ pub fn replace(
     ranges().for_each(|(family, range)| batch.delete_range(family, range));
     batch.delete_range(Family::RaftMeta, keys::metas(group));
     commit(store, std::mem::take(&mut batch), vec![Mark { group: group.0, ..Mark::default() }])?;
-    let Some(from) = from else { return crate::snapshot::replace_references(store, group, references) };
+    let Some(from) = from else {
+        return crate::snapshot::replace_references(store, group, FormerCounts::Any, references);
+    };
     for (family, range) in ranges() {
         for row in from.scan(family, range, Direction::Forward)? {
             let row = row?;
@@ -117,7 +119,7 @@ pub fn replace(
         }
     }
     store.apply_batch(std::mem::take(&mut batch))?;
-    crate::snapshot::replace_references(store, group, references)?;
+    crate::snapshot::replace_references(store, group, FormerCounts::Any, references)?;
     held_blobs(from, group, |holder, blobs| {
         blobs.iter().for_each(|hash| batch.add_blob(NewBlob::absent(*hash, None)));
         batch.hold_blobs(blobs, holder);

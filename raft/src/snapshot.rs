@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 
 use estafette_record::{Decode, Encode, as_bytes};
-use estafette_storage::{Batch, Direction, Family, Read};
+use estafette_storage::{Batch, Direction, Family, FormerCounts, Read};
 
 use crate::codec::{self, Applied};
 use crate::error::{Error, SnapshotError};
@@ -356,6 +356,7 @@ pub(crate) fn replace_rows(shared: &Shared, mut reader: Reader, ranges: &Ranges)
 pub(crate) fn replace_references(
     store: &estafette_storage::Store,
     group: GroupId,
+    former: FormerCounts,
     references: Option<References>,
 ) -> Result<(), Error> {
     /// The capacity of the channel between the walking thread and the counting thread.
@@ -379,7 +380,8 @@ pub(crate) fn replace_references(
         let broken_off = iter::once_with(|| complete.load(Ordering::Acquire));
         let broken_off =
             broken_off.filter(|complete| !complete).map(|_| Err(estafette_storage::Error::Closed));
-        let rebuilt = store.replace_references(references.scope, counted.into_iter().chain(broken_off));
+        let rebuilt =
+            store.replace_references(references.scope, former, counted.into_iter().chain(broken_off));
         match walking.join() {
             Ok(Err(cause)) => Err(Error::Machine { group, index: 0, cause: Arc::new(cause) }),
             Ok(Ok(())) => Ok(rebuilt.map(|_| ())?),

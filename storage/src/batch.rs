@@ -27,6 +27,8 @@ pub struct Batch {
     released: Vec<BlobHash>,
     /// Blobs that this batch holds or references.
     referenced: Vec<BlobHash>,
+    /// Whether the commit also syncs the content file, so that no redo row remains.
+    pub(crate) is_checkpoint: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +54,11 @@ impl Batch {
     #[must_use]
     pub fn new() -> Batch {
         Batch::default()
+    }
+
+    /// Creates an empty batch whose commit leaves no redo row ([`crate::content::append`]).
+    pub(crate) fn checkpoint() -> Batch {
+        Batch { is_checkpoint: true, ..Batch::default() }
     }
 
     /// Inserts or replaces a row.

@@ -1,8 +1,8 @@
 //! The on-disk layout of blobs. A blob is a whole message, stored once under the hash of its bytes
 //! and split into chunks.
 //!
-//! The `blob` column family maps `location ‖ chunk (u32 BE)` to at most [`CHUNK_BYTES`] bytes, which
-//! may be packed ([`crate::packed`]).
+//! A chunk has at most [`CHUNK_BYTES`] bytes, and may be packed ([`crate::packed`]). The `blob` column
+//! family maps `location ‖ chunk (u32 BE)` to the chunk, or to its place in a file ([`crate::content`]).
 //! The location is the hash, or a random value for a spooled blob ([`crate::SpoolWriter`]).
 //!
 //! All keys in `blob_ref` start with the hash:
@@ -19,6 +19,8 @@ use std::fmt;
 use bytes::Bytes;
 use rocksdb::WriteBatch;
 
+use crate::content::append::Append;
+use crate::content::{Extent, extent_key, reclaim};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
@@ -84,9 +86,34 @@ pub struct StoredChunk {
     pub len: u64,
     /// The packed bytes, or the original ones if packing does not shorten them.
     pub value: Bytes,
+    /// The CRC-32 of `value`. The node that packs a chunk computes it, so it shows any later change
+    /// without unpacking (decision 091).
+    pub checksum: u32,
 }
 
 impl StoredChunk {
+    /// Creates a chunk of `len` original bytes from its stored form, and computes the checksum.
+    #[must_use]
+    pub fn new(len: u64, value: Bytes) -> StoredChunk {
+        StoredChunk { len, checksum: crc32fast::hash(&value), value }
+    }
+
+    /// Packs chunk `number` of a blob.
+    pub(crate) fn pack(original: &[u8], number: u64) -> StoredChunk {
+        StoredChunk::new(original.len() as u64, crate::packed::pack(original, number))
+    }
+
+    /// Fails unless the sizes are possible and the value matches the checksum.
+    pub(crate) fn check(&self) -> Result<(), Error> {
+        let size = self.value.len() as u64;
+        let is_possible = self.len <= CHUNK_BYTES as u64 && size <= self.len && (size > 0 || self.len == 0);
+        if is_possible && crc32fast::hash(&self.value) == self.checksum {
+            Ok(())
+        } else {
+            Err(Error::Invalid { reason: "a received chunk does not match its checksum" })
+        }
+    }
+
     pub(crate) fn original(&self) -> Result<Bytes, Error> {
         let original = crate::packed::original(&self.value, offset(self.len));
         original.ok_or(Error::Invalid { reason: "a received chunk cannot be unpacked" })
@@ -211,22 +238,63 @@ pub(crate) fn chunk_len(len: u64, number: u64) -> usize {
     offset(len.saturating_sub(number.saturating_mul(CHUNK_BYTES as u64))).min(CHUNK_BYTES)
 }
 
-/// Appends the values of a blob's chunks, and its row, to a write batch.
+/// A write batch that stores or deletes chunks.
+pub(crate) struct ChunkWrites<'a> {
+    pub(crate) database: &'a Database,
+    pub(crate) out: WriteBatch,
+    /// The place of new chunks. Without it, they are written into their rows.
+    pub(crate) append: Option<Append>,
+    /// The extents of the deleted chunks.
+    freed: Vec<Extent>,
+}
+
+impl<'a> ChunkWrites<'a> {
+    pub(crate) fn new(database: &'a Database, out: WriteBatch, append: Option<Append>) -> ChunkWrites<'a> {
+        ChunkWrites { database, out, append, freed: Vec::new() }
+    }
+
+    pub(crate) fn put(&mut self, location: &Location, number: u32, chunk: &StoredChunk) {
+        match &mut self.append {
+            Some(append) => append.add(self.database, &mut self.out, location, number, chunk),
+            None => {
+                self.out.put_cf(self.database.handle(Family::Blob), chunk_key(location, number), &chunk.value)
+            }
+        }
+    }
+
+    /// Deletes a chunk without reading its content. Returns whether it was in a content file.
+    pub(crate) fn delete(&mut self, location: &Location, number: u32) -> Result<bool, Error> {
+        let extent = Extent::find(self.database, location, number)?;
+        let handle = self.database.handle(Family::Blob);
+        match extent {
+            Some(_) => self.out.delete_cf(handle, extent_key(location, number)),
+            None => self.out.delete_cf(handle, chunk_key(location, number)),
+        }
+        self.freed.extend(extent);
+        Ok(extent.is_some())
+    }
+
+    /// Ends the batch with the list of the extents that it frees, and returns that list.
+    pub(crate) fn list_freed(&mut self) -> Vec<Extent> {
+        reclaim::list(self.database, &mut self.out, &self.freed);
+        std::mem::take(&mut self.freed)
+    }
+}
+
+/// Adds the chunks of a blob, and its row, to a write batch.
 pub(crate) fn write(
-    database: &Database,
-    out: &mut WriteBatch,
+    writes: &mut ChunkWrites<'_>,
     hash: &BlobHash,
     stored: &Stored,
-    values: &[Bytes],
+    chunks: &[StoredChunk],
 ) -> Result<(), Error> {
     if stored.len > LEN_MAX {
         return Err(Error::Invalid { reason: "blob too long" });
     }
-    let blob = database.handle(Family::Blob);
-    for (number, value) in (0..).zip(values) {
-        out.put_cf(blob, chunk_key(&stored.location, number), value);
+    for (number, chunk) in (0..).zip(chunks) {
+        writes.put(&stored.location, number, chunk);
     }
-    out.put_cf(database.handle(Family::BlobRef), hash.0, stored.encode(hash));
+    writes.out.put_cf(writes.database.handle(Family::BlobRef), hash.0, stored.encode(hash));
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use crate::error::Error;
 use crate::gc::Collected;
 use crate::missing;
 use crate::new_blob::NewBlob;
-use crate::references::{self, Rebuilt};
+use crate::references::{self, FormerCounts, Rebuilt};
 use crate::scrub::Scrub;
 use crate::spool::SpoolWriter;
 use crate::store::{Store, now_ms};
@@ -154,8 +154,8 @@ impl Store {
     /// blob that is not stored is recorded as missing ([`Store::missing`]).
     ///
     /// The caller must exclude other changes to the scope's references. The call is idempotent, so
-    /// it can be repeated after an error or a crash. It scans `blob_ref` once, syncs once per 1,024
-    /// corrected counts, and uses little memory.
+    /// it can be repeated after an error or a crash. It scans `blob_ref` once unless `former` is
+    /// [`FormerCounts::None`], syncs once per 1,024 corrected counts, and uses little memory.
     ///
     /// # Errors
     /// An error from `references`, or [`Error::Full`], [`Error::Failed`], [`Error::Damaged`] or
@@ -163,9 +163,10 @@ impl Store {
     pub fn replace_references(
         &self,
         scope: u32,
+        former: FormerCounts,
         references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
     ) -> Result<Rebuilt, Error> {
-        references::replace(self.shared(), scope, references, |batch| self.commit_and_wait(batch))
+        references::replace(self.shared(), scope, former, references, |batch| self.commit_and_wait(batch))
     }
 
     /// Removes all references of a scope, when this node no longer has a replica of the shard.
@@ -173,6 +174,6 @@ impl Store {
     /// # Errors
     /// As for [`Store::replace_references`].
     pub fn drop_scope(&self, scope: u32) -> Result<Rebuilt, Error> {
-        self.replace_references(scope, [])
+        self.replace_references(scope, FormerCounts::Any, [])
     }
 }

@@ -19,12 +19,14 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 use rocksdb::WriteBatch;
 
 use crate::batch::Batch;
-use crate::blob::{self, BlobHash, BlobState};
+use crate::blob::{self, BlobHash, BlobState, ChunkWrites};
 use crate::compaction::BlobCompactor;
+use crate::content::append::{Appender, DIRECT_MIN_BYTES};
+use crate::content::reclaim::Reclaimer;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
-use crate::gc::{self, Collected};
+use crate::gc::{self, Collected, Emptied};
 use crate::journal::Journal;
 use crate::observe::SyncMetrics;
 use crate::space::Space;
@@ -103,6 +105,10 @@ pub(crate) struct Shared {
     pub(crate) rewritten: Rewritten,
     pub(crate) journal: Journal,
     pub(crate) spool_max_bytes: u64,
+    /// The writer of the content files of spooled blobs.
+    pub(crate) spool_appender: Mutex<Appender>,
+    /// Held while the space of deleted chunks is being freed.
+    pub(crate) reclaiming: Mutex<()>,
     failed: OnceLock<Arc<str>>,
     queue: Mutex<Queue>,
     filled: Condvar,
@@ -115,6 +121,7 @@ impl Shared {
         space: Space,
         marks: Vec<Mark>,
         spool_max_bytes: u64,
+        spool_appender: Appender,
     ) -> Shared {
         Shared {
             database,
@@ -126,6 +133,8 @@ impl Shared {
             rewritten: Rewritten::default(),
             journal: Journal::default(),
             spool_max_bytes,
+            spool_appender: Mutex::new(spool_appender),
+            reclaiming: Mutex::default(),
             failed: OnceLock::new(),
             queue: Mutex::default(),
             filled: Condvar::new(),
@@ -322,6 +331,9 @@ pub(crate) struct Committer {
     pub(crate) unsynced_since: Option<Instant>,
     /// Abandoned spooled blobs that must still be deleted.
     pub(crate) abandoned: Vec<Abandoned>,
+    /// The writer of the content files of the blobs that commits bring in memory.
+    pub(crate) appender: Appender,
+    pub(crate) reclaimer: Reclaimer,
     pub(crate) compaction: BlobCompactor,
     pub(crate) versions: Versions,
     pub(crate) metrics: SyncMetrics,
@@ -362,6 +374,7 @@ impl Committer {
             Work::Idle | Work::End => {}
         }
         self.remove_abandoned();
+        self.reclaimer.maintain(&self.shared);
         self.compaction.maintain(&self.shared);
         self.versions.maintain(&self.shared);
         if self.unsynced_since.is_some_and(|since| since.elapsed() >= WATERMARK_SYNC) {
@@ -372,6 +385,7 @@ impl Committer {
     /// Shuts down after the store is closed and the queue is empty.
     pub(crate) fn end(mut self) {
         self.sync_watermark();
+        self.reclaimer.end();
         self.compaction.end(&self.shared.database);
     }
 
@@ -387,7 +401,7 @@ impl Committer {
                 return Work::End;
             }
             let timeout = match self.unsynced_since {
-                None if reserve_complete && self.abandoned.is_empty() && !self.compaction.needs_polling() => {
+                None if reserve_complete && !self.needs_polling() => {
                     self.shared.filled.wait(&mut queue);
                     continue;
                 }
@@ -399,6 +413,11 @@ impl Committer {
             }
         }
         self.take(queue)
+    }
+
+    /// Returns whether maintenance is pending that no commit will trigger.
+    fn needs_polling(&self) -> bool {
+        !self.abandoned.is_empty() || self.reclaimer.needs_polling() || self.compaction.needs_polling()
     }
 
     /// Dequeues the next unit of work.
@@ -443,21 +462,36 @@ impl Committer {
 
     fn write(&mut self, commits: &[Commit]) -> Result<(), Error> {
         self.shared.check()?;
-        self.shared.space.ensure(commits.iter().map(|commit| commit.bytes).sum())?;
-        let next = self.joined(commits)?;
-        // Allocate once, because growing the batch would copy it repeatedly.
+        let shared = Arc::clone(&self.shared);
+        let database = &shared.database;
         let bytes: usize = commits.iter().map(|commit| commit.bytes).sum();
-        let mut out = WriteBatch::with_capacity_bytes(bytes + bytes / 8 + BATCH_MORE_BYTES);
-        // The commit number must be the first entry, where `wal::scan` looks for it.
-        out.put_cf(self.shared.database.internal(), COMMIT_KEY, blob::encode_u64(next.commit));
-        let replaced = self.fill(commits, &mut out)?;
-        let bytes = out.size_in_bytes();
-        self.lower_marks(&next)?;
+        shared.space.ensure(bytes)?;
+        let next = self.joined(commits)?;
         let start = Instant::now();
-        let keys = commits.iter().flat_map(|commit| commit.batch.keys());
-        self.shared.journal.record(keys, || self.shared.sync(out))?;
-        replaced.iter().for_each(|hash| self.shared.database.verification().repaired(hash));
-        self.metrics.record(start.elapsed(), commits.len(), bytes);
+        let append = database.content().is_enabled().then(|| self.appender.begin(&shared)).transpose()?;
+        // Allocate once, because growing the batch would copy it repeatedly. Much content bypasses it.
+        let room = if append.is_some() { bytes.min(2 * DIRECT_MIN_BYTES) } else { bytes };
+        let mut out = WriteBatch::with_capacity_bytes(room + room / 8 + BATCH_MORE_BYTES);
+        // The commit number must be the first entry, where `wal::scan` looks for it.
+        out.put_cf(database.internal(), COMMIT_KEY, blob::encode_u64(next.commit));
+        let mut writes = ChunkWrites::new(database, out, append);
+        let replaced = self.fill(commits, &mut writes)?;
+        let freed = writes.list_freed();
+        self.lower_marks(&next)?;
+        let mut logged_bytes = 0;
+        let mut sync = |out: WriteBatch| {
+            logged_bytes = out.size_in_bytes();
+            let keys = commits.iter().flat_map(|commit| commit.batch.keys());
+            shared.journal.record(keys, || shared.sync(out))
+        };
+        let is_checkpoint = commits.iter().any(|commit| commit.batch.is_checkpoint);
+        match &writes.append {
+            Some(append) => self.appender.commit(&shared, append, is_checkpoint, writes.out, sync)?,
+            None => sync(writes.out)?,
+        }
+        self.reclaimer.listed(&freed);
+        replaced.iter().for_each(|hash| database.verification().repaired(hash));
+        self.metrics.record(start.elapsed(), commits.len(), logged_bytes);
         self.file.write(&next).map_err(|error| self.shared.fail(&error))?;
         self.unsynced_since.get_or_insert(start);
         self.watermark = next;
@@ -498,49 +532,67 @@ impl Committer {
     }
 
     /// Returns the blobs that were corrupt, and that the batch stores anew.
-    fn fill(&self, commits: &[Commit], out: &mut WriteBatch) -> Result<Vec<BlobHash>, Error> {
+    fn fill(&self, commits: &[Commit], writes: &mut ChunkWrites<'_>) -> Result<Vec<BlobHash>, Error> {
         let database = &self.shared.database;
         let mut replaced = Vec::new();
-        let mut written: HashMap<BlobHash, BlobState> = HashMap::new();
+        let mut states: HashMap<BlobHash, BlobState> = HashMap::new();
+        // A copy that this batch stores is not in the database yet, so it could not be replaced.
+        let mut stored = HashSet::new();
         for new in commits.iter().flat_map(|commit| &commit.batch.blobs) {
             let hash = new.hash();
-            let known =
-                written.get(&hash).map_or_else(|| BlobState::find(database, &hash), |known| Ok(*known))?;
-            if replaced.contains(&hash) {
+            if stored.contains(&hash) {
                 continue;
             }
+            let known =
+                states.get(&hash).map_or_else(|| BlobState::find(database, &hash), |known| Ok(*known))?;
             let replacement = new.replacement(database, known);
-            let state = replacement.as_ref().unwrap_or(new).write(database, out, known)?;
+            let new = replacement.as_ref().unwrap_or(new);
+            let state = new.write(writes, known)?;
             // A corrupt blob may have been collected before its content arrived again.
             let is_new = known.stored().is_none() && state.stored().is_some();
             if replacement.is_some() || (is_new && database.verification().is_damaged(&hash)) {
                 replaced.push(hash);
             }
-            written.insert(hash, state);
+            if is_new || (new.overwrites() && state.stored().is_some()) {
+                stored.insert(hash);
+            }
+            states.insert(hash, state);
         }
         let now_ms = now_ms();
         for commit in commits {
-            commit.batch.write_rows(database, out)?;
+            commit.batch.write_rows(database, &mut writes.out)?;
             for hash in commit.batch.gc_candidates() {
-                gc::write_candidate(database, out, &hash, now_ms);
+                gc::write_candidate(database, &mut writes.out, &hash, now_ms);
             }
         }
         Ok(replaced)
     }
 
     pub(crate) fn collect_garbage(&mut self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
-        self.shared.check()?;
-        let mut out = WriteBatch::default();
-        let owned: HashSet<BlobHash> = self.shared.owned.lock().values().flatten().copied().collect();
-        let done = gc::round(&self.shared.database, until_ms, limit, &owned, &mut out)?;
-        if !out.is_empty() {
-            self.shared.write_unsynced(out)?;
-        }
-        for (location, bytes) in done.emptied {
-            self.shared.database.verification().forget(&location);
-            self.compaction.removed(location, bytes);
-        }
+        let shared = Arc::clone(&self.shared);
+        shared.check()?;
+        let mut writes = ChunkWrites::new(&shared.database, WriteBatch::default(), None);
+        let owned: HashSet<BlobHash> = shared.owned.lock().values().flatten().copied().collect();
+        let done = gc::round(&mut writes, until_ms, limit, &owned)?;
+        self.write_deletions(writes, &done.emptied)?;
+        self.compaction.mail_removed(done.collected.bytes);
         Ok(done.collected)
+    }
+
+    /// Writes deletions of chunks without an fsync, and has their space freed.
+    fn write_deletions(&mut self, mut writes: ChunkWrites<'_>, emptied: &[Emptied]) -> Result<(), Error> {
+        let freed = writes.list_freed();
+        if !writes.out.is_empty() {
+            self.shared.write_unsynced(writes.out)?;
+        }
+        self.reclaimer.listed(&freed);
+        for emptied in emptied {
+            self.shared.database.verification().forget(&emptied.location);
+            if !emptied.was_in_files {
+                self.compaction.removed(emptied.location, emptied.bytes);
+            }
+        }
+        Ok(())
     }
 
     /// Writes the queued structure rows. Only this thread deletes blobs, so no row can outlive its blob.
@@ -581,17 +633,10 @@ impl Committer {
     }
 
     fn remove(&mut self, abandoned: &Abandoned) -> Result<(), Error> {
-        let mut out = WriteBatch::default();
-        if !spool::remove(&self.shared.database, &mut out, abandoned)? {
-            return Ok(());
-        }
-        self.shared.write_unsynced(out)?;
-        self.shared.database.verification().forget(&abandoned.location);
-        match abandoned.bytes() {
-            Some(bytes) => self.compaction.removed(abandoned.location, bytes),
-            None => self.compaction.removed_unknown(abandoned.location),
-        }
-        Ok(())
+        let shared = Arc::clone(&self.shared);
+        let mut writes = ChunkWrites::new(&shared.database, WriteBatch::default(), None);
+        let emptied = spool::remove(&mut writes, abandoned)?;
+        self.write_deletions(writes, emptied.as_slice())
     }
 
     fn sync_watermark(&mut self) {

@@ -1,5 +1,6 @@
-//! Reclaims disk space by compacting blob files.
+//! Reclaims disk space by compacting RocksDB's files after deletions.
 //!
+//! Blob files hold the chunks that were stored before content files were enabled ([`crate::content`]).
 //! RocksDB deletes a blob file once no SST file refers to it. Its own blob garbage collection also
 //! relocates the live blobs of the oldest files in every compaction. With large blobs and small SST
 //! files, that can rewrite half of the store for every few hundred megabytes of new mail. It is
@@ -7,13 +8,13 @@
 //!
 //! - [`Job::DropGarbage`] runs when much was deleted, or space is scarce. It compacts the SST files
 //!   that refer to deleted blobs, so that dead blob files are removed. RocksDB would do that only
-//!   after further writes, which may not come, and which a full disk prevents. If more was deleted
-//!   than all rows of mail take, those are compacted too.
+//!   after further writes, which may not come, and which a full disk prevents.
 //! - [`Job::Relocate`] runs when a large share of all blob files is garbage. It moves the live
 //!   blobs out of some of the oldest files. In the long run it writes about 2.5 bytes per reclaimed
 //!   byte, or 9 when space is scarce, regardless of the store's size.
+//! - [`Job::CompactRows`] runs when more mail was deleted than all rows of mail take.
 //!
-//! Neither job starts without space for the SST files that it writes. No blobs are relocated while
+//! No job starts without space for the SST files that it writes. No blobs are relocated while
 //! one is known to be corrupt, because a read error during compaction makes RocksDB stop all
 //! writes.
 
@@ -35,7 +36,7 @@ use crate::store::Store;
 /// The amount of deleted data that justifies a compaction or a relocation.
 const DROP_GARBAGE_BYTES: u64 = BLOB_FILE_BYTES / 4;
 /// The column families that shrink when mail is deleted, besides that of the blobs.
-const MAIL_FAMILIES: [Family; 3] = [Family::Search, Family::Row, Family::BlobRef];
+const MAIL_FAMILIES: [Family; 4] = [Family::Search, Family::Row, Family::BlobRef, Family::Structure];
 /// With enough space, a compaction rewrites at most so many bytes of SST files per deleted byte.
 const DROP_TABLE_FACTOR: u64 = 4;
 /// The maximum number of individually tracked locations. Beyond it, the whole key space is
@@ -72,8 +73,12 @@ pub(crate) struct BlobCompactor {
     removed_bytes: u64,
     /// The part of `removed_bytes` that is not just assumed.
     counted_bytes: u64,
+    /// The size of the mail that was deleted since its rows were compacted, wherever its content was.
+    mail_bytes: u64,
     locations: Vec<Location>,
     everywhere: bool,
+    /// Whether mail was deleted since the jobs were last considered.
+    has_news: bool,
     next: Instant,
     /// The running job, which returns whether it completed.
     thread: Option<JoinHandle<bool>>,
@@ -89,16 +94,20 @@ impl BlobCompactor {
         BlobCompactor {
             removed_bytes: DROP_GARBAGE_BYTES,
             counted_bytes: 0,
+            mail_bytes: 0,
             locations,
             everywhere: true,
+            has_news: false,
             next,
             thread: None,
             ended,
         }
     }
 
-    /// Records that `bytes` were deleted at `location`.
-    pub(crate) fn removed(&mut self, location: Location, bytes: u64) {
+    /// Records that `bytes` were deleted from RocksDB at `location`. A deletion of unknown size is assumed
+    /// to justify a compaction.
+    pub(crate) fn removed(&mut self, location: Location, bytes: Option<u64>) {
+        let bytes = bytes.unwrap_or(DROP_GARBAGE_BYTES);
         self.removed_bytes = self.removed_bytes.saturating_add(bytes);
         self.counted_bytes = self.counted_bytes.saturating_add(bytes);
         self.everywhere |= self.locations.len() == LOCATIONS_MAX;
@@ -107,9 +116,10 @@ impl BlobCompactor {
         }
     }
 
-    /// Records a deletion of unknown size, which is assumed to justify a compaction.
-    pub(crate) fn removed_unknown(&mut self, location: Location) {
-        self.removed(location, DROP_GARBAGE_BYTES);
+    /// Records that blobs of `bytes` in all were collected, whose rows must have been deleted before.
+    pub(crate) fn mail_removed(&mut self, bytes: u64) {
+        self.mail_bytes = self.mail_bytes.saturating_add(bytes);
+        self.has_news |= bytes > 0;
     }
 
     /// Returns whether enough was deleted to justify a compaction when space becomes scarce.
@@ -120,7 +130,7 @@ impl BlobCompactor {
     /// Returns whether [`BlobCompactor::maintain`] must be called even without further commits. One job
     /// can make the next one due.
     pub(crate) fn needs_polling(&self) -> bool {
-        self.has_garbage() || self.thread.is_some()
+        self.has_news || self.has_garbage() || self.thread.is_some()
     }
 
     /// Starts a job if one is due.
@@ -137,15 +147,17 @@ impl BlobCompactor {
         self.next = Instant::now() + POLL_INTERVAL;
         let scarce = shared.space.is_scarce();
         let files = BlobFiles::of(&shared.database);
+        self.has_news = false;
+        if files.files == 0 && self.counted_bytes == 0 {
+            // The garbage that a start assumes could only be in blob files.
+            self.removed_bytes = 0;
+        }
         let spare_bytes = shared.space.spare_bytes().saturating_sub(files.space_for_tables());
         let is_worthwhile =
             self.counted_bytes >= DROP_GARBAGE_BYTES.max(files.table_bytes / DROP_TABLE_FACTOR);
         let is_due = is_worthwhile || (self.has_garbage() && scarce);
-        let row_bytes: u64 = MAIL_FAMILIES
-            .iter()
-            .map(|family| shared.database.number(*family, "rocksdb.live-sst-files-size"))
-            .sum();
-        let with_rows = is_worthwhile && !scarce && row_bytes <= self.counted_bytes.min(spare_bytes);
+        let row_bytes =
+            || MAIL_FAMILIES.iter().map(|family| shared.database.table_bytes(*family)).sum::<u64>();
         let job = if is_due && shared.space.free_bytes() > files.space_for_tables() {
             tracing::info!(bytes = self.removed_bytes, "compacting to reclaim the space of deleted blobs");
             Job::DropGarbage(self.take_ranges(&files))
@@ -154,19 +166,19 @@ impl BlobCompactor {
         {
             tracing::info!(share, "compacting partly used blob files to reclaim space");
             Job::Relocate { share, parts: files.parts() }
+        } else if !scarce
+            && self.mail_bytes >= DROP_GARBAGE_BYTES
+            && row_bytes() <= self.mail_bytes.min(spare_bytes)
+        {
+            self.mail_bytes = 0;
+            Job::CompactRows
         } else {
             return;
         };
         self.next = Instant::now() + JOB_INTERVAL;
         let database = Arc::clone(&shared.database);
         let ended = Arc::clone(&self.ended);
-        let work = move || {
-            let is_complete = job.run(&database, &ended);
-            if is_complete && with_rows {
-                compact_rows(&database);
-            }
-            is_complete
-        };
+        let work = move || job.run(&database, &ended);
         self.thread = thread::Builder::new().name("reclaim".into()).spawn(work).ok();
     }
 
@@ -193,7 +205,6 @@ impl BlobCompactor {
     }
 }
 
-/// Frees the write-ahead log, and the rows and index entries of deleted mail.
 fn compact_rows(database: &Database) {
     match database.flush_all() {
         Ok(()) => MAIL_FAMILIES
@@ -212,6 +223,12 @@ impl Store {
     /// [`Error::Full`] if space is scarce, [`Error::Failed`] if a write has failed, or
     /// [`Error::NotWiped`] after a stop.
     pub fn compact_all(&self, stop: &AtomicBool) -> Result<(), Error> {
+        self.reclaim(stop)?;
+        self.compact_all_but(&[], stop)
+    }
+
+    /// Like [`Store::compact_all`], but leaves the content files and some column families as they are.
+    pub(crate) fn compact_all_but(&self, spared: &[Family], stop: &AtomicBool) -> Result<(), Error> {
         let database = self.database();
         let space = self.space();
         space.ensure(crate::blob::offset(BlobFiles::of(database).space_for_tables()))?;
@@ -232,20 +249,39 @@ impl Store {
                 break;
             }
         }
-        for family in Family::ALL.into_iter().filter(|family| *family != Family::Blob) {
-            let table_bytes = database.number(family, "rocksdb.live-sst-files-size");
-            if !stop.load(Ordering::Relaxed) && space.spare_bytes() > table_bytes.min(TABLES_AT_ONCE_BYTES) {
-                self.compact(family)?;
-            }
+        for family in
+            Family::ALL.into_iter().filter(|family| *family != Family::Blob && !spared.contains(family))
+        {
+            let is_keyed_by_hash = matches!(family, Family::BlobRef | Family::Structure);
+            let ranges = if is_keyed_by_hash {
+                parts(database.table_bytes(family))
+            } else {
+                vec![Vec::new()..Vec::new()]
+            };
+            self.rewrite(family, &ranges, stop);
         }
+        database.compact_internal();
         self.renew_manifest(stop)
     }
 
-    /// Returns the size in bytes of the database's files, including the write-ahead log.
+    /// Rewrites the SST files that hold keys of `ranges`, as far as there is space and no `stop`.
+    pub(crate) fn rewrite(&self, family: Family, ranges: &[Range<Vec<u8>>], stop: &AtomicBool) {
+        let database = self.database();
+        let needed_bytes = database.table_bytes(family).min(TABLES_AT_ONCE_BYTES);
+        for range in ranges {
+            if stop.load(Ordering::Relaxed) || self.space().spare_bytes() <= needed_bytes {
+                return;
+            }
+            database.compact(family, range, true);
+        }
+    }
+
+    /// Returns the size in bytes of the content files and the database, including the write-ahead log.
     #[must_use]
     pub fn disk_bytes(&self) -> u64 {
         let files = std::fs::read_dir(self.dir().join("db")).into_iter().flatten().flatten();
-        files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+        let database_bytes: u64 = files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum();
+        database_bytes + self.database().content().disk_bytes()
     }
 }
 
@@ -255,6 +291,8 @@ pub(crate) enum Job {
     DropGarbage(Vec<Range<Vec<u8>>>),
     /// Relocates the live blobs of the oldest `share` of the blob files, one key range at a time.
     Relocate { share: f64, parts: Vec<Range<Vec<u8>>> },
+    /// Frees the write-ahead log, and the rows and index entries of deleted mail.
+    CompactRows,
 }
 
 impl Job {
@@ -276,6 +314,10 @@ impl Job {
         let (relocating, parts) = match &self {
             Job::DropGarbage(ranges) => (None, ranges),
             Job::Relocate { share, parts } => (Some(*share), parts),
+            Job::CompactRows => {
+                compact_rows(database);
+                return true;
+            }
         };
         if let Some(share) = relocating
             && let Err(error) = database.set_blob_gc(Some(share))
@@ -353,11 +395,16 @@ impl BlobFiles {
 
     /// Splits the key space into ranges, so that no single compaction takes long.
     pub(crate) fn parts(&self) -> Vec<Range<Vec<u8>>> {
-        let parts = (self.table_bytes / PART_BYTES + 1).min(256);
-        let edge = |part: u64| vec![u8::try_from(part * 256 / parts).unwrap_or(u8::MAX)];
-        let end = |part: u64| if part == parts { Vec::new() } else { edge(part) };
-        (0..parts).map(|part| edge(part)..end(part + 1)).collect()
+        parts(self.table_bytes)
     }
+}
+
+/// Splits the keys of a column family of `table_bytes`, which begin with hashes, into equal ranges.
+fn parts(table_bytes: u64) -> Vec<Range<Vec<u8>>> {
+    let parts = (table_bytes / PART_BYTES + 1).min(256);
+    let edge = |part: u64| vec![u8::try_from(part * 256 / parts).unwrap_or(u8::MAX)];
+    let end = |part: u64| if part == parts { Vec::new() } else { edge(part) };
+    (0..parts).map(|part| edge(part)..end(part + 1)).collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A thin wrapper around the open RocksDB database and its column families.
 //!
-//! This module knows nothing about commits or transactions. It also carries the verification cache,
-//! so that every reader can record corruption.
+//! This module knows nothing about commits or transactions. It also carries what every reader needs:
+//! the content files, and the verification cache in which corruption is recorded.
 
 use std::fs::File;
 use std::ops::Range;
@@ -16,6 +16,7 @@ use rocksdb::{
 use self_cell::self_cell;
 
 use crate::blob_cache::BlobCache;
+use crate::content::ContentFiles;
 use crate::error::Error;
 use crate::family::Family;
 use crate::observe::Counters;
@@ -32,6 +33,7 @@ pub(crate) struct Opened {
     verification: VerificationCache,
     unpacked: Unpacked,
     blob_cache: BlobCache,
+    content: ContentFiles,
     compacting: Mutex<()>,
     _lock: Arc<File>,
 }
@@ -80,6 +82,10 @@ impl Database {
         &self.borrow_owner().blob_cache
     }
 
+    pub(crate) fn content(&self) -> &ContentFiles {
+        &self.borrow_owner().content
+    }
+
     fn with_handles(db: DB, lock: Arc<File>, tuning: &options::Tuning<'_>) -> Result<Database, Error> {
         let mut uncached = ReadOptions::default();
         uncached.fill_cache(false);
@@ -89,6 +95,7 @@ impl Database {
         let unpacked = unpacked::new(tuning.unpacked_cache_bytes())?;
         let compacting = Mutex::default();
         let counters = Counters::new();
+        let content = ContentFiles::new(db.path().with_file_name("content"));
         let opened = Opened {
             db,
             cached: ReadOptions::default(),
@@ -97,6 +104,7 @@ impl Database {
             verification,
             unpacked,
             blob_cache: BlobCache::default(),
+            content,
             compacting,
             _lock: lock,
         };
@@ -210,6 +218,11 @@ impl Database {
     /// Returns an integer property of a column family, or 0 if it is unavailable.
     pub(crate) fn number(&self, family: Family, property: &str) -> u64 {
         self.db().property_int_value_cf(self.handle(family), property).ok().flatten().unwrap_or(0)
+    }
+
+    /// Returns the size in bytes of the live SST files of a column family.
+    pub(crate) fn table_bytes(&self, family: Family) -> u64 {
+        self.number(family, "rocksdb.live-sst-files-size")
     }
 
     /// Converts a read error, and records corruption of an SST file. That includes the SST files of

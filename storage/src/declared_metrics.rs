@@ -68,9 +68,21 @@ pub const METRICS: &[Metric] = &[
         &[],
         "Bytes that were written to the write-ahead log.",
     ),
+    counter(
+        Storage,
+        "estafette_storage_content_written_bytes_total",
+        &[],
+        "Bytes that were appended to content files.",
+    ),
+    counter(Storage, "estafette_storage_content_syncs_total", &[], "Syncs of content files."),
     gauge(Storage, "estafette_storage_wal_bytes", &[], "Size of RocksDB's write-ahead log files."),
     gauge(Storage, "estafette_storage_sst_bytes", &[COLUMN_FAMILY], "Size of RocksDB's SST files."),
-    gauge(Storage, "estafette_storage_blob_bytes", &[COLUMN_FAMILY], "Size of RocksDB's blob files."),
+    gauge(
+        Storage,
+        "estafette_storage_blob_bytes",
+        &[COLUMN_FAMILY],
+        "Disk space of the content files and of RocksDB's blob files.",
+    ),
     gauge(
         Storage,
         "estafette_storage_blob_garbage_bytes",

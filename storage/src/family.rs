@@ -8,8 +8,8 @@
 /// [`crate::Batch::merge_add`] works in every column family except [`Family::Blob`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Family {
-    /// The chunks of blobs, keyed by `location ‖ chunk (u32 BE)`. Write them only through the blob
-    /// operations, such as [`crate::Batch::put_blob`].
+    /// The chunks of blobs or their places in content files, keyed by `location ‖ chunk (u32 BE)`.
+    /// Write them only through the blob operations, such as [`crate::Batch::put_blob`].
     Blob,
     /// The lengths and reference counts of blobs. The module `blob` describes the layout.
     BlobRef,
@@ -28,7 +28,8 @@ pub enum Family {
     SharedState,
     /// The Raft log entries of all groups.
     RaftLog,
-    /// The votes, applied indexes and snapshot markers of all groups.
+    /// The votes, applied indexes and snapshot markers of all groups. The store reserves the keys that
+    /// begin with five bytes 0xFF.
     RaftMeta,
     /// The message log and the daily counters. Its name on disk is `quarantine`.
     MessageLog,

@@ -3,7 +3,8 @@
 //! A blob that loses a hold or a reference is recorded as a candidate, without reading its counts.
 //! A round examines the candidates that are older than the grace period, and deletes those with no
 //! reference and no hold. Rounds run only on the committer thread, between commits, so they cannot
-//! race with a commit that stores the same blob again.
+//! race with a commit that stores the same blob again. The caller reads a round's rows first
+//! ([`prefetch`]), so that commits do not wait for the disk meanwhile.
 //!
 //! The internal column family lists the candidates in time order as
 //! `0x02 ‖ time (u64 BE, ms) ‖ hash`. `blob_ref` holds the time of each blob's latest candidacy,
@@ -14,7 +15,7 @@ use std::ops::Range;
 
 use rocksdb::{ReadOptions, WriteBatch};
 
-use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, Location, Stored};
+use crate::blob::{self, BlobHash, BlobState, CANDIDATE_SCOPE, ChunkWrites, Location, Stored};
 use crate::count;
 use crate::database::Database;
 use crate::error::Error;
@@ -41,10 +42,19 @@ pub struct Collected {
     pub more: bool,
 }
 
-/// The result of a round, with the location and size of each deleted blob.
+/// The result of a round.
 pub(crate) struct Done {
     pub(crate) collected: Collected,
-    pub(crate) emptied: Vec<(Location, u64)>,
+    pub(crate) emptied: Vec<Emptied>,
+}
+
+/// A location whose chunks were deleted.
+pub(crate) struct Emptied {
+    pub(crate) location: Location,
+    /// The original size of the chunks in bytes, or `None` if it is unknown.
+    pub(crate) bytes: Option<u64>,
+    /// Whether the chunks were in content files, and not in RocksDB.
+    pub(crate) was_in_files: bool,
 }
 
 /// Records that a blob may have become unreferenced.
@@ -57,16 +67,23 @@ fn candidate(time_ms: u64, hash: &BlobHash) -> Vec<u8> {
     Key::new().u8(CANDIDATE).u64(time_ms).bytes(&hash.0).build()
 }
 
-/// Examines up to `limit` candidates recorded until `until_ms`, and appends the deletions to `out`.
+/// Brings the rows that the next [`round`] reads into the block cache. It writes nothing.
+pub(crate) fn prefetch(database: &Database, until_ms: u64, limit: usize) {
+    let mut discarded = ChunkWrites::new(database, WriteBatch::default(), None);
+    // The round itself reports any error.
+    let _ = round(&mut discarded, until_ms, limit, &HashSet::new());
+}
+
+/// Examines up to `limit` candidates recorded until `until_ms`, and adds the deletions to `writes`.
 /// Blobs in `owned` may be needed by pending commits. They remain candidates and do not count
 /// towards the limit.
 pub(crate) fn round(
-    database: &Database,
+    writes: &mut ChunkWrites<'_>,
     until_ms: u64,
     limit: usize,
     owned: &HashSet<BlobHash>,
-    out: &mut WriteBatch,
 ) -> Result<Done, Error> {
+    let database = writes.database;
     let mut done = Collected::default();
     let mut emptied = Vec::new();
     let range = vec![CANDIDATE]..Key::new().u8(CANDIDATE).u64(until_ms.saturating_add(1)).build();
@@ -90,17 +107,16 @@ pub(crate) fn round(
             && is_garbage(&hash, &named.referrers)
             && named.referrers.candidate_ms.is_none_or(|last| last == time_ms)
         {
-            remove_rows(database, out, &hash)?;
+            remove_rows(database, &mut writes.out, &hash)?;
             if let Some(stored) = named.stored {
-                remove_chunks(database, out, &hash, &stored);
+                emptied.push(remove_chunks(writes, &hash, &stored)?);
                 done.blobs += 1;
                 done.bytes += stored.len;
-                emptied.push((stored.location, stored.len));
             } else {
-                missing::end(database, out, &hash);
+                missing::end(database, &mut writes.out, &hash);
             }
         }
-        out.delete_cf(database.internal(), key);
+        writes.out.delete_cf(database.internal(), key);
         rows.next();
     }
     rows.status()?;
@@ -193,14 +209,21 @@ fn unreadable(hash: &BlobHash) -> Error {
 }
 
 /// Deletes the chunks of a blob, and its location record if it was spooled.
-pub(crate) fn remove_chunks(database: &Database, out: &mut WriteBatch, hash: &BlobHash, stored: &Stored) {
+pub(crate) fn remove_chunks(
+    writes: &mut ChunkWrites<'_>,
+    hash: &BlobHash,
+    stored: &Stored,
+) -> Result<Emptied, Error> {
+    let database = writes.database;
     unpacked::forget(database.unpacked(), *hash, stored.len);
+    let mut was_in_files = false;
     for number in 0..blob::chunks(stored.len) {
-        out.delete_cf(database.handle(Family::Blob), blob::chunk_key(&stored.location, number));
+        was_in_files |= writes.delete(&stored.location, number)?;
     }
     if stored.location != Location::from(*hash) {
-        out.delete_cf(database.internal(), spool::internal_key(spool::FINALIZED, &stored.location));
+        writes.out.delete_cf(database.internal(), spool::internal_key(spool::FINALIZED, &stored.location));
     }
+    Ok(Emptied { location: stored.location, bytes: Some(stored.len), was_in_files })
 }
 
 /// Deletes a blob's rows in `blob_ref` and `structure`.

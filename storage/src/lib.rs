@@ -1,4 +1,4 @@
-//! A node's local storage: rows, Raft logs and blobs in one RocksDB database.
+//! A node's local storage: rows and Raft logs in one RocksDB database, and blobs in files beside it.
 //!
 //! The store handles bytes and key ranges, and knows nothing about mail. It guarantees the
 //! following:
@@ -37,6 +37,7 @@ mod blobs;
 mod chunks;
 mod committer;
 mod compaction;
+mod content;
 pub mod count;
 mod database;
 mod declared_metrics;
@@ -61,6 +62,7 @@ mod references;
 mod reserve;
 mod row_cache;
 mod scrub;
+mod sizing;
 mod space;
 mod spool;
 mod store;
@@ -90,9 +92,10 @@ pub use observe::record_metrics;
 pub use open::FORMAT;
 pub use packed::survives_packing;
 pub use read::{Direction, Pinned, Read, Row, Scan, rows_read};
-pub use references::Rebuilt;
+pub use references::{FormerCounts, Rebuilt};
 pub use row_cache::RowCache;
 pub use scrub::{Scrub, Scrubbed};
+pub use sizing::Machine;
 pub use space::MIN_FREE_BYTES_MIN;
 pub use spool::SpoolWriter;
 pub use store::{Behind, CommitMode, Health, Settings, Store, now_ms};

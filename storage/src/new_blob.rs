@@ -6,15 +6,14 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use rocksdb::WriteBatch;
 
-use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, Location, Stored, StoredChunk};
+use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, ChunkWrites, Location, Stored, StoredChunk};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
 use crate::gc;
 use crate::missing;
-use crate::packed::{self, Span};
+use crate::packed::Span;
 use crate::spool::Owner;
 use crate::stored::Blob;
 use crate::unpacked::KEPT_MAX_BYTES;
@@ -36,6 +35,8 @@ pub struct NewBlob {
 #[derive(Clone, Debug)]
 enum Content {
     Memory(Arc<Memory>),
+    /// The only chunk, as another node has packed it. It is unpacked only if it is read.
+    Packed(StoredChunk),
     /// Already on disk; see [`crate::SpoolWriter`].
     Spooled(Arc<Owner>),
     /// Already stored and referenced.
@@ -52,7 +53,7 @@ enum Content {
 struct Memory {
     pieces: Vec<Bytes>,
     /// The stored form of each chunk.
-    values: OnceLock<Vec<Bytes>>,
+    stored: OnceLock<Vec<StoredChunk>>,
 }
 
 impl Memory {
@@ -63,12 +64,12 @@ impl Memory {
         all.take_while(|(_, pieces)| !pieces.is_empty())
     }
 
-    fn values(&self) -> &[Bytes] {
+    fn stored(&self) -> &[StoredChunk] {
         let pack = |(number, pieces): (u64, Vec<Bytes>)| match pieces.as_slice() {
-            [piece] => packed::pack(piece, number),
-            pieces => packed::pack(&pieces.concat(), number),
+            [piece] => StoredChunk::pack(piece, number),
+            pieces => StoredChunk::pack(&pieces.concat(), number),
         };
-        self.values.get_or_init(|| self.chunks().map(pack).collect())
+        self.stored.get_or_init(|| self.chunks().map(pack).collect())
     }
 }
 
@@ -82,7 +83,7 @@ impl NewBlob {
     /// Creates a blob from the concatenation of `pieces`, whose hash the caller already knows.
     #[must_use]
     pub fn with_hash(hash: BlobHash, pieces: Vec<Bytes>) -> NewBlob {
-        NewBlob::in_memory(hash, Memory { pieces, values: OnceLock::new() })
+        NewBlob::in_memory(hash, Memory { pieces, stored: OnceLock::new() })
     }
 
     /// Creates a blob of one chunk that another node has packed. The hash is computed from the
@@ -91,38 +92,41 @@ impl NewBlob {
     /// # Errors
     /// [`Error::Invalid`] if the chunk cannot be unpacked.
     pub fn from_stored(chunk: StoredChunk) -> Result<NewBlob, Error> {
-        Ok(NewBlob::of_chunk(chunk.original()?, chunk.value))
+        Ok(NewBlob::of_chunk(chunk.original()?, chunk))
     }
 
-    pub(crate) fn of_chunk(original: Bytes, value: Bytes) -> NewBlob {
-        let values = if original.is_empty() { Vec::new() } else { vec![value] };
+    /// Creates a blob of one chunk that another node has packed and sent with its checksum. The chunk is
+    /// not unpacked, so the sender vouches for `hash`.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the chunk does not match its checksum.
+    pub fn from_packed(hash: BlobHash, chunk: StoredChunk) -> Result<NewBlob, Error> {
+        chunk.check()?;
+        if chunk.len == 0 {
+            return Ok(NewBlob::with_hash(hash, Vec::new()));
+        }
+        Ok(NewBlob::new(hash, chunk.len, Content::Packed(chunk)))
+    }
+
+    pub(crate) fn of_chunk(original: Bytes, chunk: StoredChunk) -> NewBlob {
+        let stored = if original.is_empty() { Vec::new() } else { vec![chunk] };
         let pieces = vec![original];
-        NewBlob::in_memory(BlobHash::of(&pieces), Memory { pieces, values: values.into() })
+        NewBlob::in_memory(BlobHash::of(&pieces), Memory { pieces, stored: stored.into() })
+    }
+
+    fn new(hash: BlobHash, len: u64, content: Content) -> NewBlob {
+        NewBlob { hash, len, content, structure: None, overwrite: false, cached: true }
     }
 
     fn in_memory(hash: BlobHash, memory: Memory) -> NewBlob {
         let len = memory.pieces.iter().map(|piece| piece.len() as u64).sum();
-        NewBlob {
-            hash,
-            len,
-            content: Content::Memory(Arc::new(memory)),
-            structure: None,
-            overwrite: false,
-            cached: true,
-        }
+        NewBlob::new(hash, len, Content::Memory(Arc::new(memory)))
     }
 
     /// Refers to a stored blob. The caller must keep it referenced until the commit completes.
     #[must_use]
     pub fn stored(blob: &Blob) -> NewBlob {
-        NewBlob {
-            hash: blob.hash(),
-            len: blob.len(),
-            content: Content::Stored(blob.clone()),
-            structure: None,
-            overwrite: false,
-            cached: true,
-        }
+        NewBlob::new(blob.hash(), blob.len(), Content::Stored(blob.clone()))
     }
 
     /// Like [`NewBlob::stored`], but reads a [transient](Blob::is_transient) blob into memory.
@@ -141,34 +145,18 @@ impl NewBlob {
     /// missing ([`crate::Store::missing`]) until a later commit supplies its content.
     #[must_use]
     pub fn absent(hash: BlobHash, len: Option<u64>) -> NewBlob {
-        let content = Content::Absent { len, expected: false };
-        NewBlob { hash, len: len.unwrap_or(0), content, structure: None, overwrite: false, cached: true }
+        NewBlob::new(hash, len.unwrap_or(0), Content::Absent { len, expected: false })
     }
 
     /// Refers to an existing blob by hash. The blob may be garbage-collected before the commit, and
     /// is then treated like [`NewBlob::absent`].
     #[must_use]
     pub fn expected(blob: &Blob) -> NewBlob {
-        let content = Content::Absent { len: Some(blob.len()), expected: true };
-        NewBlob {
-            hash: blob.hash(),
-            len: blob.len(),
-            content,
-            structure: None,
-            overwrite: false,
-            cached: true,
-        }
+        NewBlob::new(blob.hash(), blob.len(), Content::Absent { len: Some(blob.len()), expected: true })
     }
 
     pub(crate) fn spooled(hash: BlobHash, len: u64, owner: Arc<Owner>) -> NewBlob {
-        NewBlob {
-            hash,
-            len,
-            content: Content::Spooled(owner),
-            structure: None,
-            overwrite: false,
-            cached: true,
-        }
+        NewBlob::new(hash, len, Content::Spooled(owner))
     }
 
     /// Attaches a [`Family::Structure`] row, which is stored and deleted together with the blob.
@@ -225,7 +213,7 @@ impl NewBlob {
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let pieces = match &self.content {
-            Content::Memory(_) => blob::offset(self.len),
+            Content::Memory(_) | Content::Packed(_) => blob::offset(self.len),
             Content::Spooled(_) | Content::Stored(_) | Content::Absent { .. } => 0,
         };
         pieces + self.structure.as_ref().map_or(0, Bytes::len)
@@ -245,6 +233,7 @@ impl NewBlob {
     pub fn read(&self, range: Range<u64>) -> Result<Vec<Bytes>, Error> {
         match &self.content {
             Content::Memory(memory) => Ok(cut(&memory.pieces, range)),
+            Content::Packed(chunk) => Ok(cut(&[chunk.original()?], range)),
             // The chunks stay at their spool location while an owner exists.
             Content::Spooled(owner) => owner.blob(self.hash, self.len).read(range),
             Content::Stored(blob) => blob.read(range),
@@ -256,7 +245,7 @@ impl NewBlob {
     #[must_use]
     pub fn bytes_to_pack(&self) -> u64 {
         match &self.content {
-            Content::Memory(memory) if memory.values.get().is_none() => self.len,
+            Content::Memory(memory) if memory.stored.get().is_none() => self.len,
             _ => 0,
         }
     }
@@ -264,7 +253,7 @@ impl NewBlob {
     /// Packs content in memory on this thread, instead of the first one that stores or sends it.
     pub fn pack(&self) {
         if let Content::Memory(memory) = &self.content {
-            memory.values();
+            memory.stored();
         }
     }
 
@@ -275,14 +264,15 @@ impl NewBlob {
     /// As for [`NewBlob::read`].
     pub fn stored_chunk(&self, number: u64) -> Result<StoredChunk, Error> {
         let len = blob::chunk_len(self.len, number) as u64;
-        let value = match &self.content {
+        Ok(match &self.content {
             Content::Absent { .. } => return Err(Error::Missing { hash: self.hash }),
-            _ if len == 0 => Bytes::new(),
-            Content::Memory(memory) => memory.values().get(blob::offset(number)).cloned().unwrap_or_default(),
-            Content::Spooled(owner) => owner.blob(self.hash, self.len).value(number)?,
-            Content::Stored(blob) => blob.checked_value(number)?,
-        };
-        Ok(StoredChunk { len, value })
+            _ if len == 0 => StoredChunk::default(),
+            Content::Memory(memory) => memory.stored().get(blob::offset(number)).cloned().unwrap_or_default(),
+            Content::Packed(chunk) => chunk.clone(),
+            // These reads have just verified the value.
+            Content::Spooled(owner) => StoredChunk::new(len, owner.blob(self.hash, self.len).value(number)?),
+            Content::Stored(blob) => StoredChunk::new(len, blob.checked_value(number)?),
+        })
     }
 
     pub(crate) fn keep_unpacked(&self, database: &Database) {
@@ -304,7 +294,8 @@ impl NewBlob {
     pub(crate) fn overwrite(self) -> Result<NewBlob, Error> {
         let is_good = match &self.content {
             Content::Memory(memory) => BlobHash::of(&memory.pieces) == self.hash,
-            // The hash was computed during spooling.
+            Content::Packed(chunk) => chunk.original().is_ok_and(|bytes| BlobHash::of(&[bytes]) == self.hash),
+            // The hash was computed during spooling, here or by the node that sent the chunks.
             Content::Spooled(_) => true,
             Content::Stored(_) | Content::Absent { .. } => false,
         };
@@ -319,13 +310,18 @@ impl NewBlob {
     pub(crate) fn replacement(&self, database: &Arc<Database>, known: BlobState) -> Option<NewBlob> {
         let old = known.stored().filter(|old| self.is_elsewhere(old))?;
         let has_content = match &self.content {
-            Content::Memory(_) => true,
+            Content::Memory(_) | Content::Packed(_) => true,
             Content::Spooled(owner) => owner.is_uncommitted(),
             Content::Stored(_) | Content::Absent { .. } => false,
         };
         let probe = || Blob::at(database, self.hash, old.len, old.location).uncached().probe();
         let is_needed = has_content && probe().is_err_and(|error| error.is_damage());
         is_needed.then(|| self.clone().overwrite().ok()).flatten()
+    }
+
+    /// Returns whether the blob replaces a stored copy.
+    pub(crate) fn overwrites(&self) -> bool {
+        self.overwrite
     }
 
     /// Returns false if this spooled blob is itself the stored copy.
@@ -335,15 +331,11 @@ impl NewBlob {
 
     /// Appends the blob to a write batch unless it is already stored, and returns its new state.
     /// `known` is its state including earlier writes of the same batch.
-    pub(crate) fn write(
-        &self,
-        database: &Database,
-        out: &mut WriteBatch,
-        known: BlobState,
-    ) -> Result<BlobState, Error> {
+    pub(crate) fn write(&self, writes: &mut ChunkWrites<'_>, known: BlobState) -> Result<BlobState, Error> {
+        let database = writes.database;
         match known {
             BlobState::Stored(old) if self.overwrite && self.is_elsewhere(&old) => {
-                gc::remove_chunks(database, out, &self.hash, &old);
+                gc::remove_chunks(writes, &self.hash, &old)?;
                 database.verification().forget(&old.location);
             }
             // The blob to be repaired has been garbage-collected.
@@ -352,7 +344,7 @@ impl NewBlob {
             BlobState::Nothing | BlobState::Missing => {}
         }
         let location = match &self.content {
-            Content::Memory(_) => Location::from(self.hash),
+            Content::Memory(_) | Content::Packed(_) => Location::from(self.hash),
             Content::Spooled(owner) => owner.location(),
             Content::Stored(_) => {
                 let reason = "the blob is referenced but missing";
@@ -360,22 +352,23 @@ impl NewBlob {
             }
             Content::Absent { len, .. } => {
                 if known == BlobState::Nothing {
-                    missing::write(database, out, &self.hash, *len);
+                    missing::write(database, &mut writes.out, &self.hash, *len);
                 }
                 return Ok(BlobState::Missing);
             }
         };
         let stored = Stored { len: self.len, location };
         match &self.content {
-            Content::Memory(memory) => blob::write(database, out, &self.hash, &stored, memory.values())?,
-            Content::Spooled(owner) => owner.take(database, out, &self.hash, &stored)?,
+            Content::Memory(memory) => blob::write(writes, &self.hash, &stored, memory.stored())?,
+            Content::Packed(chunk) => blob::write(writes, &self.hash, &stored, std::slice::from_ref(chunk))?,
+            Content::Spooled(owner) => owner.take(database, &mut writes.out, &self.hash, &stored)?,
             Content::Stored(_) | Content::Absent { .. } => {}
         }
         if known == BlobState::Missing {
-            missing::end(database, out, &self.hash);
+            missing::end(database, &mut writes.out, &self.hash);
         }
         if let Some(row) = &self.structure {
-            out.put_cf(database.handle(Family::Structure), self.hash.0, row);
+            writes.out.put_cf(database.handle(Family::Structure), self.hash.0, row);
         }
         database.verification().mark_recent(self.hash);
         Ok(BlobState::Stored(stored))

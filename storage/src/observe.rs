@@ -19,6 +19,8 @@ pub(crate) struct Counters {
     pub(crate) rows_read: Counter,
     pub(crate) rows_written: Counter,
     pub(crate) written_bytes: Counter,
+    pub(crate) content_bytes: Counter,
+    pub(crate) content_syncs: Counter,
 }
 
 impl Counters {
@@ -28,6 +30,8 @@ impl Counters {
             rows_read: metrics::counter!("estafette_storage_rows_read_total"),
             rows_written: metrics::counter!("estafette_storage_rows_written_total"),
             written_bytes: metrics::counter!("estafette_storage_written_bytes_total"),
+            content_bytes: metrics::counter!("estafette_storage_content_written_bytes_total"),
+            content_syncs: metrics::counter!("estafette_storage_content_syncs_total"),
         }
     }
 }
@@ -86,10 +90,12 @@ pub fn record_metrics(store: &Store) {
     for family in Family::ALL {
         let handle = database.handle(family);
         let read = |property: &str| database.db().property_int_value_cf(handle, property).ok().flatten();
+        let content_bytes = if family == Family::Blob { database.content().recent_disk_bytes() } else { 0 };
+        let blob_bytes = read("rocksdb.total-blob-file-size").map(|bytes| bytes + content_bytes);
         for (name, value) in [
             ("estafette_storage_memtable_bytes", read(MEMTABLE_BYTES)),
             ("estafette_storage_sst_bytes", read("rocksdb.total-sst-files-size")),
-            ("estafette_storage_blob_bytes", read("rocksdb.total-blob-file-size")),
+            ("estafette_storage_blob_bytes", blob_bytes),
             ("estafette_storage_blob_garbage_bytes", read("rocksdb.live-blob-file-garbage-size")),
             ("estafette_storage_pending_compaction_bytes", read("rocksdb.estimate-pending-compaction-bytes")),
         ] {

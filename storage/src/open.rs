@@ -6,6 +6,7 @@
 //! watermark   the last acknowledged commit, log indexes and votes
 //! reserve/    preallocated disk space for use on a full disk
 //! db/         RocksDB
+//! content/    the chunks of blobs
 //! ```
 //!
 //! A directory that is behind its watermark is rejected and left unchanged.
@@ -17,6 +18,9 @@ use std::sync::Arc;
 
 use crate::blob;
 use crate::committer::COMMIT_KEY;
+use crate::content::append::Appender;
+use crate::content::recover::recover;
+use crate::content::tail::Stream;
 use crate::database::Database;
 use crate::error::Error;
 use crate::options::Tuning;
@@ -36,6 +40,8 @@ pub(crate) struct Opened {
     pub(crate) watermark: Watermark,
     pub(crate) behind: Option<Behind>,
     pub(crate) space: Space,
+    pub(crate) commit_appender: Appender,
+    pub(crate) spool_appender: Appender,
     /// Spooled blobs that the previous run never committed.
     pub(crate) abandoned: Vec<Abandoned>,
 }
@@ -63,12 +69,18 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
     };
     let database = Database::open_at(&db_dir, lock, &tuning)?;
     watermark.commit = watermark.commit.max(last_commit(&database)?);
+    let appender = |stream| {
+        let tail = recover(&database, stream, settings.accept_behind)?;
+        Ok::<_, Error>(Appender::new(stream, tail, settings.content_file_bytes))
+    };
+    let commit_appender = appender(Stream::Committed)?;
+    let spool_appender = appender(Stream::Spooled)?;
     references::clear_leftovers(&database)?;
     let abandoned = spool::find_abandoned(&database)?;
     if !abandoned.is_empty() {
         tracing::info!(blobs = abandoned.len(), "deleting incomplete spooled messages from the previous run");
     }
-    Ok(Opened { database, file, watermark, behind, space, abandoned })
+    Ok(Opened { database, file, watermark, behind, space, commit_appender, spool_appender, abandoned })
 }
 
 pub(crate) fn has_database(dir: &Path) -> bool {

@@ -1,7 +1,8 @@
 //! The RocksDB options, and the reasons for them.
 
 use rocksdb::{
-    BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, LogLevel, MergeOperands, Options,
+    BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, DBRecoveryMode, LogLevel,
+    MergeOperands, Options,
 };
 
 use crate::count;
@@ -13,10 +14,8 @@ const MIB: usize = 1024 * 1024;
 const MIN_BLOB_BYTES: u64 = 256;
 /// The size of one blob file. It is small, so that compacting one is quick.
 pub(crate) const BLOB_FILE_BYTES: u64 = 64 * 1024 * 1024;
-/// The size limit of the write-ahead log, which also bounds the startup time.
-const WAL_BYTES: u64 = 128 * 1024 * 1024;
-/// The total size of the memtables of all column families.
-const MEMTABLES_BYTES: usize = 64 * MIB;
+/// The most memory for unpacked chunks. The indexer and the first client read new mail within seconds.
+const UNPACKED_CACHE_MAX_BYTES: u64 = 256 * 1024 * 1024;
 /// The size of a memtable's Bloom filter, as a fraction of the memtable.
 const MEMTABLE_FILTER_SHARE: f64 = 0.01;
 
@@ -33,7 +32,7 @@ impl<'a> Tuning<'a> {
 
     /// The size of the cache of unpacked chunks, which comes on top of the block cache.
     pub(crate) fn unpacked_cache_bytes(&self) -> u64 {
-        self.settings.cache_bytes as u64 / 4
+        (self.settings.cache_bytes as u64 / 4).min(UNPACKED_CACHE_MAX_BYTES)
     }
 
     pub(crate) fn database(&self) -> Options {
@@ -48,8 +47,9 @@ impl<'a> Tuning<'a> {
         // instead of spinning, and a joint write needs no further hand-over between them.
         options.set_enable_write_thread_adaptive_yield(false);
         options.set_allow_concurrent_memtable_write(false);
-        options.set_max_total_wal_size(WAL_BYTES);
-        options.set_db_write_buffer_size(MEMTABLES_BYTES);
+        // This limit also bounds the startup time.
+        options.set_max_total_wal_size(2 * self.settings.write_buffer_bytes as u64);
+        options.set_db_write_buffer_size(self.settings.write_buffer_bytes);
         options.set_max_background_jobs(self.settings.background_jobs);
         options.set_max_open_files(self.settings.open_files);
         options.set_bytes_per_sync(MIB as u64);
@@ -75,7 +75,8 @@ impl<'a> Tuning<'a> {
             options.set_bottommost_compression_type(DBCompressionType::Zstd);
         }
         options.set_level_compaction_dynamic_level_bytes(true);
-        options.set_write_buffer_size(16 * MIB);
+        options.set_max_bytes_for_level_base(level_base_bytes(self.settings));
+        options.set_write_buffer_size(self.settings.write_buffer_bytes / 4);
         options.set_max_write_buffer_number(3);
         // Most lookups are for rows that have left the memtable, and the filter avoids searching
         // it. The filter is resident even while empty, so families without such lookups have none.
@@ -83,11 +84,12 @@ impl<'a> Tuning<'a> {
             options.set_memtable_whole_key_filtering(true);
             options.set_memtable_prefix_bloom_ratio(MEMTABLE_FILTER_SHARE);
         }
-        options.set_target_file_size_base(32 * MIB as u64);
+        options.set_target_file_size_base(self.settings.write_buffer_bytes as u64 / 2);
         // Manual commit mode must be deterministic.
         options.set_disable_auto_compactions(self.settings.commit_mode == CommitMode::Manual);
         if family == Some(Family::Blob) {
-            options.set_write_buffer_size(32 * MIB);
+            // Blob files hold the chunks that were stored before content files were enabled.
+            options.set_write_buffer_size(self.settings.write_buffer_bytes / 2);
             options.set_enable_blob_files(true);
             options.set_min_blob_size(MIN_BLOB_BYTES);
             options.set_blob_file_size(BLOB_FILE_BYTES);
@@ -113,10 +115,20 @@ impl<'a> Tuning<'a> {
         table.set_bloom_filter(10.0, false);
         table.set_optimize_filters_for_memory(true);
         table.set_cache_index_and_filter_blocks(true);
+        // A lookup that misses the cache reads one partition of 4 KiB, and not the filter or the index of a
+        // whole file. Only the small top level of each stays in memory.
+        table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+        table.set_partition_filters(true);
+        table.set_pin_top_level_index_and_filter(true);
         table.set_pin_l0_filter_and_index_blocks_in_cache(true);
         table.set_format_version(6);
         table
     }
+}
+
+/// Returns the size of the first level, which is also about what a compaction of one key rewrites.
+pub(crate) fn level_base_bytes(settings: &Settings) -> u64 {
+    4 * settings.write_buffer_bytes as u64
 }
 
 /// The name of the merge operator. It is stored on disk and must never change.

@@ -10,10 +10,11 @@ use std::sync::OnceLock;
 static ACTIVE: OnceLock<String> = OnceLock::new();
 
 /// The names of all planted bugs.
-pub const NAMES: [&str; 26] = [
+pub const NAMES: [&str; 28] = [
     "answer-before-write",
     "applied-not-noted",
     "body-not-sent",
+    "content-not-synced",
     "cut-link-stays",
     "delivery-forgotten",
     "final-pass-skipped",
@@ -27,6 +28,7 @@ pub const NAMES: [&str; 26] = [
     "probe-is-small",
     "ready-without-leader-link",
     "recent-outlives-snapshot",
+    "redo-not-replayed",
     "reference-stays",
     "repair-never-rewinds",
     "rollback-ignored",

@@ -29,6 +29,18 @@ fn count_rows(rows: usize) {
     ROWS_READ.set(ROWS_READ.get().wrapping_add(rows as u64));
 }
 
+/// Looks up a row that the caller decodes at once.
+pub(crate) fn row<'a>(
+    database: &'a Database,
+    family: Family,
+    key: &[u8],
+) -> Result<Option<DBPinnableSlice<'a>>, Error> {
+    count_rows(1);
+    database.counters().rows_read.increment(1);
+    let found = database.db().get_pinned_cf_opt(database.handle(family), key, database.cached());
+    found.map_err(|error| database.read_error(family, error))
+}
+
 /// Point lookups and range scans of rows.
 pub trait Read {
     /// Reads one row, or returns `None` if it does not exist.

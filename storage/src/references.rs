@@ -6,6 +6,9 @@
 //! `0x06 ‖ scope (u32 BE) ‖ hash ‖ length (u64 BE)`. A merge join then corrects the differing
 //! counts in commits of bounded size. Memory use does not grow with the number of references.
 //!
+//! A scope that has no counts yet, as on a new replica, needs no join. Its counts are simply written, so
+//! that filling a node with many shards does not read `blob_ref` once for each.
+//!
 //! The rebuild is idempotent, because every step depends only on the rows. Leftover sorted rows are
 //! deleted when a rebuild starts and when the store opens.
 
@@ -39,10 +42,20 @@ pub struct Rebuilt {
     pub changed: u64,
 }
 
+/// What `blob_ref` may hold of a scope before a rebuild.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FormerCounts {
+    /// Any counts. All of `blob_ref` is read to find them.
+    Any,
+    /// No count.
+    None,
+}
+
 /// Rebuilds the counts of a scope. `commit` must block until its batch is durable.
 pub(crate) fn replace(
     shared: &Shared,
     scope: u32,
+    former: FormerCounts,
     references: impl IntoIterator<Item = Result<(BlobHash, u64), Error>>,
     commit: impl Fn(Batch) -> Result<(), Error>,
 ) -> Result<Rebuilt, Error> {
@@ -52,7 +65,7 @@ pub(crate) fn replace(
     let sorted = Key::new().u8(SORTED).u32(scope).build();
     clear(&shared.database, &sorted)?;
     let mut done = Rebuilt { references: sort(shared, &sorted, references)?, ..Rebuilt::default() };
-    let mut sides = Sides::new(&shared.database, scope, &sorted);
+    let mut sides = Sides::new(&shared.database, scope, former, &sorted);
     let mut batch = Batch::new();
     while let Some(found) = sides.next()? {
         done.blobs += u64::from(found.wanted > 0);
@@ -148,14 +161,17 @@ struct Sides<'a> {
 }
 
 impl<'a> Sides<'a> {
-    fn new(database: &'a Database, scope: u32, sorted: &[u8]) -> Sides<'a> {
+    fn new(database: &'a Database, scope: u32, former: FormerCounts, sorted: &[u8]) -> Sides<'a> {
         let prefix_len = sorted.len();
         let mut referrers = within(Vec::new()..Vec::new());
         referrers.fill_cache(false);
         referrers.set_auto_readahead_size(true);
         let mut referrers = database.db().raw_iterator_cf_opt(database.handle(Family::BlobRef), referrers);
         let mut sorted = database.db().raw_iterator_cf_opt(database.internal(), within(prefix_range(sorted)));
-        referrers.seek_to_first();
+        // An iterator without a position yields nothing.
+        if former == FormerCounts::Any {
+            referrers.seek_to_first();
+        }
         sorted.seek_to_first();
         Sides { scope, referrers, sorted, prefix_len }
     }

@@ -2,7 +2,7 @@
 //! controls its rate.
 //!
 //! It runs concurrently with other work, and tolerates blobs that are added or deleted meanwhile.
-//! It does not fill the block cache, and a blob that is already cached is not read from its file.
+//! It does not fill the block cache with content, and a blob that a cache holds is not read from the disk.
 //! It records corrupt blobs ([`Store::damaged`]) and missing ones ([`Store::missing`]). Repair is
 //! up to the caller.
 
@@ -71,6 +71,14 @@ impl Scrub {
     #[must_use]
     pub fn after(&self) -> Option<BlobHash> {
         self.after
+    }
+
+    /// Returns how far the scrub has come, from 0 at the first hash to `u64::MAX` at the last. Hashes are
+    /// spread evenly, so this is also its share of all blobs.
+    #[must_use]
+    pub fn position(&self) -> u64 {
+        let hash = self.current.as_ref().map(|reading| reading.blob.hash()).or(self.after);
+        hash.and_then(|hash| hash.0.first_chunk().copied()).map_or(0, u64::from_be_bytes)
     }
 
     /// Verifies about `max_bytes` more, which it may exceed by one chunk. Corrupt blobs are counted

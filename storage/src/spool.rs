@@ -3,8 +3,9 @@
 //!
 //! The hash is known only at the end, so the chunks are written to a random location. The blob is
 //! invisible until a commit ([`crate::Batch::add_blob`]) records that location under the hash. The
-//! commit's fsync also covers the chunks, which precede it in the write-ahead log. If the same blob
-//! is already stored intact, the spooled chunks are deleted.
+//! writer syncs its content file before it returns the blob. Without content files, the commit's fsync
+//! covers the chunks, which precede it in the write-ahead log. If the same blob is already stored intact,
+//! the spooled chunks are deleted.
 //!
 //! The internal column family tracks each location:
 //!
@@ -21,36 +22,41 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 use rocksdb::WriteBatch;
 
-use crate::blob::{self, BlobHash, CHUNK_BYTES, LEN_MAX, Location, Stored, StoredChunk};
+use crate::blob::{self, BlobHash, CHUNK_BYTES, ChunkWrites, LEN_MAX, Location, Stored, StoredChunk};
 use crate::committer::Shared;
+use crate::content::append::Appended;
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
-use crate::gc::within;
+use crate::gc::{Emptied, within};
 use crate::key::{Key, prefix_range};
 use crate::new_blob::NewBlob;
-use crate::packed;
 use crate::store::now_ms;
 use crate::stored::Blob;
 
 pub(crate) const IN_FLIGHT: u8 = 0x03;
 pub(crate) const FINALIZED: u8 = 0x04;
 const VERSION: u8 = 1;
-/// The approximate overhead of a chunk in a write batch.
-const AROUND_BYTES: usize = 256;
+/// A writer syncs the content file once this much is unsynced, so that no single sync takes long.
+const UNSYNCED_MAX_BYTES: u64 = 16 * 1024 * 1024;
 
 /// Streams a blob to disk. Dropping it before [`SpoolWriter::finish`] deletes what was written.
 pub struct SpoolWriter {
     owner: Arc<Owner>,
-    hasher: blake3::Hasher,
+    /// The hash of the written chunks. It is `None` once a chunk was taken without being unpacked.
+    hasher: Option<blake3::Hasher>,
+    /// The original bytes of the current chunk, as far as they are known.
     chunk: Vec<u8>,
-    /// The stored form of `chunk`, if another node has packed it.
-    value: Option<Bytes>,
+    /// The stored form of the current chunk, if another node has packed it.
+    received: Option<StoredChunk>,
     len: u64,
+    /// Whether the chunks go to content files. All chunks of a blob are kept in the same way.
+    is_in_files: bool,
+    /// The end of the last chunk in its content file.
+    appended: Option<Appended>,
     /// Whether a chunk failed to be written, which leaves a gap.
     failed: bool,
 }
@@ -63,10 +69,19 @@ impl SpoolWriter {
     }
 
     pub(crate) fn at(location: [u8; 32], shared: Arc<Shared>) -> SpoolWriter {
+        let is_in_files = shared.database.content().is_enabled();
         let owner = Owner { location: Location(location), chunks: AtomicU32::new(0), shared };
         owner.shared.owned.lock().insert(owner.location, None);
-        let hasher = blake3::Hasher::new();
-        SpoolWriter { owner: Arc::new(owner), hasher, chunk: Vec::new(), value: None, len: 0, failed: false }
+        SpoolWriter {
+            owner: Arc::new(owner),
+            hasher: Some(blake3::Hasher::new()),
+            chunk: Vec::new(),
+            received: None,
+            len: 0,
+            is_in_files,
+            appended: None,
+            failed: false,
+        }
     }
 
     /// Returns the number of bytes pushed so far.
@@ -81,15 +96,18 @@ impl SpoolWriter {
         self.len == 0
     }
 
-    /// Appends bytes, and packs and writes each completed chunk without an fsync. This call blocks.
+    /// Appends bytes, and packs and writes each completed chunk. This call blocks.
     ///
     /// # Errors
     /// [`Error::Full`] if the disk is nearly full, [`Error::Busy`] if the spool is at its size
     /// limit, [`Error::Failed`] if the store has failed, or [`Error::Invalid`] if the blob is too
-    /// long or an earlier call failed. Drop the writer after an error to free its space.
+    /// long, an earlier call failed, or the bytes follow an incomplete chunk from another node. Drop the
+    /// writer after an error to free its space.
     pub fn push(&mut self, mut bytes: &[u8]) -> Result<(), Error> {
-        self.grow(bytes.len())?;
-        self.value = None;
+        if self.received.is_some() {
+            return Err(Error::Invalid { reason: "bytes follow an incomplete received chunk" });
+        }
+        self.grow(bytes.len() as u64)?;
         while !bytes.is_empty() {
             self.chunk.reserve_exact(CHUNK_BYTES - self.chunk.len());
             let (now, later) = bytes.split_at(bytes.len().min(CHUNK_BYTES - self.chunk.len()));
@@ -109,46 +127,94 @@ impl SpoolWriter {
     /// As for [`SpoolWriter::push`], or [`Error::Invalid`] if the chunk cannot be unpacked or follows
     /// an incomplete one.
     pub fn push_stored(&mut self, chunk: StoredChunk) -> Result<(), Error> {
-        if !self.chunk.is_empty() {
-            return Err(Error::Invalid { reason: "a received chunk follows an incomplete one" });
-        }
-        let original = chunk.original()?;
-        self.grow(original.len())?;
-        self.chunk = original.into();
-        self.value = Some(chunk.value);
-        if self.chunk.len() == CHUNK_BYTES { self.write_chunk() } else { Ok(()) }
+        self.require_chunk_start()?;
+        self.chunk = chunk.original()?.into();
+        self.take_received(chunk)
     }
 
-    fn grow(&mut self, bytes: usize) -> Result<(), Error> {
+    /// Like [`SpoolWriter::push_stored`], but verifies the chunk by its checksum and does not unpack it.
+    /// The blob must then be ended by [`SpoolWriter::finish_as`].
+    ///
+    /// # Errors
+    /// As for [`SpoolWriter::push`], or [`Error::Invalid`] if the chunk does not match its checksum or
+    /// follows an incomplete one.
+    pub fn push_packed(&mut self, chunk: StoredChunk) -> Result<(), Error> {
+        self.require_chunk_start()?;
+        chunk.check()?;
+        self.hasher = None;
+        self.take_received(chunk)
+    }
+
+    fn require_chunk_start(&self) -> Result<(), Error> {
+        if self.has_incomplete_chunk() {
+            Err(Error::Invalid { reason: "a received chunk follows an incomplete one" })
+        } else {
+            Ok(())
+        }
+    }
+
+    fn has_incomplete_chunk(&self) -> bool {
+        !self.len.is_multiple_of(CHUNK_BYTES as u64)
+    }
+
+    fn take_received(&mut self, chunk: StoredChunk) -> Result<(), Error> {
+        self.grow(chunk.len)?;
+        let is_complete = chunk.len == CHUNK_BYTES as u64;
+        self.received = (chunk.len > 0).then_some(chunk);
+        if is_complete { self.write_chunk() } else { Ok(()) }
+    }
+
+    fn grow(&mut self, bytes: u64) -> Result<(), Error> {
         self.check()?;
-        self.len = self.len.saturating_add(bytes as u64);
+        self.len = self.len.saturating_add(bytes);
         if self.len > LEN_MAX { Err(Error::Invalid { reason: "blob too long" }) } else { Ok(()) }
     }
 
     /// Returns the stored form of the current chunk.
-    fn take_value(&mut self) -> Bytes {
-        self.value.take().unwrap_or_else(|| packed::pack(&self.chunk, self.owner.chunks().into()))
+    fn take_chunk(&mut self) -> StoredChunk {
+        self.received.take().unwrap_or_else(|| StoredChunk::pack(&self.chunk, self.owner.chunks().into()))
     }
 
-    /// Writes the last chunk and returns the blob, ready to commit. A blob shorter than one chunk
-    /// stays in memory. This call blocks.
+    /// Writes the last chunk, syncs the content, and returns the blob, ready to commit. A blob shorter
+    /// than one chunk stays in memory. This call blocks.
+    ///
+    /// # Errors
+    /// As for [`SpoolWriter::push`], or [`Error::Invalid`] after [`SpoolWriter::push_packed`].
+    pub fn finish(self) -> Result<NewBlob, Error> {
+        self.end(None)
+    }
+
+    /// Like [`SpoolWriter::finish`], for a blob whose sender says that it has this hash. The blob gets
+    /// that hash only if its chunks were not unpacked. The caller therefore compares the two.
     ///
     /// # Errors
     /// As for [`SpoolWriter::push`].
-    pub fn finish(mut self) -> Result<NewBlob, Error> {
+    pub fn finish_as(self, hash: BlobHash) -> Result<NewBlob, Error> {
+        self.end(Some(hash))
+    }
+
+    fn end(mut self, claimed: Option<BlobHash>) -> Result<NewBlob, Error> {
         fail::fail_point!("storage::spool", |_| Err(Error::Invalid { reason: "failpoint" }));
         self.check()?;
+        let claimed = claimed.ok_or(Error::Invalid { reason: "the hash of a received blob is unknown" });
         if self.owner.chunks() == 0 {
-            let value = self.take_value();
-            return Ok(NewBlob::of_chunk(self.chunk.into(), value));
+            let chunk = self.take_chunk();
+            return match self.hasher {
+                Some(_) => Ok(NewBlob::of_chunk(self.chunk.into(), chunk)),
+                None => NewBlob::from_packed(claimed?, chunk),
+            };
         }
-        if !self.chunk.is_empty() {
+        if self.has_incomplete_chunk() {
             self.write_chunk()?;
         }
-        let hash = BlobHash(self.hasher.finalize().into());
-        self.owner.shared.owned.lock().insert(self.owner.location, Some(hash));
+        let hash = self.hasher.map_or(claimed, |hasher| Ok(BlobHash(hasher.finalize().into())))?;
+        let shared = &self.owner.shared;
+        if let Some(appended) = &self.appended {
+            appended.sync(shared)?;
+        }
+        shared.owned.lock().insert(self.owner.location, Some(hash));
         // The result is recorded, so that the committer need not read a large duplicate.
-        if let Ok(Some(stored)) = Blob::find(&self.owner.shared.database, &hash) {
+        if let Ok(Some(stored)) = Blob::find(&shared.database, &hash) {
             let _ = stored.probe();
         }
         Ok(NewBlob::spooled(hash, self.len, self.owner))
@@ -170,7 +236,12 @@ impl SpoolWriter {
     }
 
     fn try_write_chunk(&mut self) -> Result<(), Error> {
-        let value = self.take_value();
+        let chunk = self.take_chunk();
+        // Hash the chunk while it is still in the CPU cache.
+        if let Some(hasher) = &mut self.hasher {
+            hasher.update(&self.chunk);
+        }
+        self.chunk.clear();
         let shared = &self.owner.shared;
         let number = self.owner.chunks();
         shared.check()?;
@@ -179,18 +250,24 @@ impl SpoolWriter {
         }
         // Count the chunk first, so that cleanup deletes it whether or not the write succeeded.
         self.owner.reserve_chunk()?;
-        let mut out = WriteBatch::with_capacity_bytes(value.len() + AROUND_BYTES);
         let database = &shared.database;
         let location = &self.owner.location;
+        let mut out = WriteBatch::default();
         if number == 0 {
             out.put_cf(database.internal(), internal_key(IN_FLIGHT, location), blob::encode_u64(now_ms()));
         }
-        out.put_cf(database.handle(Family::Blob), blob::chunk_key(location, number), value);
-        shared.write_unsynced(out)?;
-        // Hash the chunk while it is still in the CPU cache.
-        self.hasher.update(&self.chunk);
-        self.chunk.clear();
-        Ok(())
+        if !self.is_in_files {
+            let mut writes = ChunkWrites::new(database, out, None);
+            writes.put(location, number, &chunk);
+            return shared.write_unsynced(writes.out);
+        }
+        let mut appender = shared.spool_appender.lock();
+        let mut append = appender.begin(shared)?;
+        append.add(database, &mut out, location, number, &chunk);
+        let appended = self.appended.insert(appender.spool(shared, &append, out)?);
+        let is_sync_due = appender.unsynced_bytes() >= UNSYNCED_MAX_BYTES;
+        drop(appender);
+        if is_sync_due { appended.sync(shared) } else { Ok(()) }
     }
 }
 
@@ -212,13 +289,6 @@ pub(crate) struct Abandoned {
     pub(crate) location: Location,
     /// The number of chunks, which is unknown after a crash.
     pub(crate) chunks: Option<u32>,
-}
-
-impl Abandoned {
-    /// Returns the approximate size in bytes.
-    pub(crate) fn bytes(&self) -> Option<u64> {
-        self.chunks.map(bytes_of)
-    }
 }
 
 fn bytes_of(chunks: u32) -> u64 {
@@ -341,28 +411,31 @@ pub(crate) fn find_abandoned(database: &Database) -> Result<Vec<Abandoned>, Erro
     Ok(abandoned)
 }
 
-/// Deletes the uncommitted chunks at a location without reading them. Returns false if there are
-/// none.
-pub(crate) fn remove(
-    database: &Database,
-    out: &mut WriteBatch,
-    abandoned: &Abandoned,
-) -> Result<bool, Error> {
-    let in_flight = internal_key(IN_FLIGHT, &abandoned.location);
+/// Deletes the uncommitted chunks at a location without reading them. Returns `None` if there are none.
+pub(crate) fn remove(writes: &mut ChunkWrites<'_>, abandoned: &Abandoned) -> Result<Option<Emptied>, Error> {
+    let database = writes.database;
+    let location = abandoned.location;
+    let in_flight = internal_key(IN_FLIGHT, &location);
     if database.db().get_pinned_cf(database.internal(), in_flight)?.is_none() {
-        return Ok(false);
+        return Ok(None);
     }
-    let blob = database.handle(Family::Blob);
+    let was_in_files = writes.delete(&location, 0)?;
     match abandoned.chunks {
-        Some(chunks) => {
-            (0..chunks).for_each(|number| out.delete_cf(blob, blob::chunk_key(&abandoned.location, number)));
+        Some(chunks) => (1..chunks).try_for_each(|number| writes.delete(&location, number).map(drop))?,
+        // After a crash, the first number without a row is the end.
+        None if was_in_files => {
+            for number in 1..u32::MAX {
+                if !writes.delete(&location, number)? {
+                    break;
+                }
+            }
         }
         // A range tombstone slows down all readers, so it is used only after a crash.
         None => {
-            let range = prefix_range(&abandoned.location.0);
-            out.delete_range_cf(blob, range.start, range.end);
+            let range = prefix_range(&location.0);
+            writes.out.delete_range_cf(database.handle(Family::Blob), range.start, range.end);
         }
     }
-    out.delete_cf(database.internal(), in_flight);
-    Ok(true)
+    writes.out.delete_cf(database.internal(), in_flight);
+    Ok(Some(Emptied { location, bytes: abandoned.chunks.map(bytes_of), was_in_files }))
 }

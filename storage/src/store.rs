@@ -4,7 +4,7 @@ use std::fmt;
 use std::fs::{self, File};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -15,6 +15,7 @@ use rocksdb::WriteBatch;
 use crate::batch::Batch;
 use crate::committer::{Committer, Shared};
 use crate::compaction::BlobCompactor;
+use crate::content::reclaim::{self, Reclaimer};
 use crate::database::Database;
 use crate::error::Error;
 use crate::family::Family;
@@ -34,6 +35,11 @@ use crate::watermark::Mark;
 pub struct Settings {
     /// The size in bytes of the block cache that all column families share.
     pub cache_bytes: usize,
+    /// The total size in bytes of the memtables. The write-ahead log, the SST files and the levels are
+    /// sized in proportion to it.
+    pub write_buffer_bytes: usize,
+    /// The size in bytes from which a content file gets no further chunks.
+    pub content_file_bytes: u64,
     /// The free disk space in bytes below which the store is [`Health::Full`]. A reserve is held
     /// on top of it. Use at least [`crate::MIN_FREE_BYTES_MIN`] on a node that stores mail.
     /// 0 disables all checks of free space.
@@ -70,6 +76,8 @@ impl Default for Settings {
     fn default() -> Settings {
         Settings {
             cache_bytes: 256 * 1024 * 1024,
+            write_buffer_bytes: 64 * 1024 * 1024,
+            content_file_bytes: 1024 * 1024 * 1024,
             min_free_bytes: 256 * 1024 * 1024,
             spool_max_bytes: 16 * 1024 * 1024 * 1024,
             gc_grace: Duration::from_secs(3600),
@@ -136,7 +144,10 @@ impl Store {
         let opened = open::open(dir, &settings)?;
         let marks = opened.watermark.marks.values().copied().collect();
         let database = Arc::new(opened.database);
-        let shared = Arc::new(Shared::new(database, opened.space, marks, settings.spool_max_bytes));
+        let has_content_files = database.content().is_enabled();
+        let shared =
+            Shared::new(database, opened.space, marks, settings.spool_max_bytes, opened.spool_appender);
+        let shared = Arc::new(shared);
         metrics::gauge!("estafette_storage_failed").set(0.0);
         let committer = Committer {
             shared: Arc::clone(&shared),
@@ -144,6 +155,8 @@ impl Store {
             watermark: opened.watermark,
             unsynced_since: None,
             abandoned: opened.abandoned,
+            appender: opened.commit_appender,
+            reclaimer: Reclaimer::new(settings.commit_mode == CommitMode::Thread, has_content_files),
             compaction: BlobCompactor::new(),
             versions: Versions::new(),
             metrics: SyncMetrics::register(),
@@ -161,6 +174,13 @@ impl Store {
         let committer = Mutex::new(manual);
         let dir = dir.to_owned();
         Ok(Store(Arc::new(Inner { shared, dir, settings, behind: opened.behind, thread, committer })))
+    }
+
+    /// Makes the store keep new blobs in content files instead of RocksDB (decision 151). Version 0.1.0
+    /// cannot read them, so call this only once the cluster format forbids a return to it. The first blob
+    /// that is stored afterwards makes the choice permanent.
+    pub fn enable_content_files(&self) {
+        self.database().content().enable();
     }
 
     /// Returns a point-in-time view that does not see later writes.
@@ -336,10 +356,20 @@ impl Store {
 
     /// Runs a round of garbage collection on the committer thread, or inline in manual commit mode.
     pub(crate) fn collect_until(&self, until_ms: u64, limit: usize) -> Result<Collected, Error> {
-        match self.0.committer.lock().as_mut() {
-            Some(committer) => committer.collect_garbage(until_ms, limit),
-            None => self.0.shared.collect_garbage(until_ms, limit),
+        let manual = self.0.committer.lock().as_mut().map(|manual| manual.collect_garbage(until_ms, limit));
+        if let Some(collected) = manual {
+            let collected = collected?;
+            self.reclaim(&AtomicBool::new(false))?;
+            return Ok(collected);
         }
+        gc::prefetch(self.database(), until_ms, limit);
+        self.0.shared.collect_garbage(until_ms, limit)
+    }
+
+    /// Frees the space of the chunks that have been deleted from content files, without waiting for the
+    /// background thread that would do so. This call blocks.
+    pub(crate) fn reclaim(&self, stop: &AtomicBool) -> Result<(), Error> {
+        reclaim::reclaim(&self.0.shared, &|batch| self.commit_and_wait(batch), stop)
     }
 
     /// Flushes all memtables to files, which shortens the write-ahead log. This call blocks.

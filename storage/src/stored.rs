@@ -1,10 +1,9 @@
 //! Reads stored blobs, completely or by range.
 //!
 //! A read unpacks only the segments that its range touches ([`crate::packed`]). The first complete
-//! read of a blob from disk after startup verifies its hash. Each segment has a checksum, and RocksDB's
-//! checksums cover every read from a file. A mismatch fails the read with an error that names the
-//! blob, and is recorded ([`crate::Store::damaged`]). Bytes that fail a check are never returned. See
-//! decision 014.
+//! read of a blob from disk after startup verifies its hash. Each segment has a checksum, and so does
+//! the stored form of each chunk. A mismatch fails the read with an error that names the blob, and is
+//! recorded ([`crate::Store::damaged`]). Bytes that fail a check are never returned. See decision 014.
 
 use std::fmt;
 use std::ops::Range;
@@ -14,6 +13,7 @@ use bytes::Bytes;
 
 use crate::blob::{BlobHash, BlobState, CHUNK_BYTES, Location, chunk_key, chunk_len, chunks, offset};
 use crate::blob_cache::Cached;
+use crate::content::Extent;
 use crate::database::Database;
 use crate::error::{self, Error};
 use crate::family::Family;
@@ -166,7 +166,7 @@ impl Blob {
         }
     }
 
-    /// Checks the disk's copy against RocksDB's checksums without unpacking it, unless the blob was
+    /// Checks the disk's copy against the checksums of its chunks without unpacking it, unless the blob was
     /// written or checked in the last minute. This call blocks.
     ///
     /// # Errors
@@ -260,17 +260,24 @@ impl Blob {
         self.damaged(&format!("chunk {number} has a wrong length or checksum"))
     }
 
+    /// Reads the stored form of a chunk. Returns `None` if it is not at this location, or no longer.
     fn chunk_at(&self, location: &Location, number: u64) -> Result<Option<Bytes>, Error> {
-        let key = chunk_key(location, u32::try_from(number).unwrap_or(u32::MAX));
-        let options = (!self.is_cached).then(|| self.database.uncached());
-        match Pinned::find(&self.database, Family::Blob, &key, options) {
-            Ok(chunk) => Ok(chunk.map(Pinned::into_bytes)),
+        match self.read_chunk(location, u32::try_from(number).unwrap_or(u32::MAX)) {
             Err(Error::Damaged { reason, .. }) => Err(self.damaged(&format!("chunk {number}: {reason}"))),
             Err(Error::Database { reason }) if error::is_lost(&reason) => {
                 Err(self.damaged(&format!("chunk {number}: {reason}")))
             }
-            Err(error) => Err(error),
+            read => read,
         }
+    }
+
+    fn read_chunk(&self, location: &Location, number: u32) -> Result<Option<Bytes>, Error> {
+        if let Some(extent) = Extent::find(&self.database, location, number)? {
+            return extent.read(&self.database, location, number);
+        }
+        let options = (!self.is_cached).then(|| self.database.uncached());
+        let row = Pinned::find(&self.database, Family::Blob, &chunk_key(location, number), options)?;
+        Ok(row.map(Pinned::into_bytes))
     }
 
     /// Looks the location up again, because the blob may have been deleted or stored anew.

@@ -9,6 +9,7 @@
 //! A read error is reported as a problem. In `blob`, the check resumes at the next known blob. In
 //! other column families, the remaining rows are skipped.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::iter::Peekable;
 use std::vec;
@@ -17,6 +18,7 @@ use rocksdb::{ColumnFamily, Snapshot};
 
 use crate::blob::{self, BlobHash, BlobState, CHUNK_BYTES, Location, Stored};
 use crate::chunks::Chunks;
+use crate::content::{Extent, extent_key};
 use crate::database::{Database, INTERNAL};
 use crate::error::Error;
 use crate::family::Family;
@@ -428,15 +430,24 @@ impl Check<'_> {
         let mut count = 0_u32;
         let mut bytes = 0_u64;
         let mut fault = None;
+        let mut is_deleted = false;
         while let Some((key, value)) = self.chunks.item().filter(|(key, _)| key.starts_with(&location.0)) {
-            if key != blob::chunk_key(location, count).as_slice() {
-                fault.get_or_insert(format!("chunk {count} is missing"));
-            }
+            let value = match stored_form(self.database, location, count, key, value) {
+                Ok(Some(value)) => value,
+                Ok(None) => {
+                    is_deleted = true;
+                    Cow::default()
+                }
+                Err(reason) => {
+                    fault.get_or_insert(reason);
+                    Cow::default()
+                }
+            };
             count = count.saturating_add(1);
             let expected = blob::offset(len.unwrap_or(0).saturating_sub(bytes)).min(CHUNK_BYTES);
             // A chunk that cannot be unpacked is reported for its length.
-            let unpacked = packed::unpack(value, expected);
-            let value = unpacked.as_deref().unwrap_or(value);
+            let unpacked = packed::unpack(&value, expected);
+            let value = unpacked.as_deref().unwrap_or(&value);
             bytes += value.len() as u64;
             if len.is_some_and(|len| bytes < len) && value.len() != CHUNK_BYTES {
                 fault.get_or_insert(format!("chunk {} is too short", count - 1));
@@ -445,6 +456,9 @@ impl Check<'_> {
             self.chunks.advance();
         }
         let Some((hash, len)) = blob else { return if count == 0 { Ok(()) } else { Err(String::new()) } };
+        if is_deleted {
+            return Ok(());
+        }
         // If chunks are absent and the iterator has failed, report the read error as the cause.
         if bytes < len
             && let Some(reason) = self.chunks.fault()
@@ -471,6 +485,26 @@ impl Check<'_> {
         }
         counted
     }
+}
+
+/// Returns the stored form of chunk `number` from its row in `blob`, or `None` if the chunk has left its
+/// content file since the snapshot was taken. The error is the reason why the chunk is damaged.
+fn stored_form<'a>(
+    database: &Database,
+    location: &Location,
+    number: u32,
+    key: &[u8],
+    value: &'a [u8],
+) -> Result<Option<Cow<'a, [u8]>>, String> {
+    if key == blob::chunk_key(location, number) {
+        return Ok(Some(Cow::Borrowed(value)));
+    }
+    if key != extent_key(location, number) {
+        return Err(format!("chunk {number} is missing"));
+    }
+    let extent = Extent::decode(value).ok_or_else(|| format!("chunk {number}: invalid extent"))?;
+    let read = extent.read(database, location, number).map_err(|error| format!("chunk {number}: {error}"))?;
+    Ok(read.map(|bytes| Cow::Owned(bytes.into())))
 }
 
 /// The rows of a hash in `blob_ref`.

@@ -4,8 +4,14 @@
 //! a compaction that no older snapshot restrains. Its MANIFEST keeps the first and last key of every
 //! former SST file.
 //!
-//! Invariant: [`Store::wipe`] succeeds only after the files that could hold such data are unlinked.
+//! The rows of mailboxes and the search index are most of a large database, and their keys begin with an
+//! account. Of those, only the ranges of the erased accounts are rewritten.
+//!
+//! Invariant: [`Store::wipe`] succeeds only after the files that could hold such data are unlinked, and
+//! the deleted chunks are punched out of the content files.
 
+use std::collections::HashSet;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -16,6 +22,8 @@ use crate::batch::Batch;
 use crate::compaction::BlobFiles;
 use crate::error::Error;
 use crate::family::Family;
+use crate::gc::within;
+use crate::options::level_base_bytes;
 use crate::store::{Store, now_ms};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -23,10 +31,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const READER_WAIT: Duration = Duration::from_secs(60);
 /// The number of blobs that one round of garbage collection examines. Commits wait for a round.
 const GC_BLOBS_MAX: usize = 500;
-/// The size of the key that fills the MANIFEST. No row of the internal column family has this key.
+/// The column families in which each account has key ranges of its own.
+const ACCOUNT_FAMILIES: [Family; 2] = [Family::Row, Family::Search];
+/// The smallest column family, which is rewritten with each key that fills the MANIFEST.
+const FILLER_FAMILY: Family = Family::RaftMeta;
+/// The size of that key. No row has it.
 const FILLER_BYTES: usize = 64 * 1024;
 /// The most flushes of that key, which suffice for a store of a million files.
 const FILLERS_MAX: usize = 10_000;
+
+const IN_USE: &str = "old files are in use, or there is too little free space to rewrite them";
 
 /// Sleeps until `is_done`. The error has the text `reason`.
 fn wait(stop: &AtomicBool, reason: &'static str, is_done: impl Fn() -> bool) -> Result<(), Error> {
@@ -42,12 +56,18 @@ fn wait(stop: &AtomicBool, reason: &'static str, is_done: impl Fn() -> bool) -> 
 
 impl Store {
     /// Removes from all files the rows that were deleted before the call, and the blobs that were
-    /// unreferenced by then. `grace` replaces the grace period of these blobs. The call blocks, and may
-    /// rewrite the whole store. Setting `stop` makes it fail soon.
+    /// unreferenced by then. In [`Family::Row`] and [`Family::Search`], this concerns only `accounts`,
+    /// which has the key ranges of each erased account. `grace` replaces the grace period of the blobs.
+    /// The call blocks. Setting `stop` makes it fail soon.
     ///
     /// # Errors
     /// [`Error::NotWiped`] if data may remain, and the errors of [`Store::compact_all`].
-    pub fn wipe(&self, grace: Duration, stop: &AtomicBool) -> Result<(), Error> {
+    pub fn wipe(
+        &self,
+        accounts: &[Vec<Range<Vec<u8>>>],
+        grace: Duration,
+        stop: &AtomicBool,
+    ) -> Result<(), Error> {
         let start = Instant::now();
         let until_ms = now_ms();
         // An older snapshot, such as that of a backup, may still lead a reader to these blobs.
@@ -59,20 +79,75 @@ impl Store {
                 return Err(Error::Closed);
             }
         }
-        if self.database().verification().damaged_count() > 0 {
+        // Compaction would have to read a corrupt blob in a blob file.
+        if self.database().verification().damaged_count() > 0 && BlobFiles::of(self.database()).files > 0 {
             return Err(Error::NotWiped { reason: "a corrupt blob must be repaired first" });
         }
+        self.reclaim(stop)?;
         let mut old = self.files("log")?;
         self.wait_for_snapshots(stop)?;
         self.flush()?;
         old.extend(self.files("sst")?);
         let blob_files = self.files("blob")?;
-        self.compact_all(stop)?;
+        let spared = self.wipe_ranges(accounts, stop)?;
+        self.compact_all_but(&spared, stop)?;
+        let kept = self.live_tables(&spared)?;
+        old.retain(|file| !kept.contains(file));
         if BlobFiles::of(self.database()).garbage_bytes > 0 {
             old.extend(blob_files);
         }
-        let reason = "old files are in use, or there is too little free space to rewrite them";
-        wait(stop, reason, || !old.iter().any(|file| file.exists()))
+        wait(stop, IN_USE, || !old.iter().any(|file| file.exists()))
+    }
+
+    /// Rewrites the ranges of `accounts`, in each column family where that is cheaper than rewriting all of
+    /// it. Returns those column families.
+    fn wipe_ranges(&self, accounts: &[Vec<Range<Vec<u8>>>], stop: &AtomicBool) -> Result<Vec<Family>, Error> {
+        // Each account after the first may rewrite the same files once more.
+        let repeated_bytes = accounts.len().saturating_sub(1) as u64 * level_base_bytes(self.settings());
+        let mut families = ACCOUNT_FAMILIES.to_vec();
+        families.retain(|family| self.database().table_bytes(*family) >= repeated_bytes);
+        for family in &families {
+            for ranges in accounts {
+                // RocksDB skips a range of which no file has a key.
+                self.rewrite(*family, ranges, stop);
+                for range in ranges {
+                    // A compaction reports no failure, so its effect is checked.
+                    if self.has_covered_row(*family, range)? {
+                        return Err(Error::NotWiped { reason: IN_USE });
+                    }
+                }
+            }
+        }
+        Ok(families)
+    }
+
+    /// Returns whether a file still has a row of `range` that a range deletion hides.
+    fn has_covered_row(&self, family: Family, range: &Range<Vec<u8>>) -> Result<bool, Error> {
+        let database = self.database();
+        let snapshot = database.db().snapshot();
+        let count = |with_covered| {
+            let mut options = within(range.clone());
+            options.set_snapshot(&snapshot);
+            #[expect(deprecated, reason = "the only way to what ranges hide")]
+            options.set_ignore_range_deletions(with_covered);
+            let mut rows = database.db().raw_iterator_cf_opt(database.handle(family), options);
+            let mut count = 0_u64;
+            rows.seek_to_first();
+            while rows.valid() {
+                count += 1;
+                rows.next();
+            }
+            rows.status().map(|()| count).map_err(|error| database.read_error(family, error))
+        };
+        Ok(count(true)? > count(false)?)
+    }
+
+    /// Returns the paths of the live SST files of some column families.
+    fn live_tables(&self, families: &[Family]) -> Result<HashSet<PathBuf>, Error> {
+        let folder = self.dir().join("db");
+        let mut files = self.database().db().live_files()?;
+        files.retain(|file| families.iter().any(|family| family.name() == file.column_family_name));
+        Ok(files.iter().map(|file| folder.join(file.name.trim_start_matches('/'))).collect())
     }
 
     /// Waits for the commits that are queued, and then for the release of all existing snapshots.
@@ -105,9 +180,9 @@ impl Store {
         let filler = vec![u8::MAX; FILLER_BYTES];
         for _ in (0..FILLERS_MAX).take_while(|_| !stop.load(Ordering::Relaxed)) {
             let mut batch = WriteBatch::default();
-            batch.delete_cf(database.internal(), &filler);
+            batch.delete_cf(database.handle(FILLER_FAMILY), &filler);
             self.shared().write_unsynced(batch)?;
-            database.compact_internal();
+            database.compact(FILLER_FAMILY, &(Vec::new()..Vec::new()), true);
             if current()? != old {
                 return self.flush();
             }
@@ -130,6 +205,7 @@ mod tests {
             let files = std::fs::read_dir(dir.path().join("db")).unwrap().map(|file| file.unwrap().path());
             files.flat_map(std::fs::read).filter(|bytes| memchr::memmem::find(bytes, KEY).is_some()).count()
         };
+        let accounts = [vec![crate::prefix_range(b"a")]];
         let mut put = Batch::new();
         let mut delete = Batch::new();
         put.put(Family::Row, KEY, []);
@@ -139,10 +215,10 @@ mod tests {
         let view = store.view();
         store.apply_batch(delete).unwrap();
         assert!(holders() >= 3, "the log, an SST file and the MANIFEST");
-        let error = store.wipe(Duration::ZERO, &AtomicBool::new(true)).unwrap_err();
+        let error = store.wipe(&accounts, Duration::ZERO, &AtomicBool::new(true)).unwrap_err();
         assert!(error.to_string().contains("long read"), "{error}");
         drop(view);
-        store.wipe(Duration::ZERO, &AtomicBool::new(false)).unwrap();
+        store.wipe(&accounts, Duration::ZERO, &AtomicBool::new(false)).unwrap();
         assert_eq!(holders(), 0);
     }
 }

@@ -4,7 +4,9 @@
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use estafette_storage::{Batch, BlobHash, Error, Family, Health, Mark, Problem, Read, Settings, Store};
+use estafette_storage::{
+    Batch, BlobHash, Error, Family, FormerCounts, Health, Mark, Problem, Read, Settings, Store,
+};
 use fail::FailScenario;
 
 fn settings() -> Settings {
@@ -32,6 +34,7 @@ fn opened() -> (FailScenario<'static>, tempfile::TempDir, Store) {
     let scenario = FailScenario::setup();
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path(), settings()).unwrap();
+    store.enable_content_files();
     (scenario, dir, store)
 }
 
@@ -66,6 +69,22 @@ fn refuses_after(point: &str) {
 #[test]
 fn failed_sync() {
     refuses_after("storage::sync");
+}
+
+/// The kernel reports a failed sync only once, so a second spool must not be found durable.
+#[test]
+fn a_failed_sync_of_a_content_file_fails_the_store() {
+    let (_scenario, _dir, store) = opened();
+    let writers = [1, 2].map(|byte| {
+        let mut writer = store.spool().unwrap();
+        writer.push(&vec![byte; estafette_storage::CHUNK_BYTES]).unwrap();
+        writer
+    });
+    fail::cfg("storage::content_sync", "1*return").unwrap();
+    for writer in writers {
+        assert!(matches!(writer.finish(), Err(Error::Failed { .. })));
+    }
+    assert_eq!(store.health(), Health::Failed);
 }
 
 #[test]
@@ -166,14 +185,14 @@ fn a_reference_rebuild_resumes_after_any_interruption() {
     };
     for commits in 0..4 {
         let (scenario, dir, store) = opened();
-        store.replace_references(SCOPE, rows(0..2000)).unwrap();
+        store.replace_references(SCOPE, FormerCounts::Any, rows(0..2000)).unwrap();
         fail::cfg("storage::sync", &format!("{commits}*off->1*return")).unwrap();
-        let ended = store.replace_references(SCOPE, rows(1000..4500));
+        let ended = store.replace_references(SCOPE, FormerCounts::Any, rows(1000..4500));
         assert!(matches!(ended, Err(Error::Failed { .. })), "{ended:?}");
         drop(store);
         fail::remove("storage::sync");
         let store = Store::open(dir.path(), Settings { gc_grace: Duration::ZERO, ..settings() }).unwrap();
-        store.replace_references(SCOPE, rows(1000..4500)).unwrap();
+        store.replace_references(SCOPE, FormerCounts::Any, rows(1000..4500)).unwrap();
         while store.collect_garbage(10_000).unwrap().more {}
         let references = rows(1000..4500).into_iter().map(|row| row.map(|(hash, _)| (SCOPE, hash)));
         let report = store.verify(references, &mut |_| {}).unwrap();

@@ -199,6 +199,7 @@ impl Drop for Stop<'_> {
 fn a_suddenly_full_disk_is_transient() {
     let Some(disk) = Disk::mount("764m") else { return };
     let store = Store::open(&disk.data(), settings(MIN_FREE_BYTES_MIN)).unwrap();
+    store.enable_content_files();
     let [stop, delivered, removed] = [(); 3].map(|()| AtomicU64::new(0));
     thread::scope(|scope| {
         scope.spawn(|| load(&store, &stop, &delivered, &removed));
@@ -237,6 +238,7 @@ fn reserve(disk: &Disk) -> usize {
 fn a_store_opens_on_a_full_disk() {
     let Some(disk) = Disk::mount("600m") else { return };
     let store = Store::open(&disk.data(), settings(MIN_FREE_BYTES_MIN)).unwrap();
+    store.enable_content_files();
     for number in 1..=300 {
         commit(&store, delivery(number), vec![mark(number)]).unwrap();
     }

@@ -92,14 +92,14 @@ pub(crate) fn clear(log: &str, what: &str, words: &[&str]) -> Result<(), Stop> {
     Err(Finding::UnclearRefusal { what: what.to_owned(), log: log.to_owned() }.into())
 }
 
-/// Corrupts an SST or blob file. Reads may fail, but must not return wrong data or silently omit
+/// Corrupts an SST file or a content file. Reads may fail, but must not return wrong data or silently omit
 /// mail.
 pub(super) async fn flip_file(world: &mut World, node: Node, ending: &str) -> Result<Node, Stop> {
     let load = world.load(&node)?;
     world.some_time(&load).await;
     node.kill();
     world.end_load(load).await;
-    // A start flushes the write-ahead log to SST and blob files.
+    // A start flushes the write-ahead log to SST files, and replays the redo rows.
     let mut node = world.start("after SIGKILL").await?;
     world.verify(&mut node).await?;
     node.stop().await?;

@@ -30,7 +30,7 @@ pub(crate) enum Fault {
     FlipWal,
     /// Flip one bit in an SST file.
     FlipSst,
-    /// Flip one bit in a blob file.
+    /// Flip one bit in a content file.
     FlipBlob,
     /// Fill the disk during deliveries (uses a tmpfs; needs root).
     DiskFull,
@@ -58,7 +58,7 @@ impl Fault {
             Fault::CutWal => damage::cut_wal(world, node).await,
             Fault::FlipWal => damage::flip_wal(world, node).await,
             Fault::FlipSst => damage::flip_file(world, node, "sst").await,
-            Fault::FlipBlob => damage::flip_file(world, node, "blob").await,
+            Fault::FlipBlob => damage::flip_file(world, node, "content").await,
             Fault::DiskFull => full::disk_full(world, node).await,
             Fault::SyncFails => sync::sync_fails(world, node).await,
             Fault::PowerLoss => power::power_loss(world, node).await,

@@ -172,17 +172,18 @@ impl Disks {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             let words = NOT_READ.iter().any(|begin| name.starts_with(begin));
             if loss == Loss::Power && !words {
-                let is_log = path.extension().is_some_and(|end| end == "log");
-                self.lose(&mut content, inode, is_log, random);
+                let may_tear = path.extension().is_some_and(|end| end == "log" || end == "content");
+                self.lose(&mut content, inode, may_tear, random);
             }
             fs::write(&target, content).map_err(ChaosError::file(&target))?;
         }
         self.adopt(to)
     }
 
-    /// Discards some or all unsynced data of a file. Only write-ahead logs may be torn, because the
-    /// store reads them itself. RocksDB would report a torn end of its MANIFEST as corruption.
-    fn lose(&mut self, content: &mut Vec<u8>, inode: u64, is_log: bool, random: &mut Random) {
+    /// Discards some or all unsynced data of a file. Only write-ahead logs and content files may be
+    /// torn, because the store reads them itself. RocksDB would report a torn end of its MANIFEST as
+    /// corruption.
+    fn lose(&mut self, content: &mut Vec<u8>, inode: u64, may_tear: bool, random: &mut Random) {
         if let Some((_, synced)) = self.contents.get(&inode) {
             let written = self.at_crash.get(&inode).unwrap_or(synced);
             content.clone_from(if random.one_in(2) { synced } else { written });
@@ -200,7 +201,7 @@ impl Disks {
         };
         self.losses.bytes += size - left;
         content.truncate(usize::try_from(left).unwrap_or(usize::MAX));
-        if is_log && random.one_in(3) && left > synced {
+        if may_tear && random.one_in(3) && left > synced {
             tear(content, synced, left, random);
         }
     }

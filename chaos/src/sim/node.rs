@@ -173,6 +173,8 @@ pub(super) fn group_of(shard: ShardId) -> GroupId {
 fn store_settings() -> estafette_storage::Settings {
     estafette_storage::Settings {
         cache_bytes: 1 << 20,
+        // Small enough for files to be completed and removed within a run.
+        content_file_bytes: 64 << 10,
         min_free_bytes: 0,
         gc_grace: COLLECT_AFTER,
         background_jobs: 1,
@@ -216,6 +218,7 @@ async fn start_services(
         shards_per_node: plan.shards_per_node,
         repair_bytes_per_second: REPAIR_RATE,
         scrub_bytes_per_second: SCRUB_RATE,
+        scrub_period: Duration::ZERO,
     };
     let controller = ClusterController::new(settings, Arc::clone(&mail));
     controller.open_shards().await?;

@@ -371,7 +371,7 @@ fn create_data_directory(path: &Path) -> std::io::Result<()> {
 }
 
 async fn open_store(config: &Config, data: &Path, open_files: i32) -> Result<Store, StartError> {
-    let settings = config.storage.database(open_files);
+    let settings = config.storage.database(data, open_files);
     let folder = data.join("store");
     let opened = tokio::task::spawn_blocking(move || Store::open(&folder, settings)).await;
     let store = opened?.map_err(|error| match error {

@@ -2,9 +2,9 @@
 //!
 //! A small blob is sent inline in its request. A large one is sent separately, in parts, when the
 //! receiver reports it missing. The receiver spools it and keeps it in [`super::blob_cache`] until
-//! the request is repeated. Blobs travel in their stored form, and every receiver unpacks them to
-//! verify the hash. A follower pins the blobs of a forwarded proposal, so that the leader need not
-//! send them back.
+//! the request is repeated. Blobs travel in their stored form, which the receiver verifies by its
+//! checksum. It unpacks a blob and verifies the hash only if the sender has sent no checksum. A follower
+//! pins the blobs of a forwarded proposal, so that the leader need not send them back.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -26,6 +26,8 @@ pub(crate) const INLINE_BYTES: u64 = 128 << 10;
 /// The total size of inline blobs after which further blobs are sent separately. It is well below
 /// the frame limit, and no less than the default size limit of an entry.
 const INLINE_ALL_BYTES: u64 = 8 << 20;
+/// The most bytes whose checksums are verified on a thread of Raft, which takes well under a millisecond.
+const CHECKED_IN_PLACE_BYTES: usize = 2 << 20;
 /// The number of blobs after which a full request omits further ones. Only mailbox transfers refer
 /// to this many.
 const BLOBS_PER_REQUEST_MAX: usize = 256;
@@ -52,8 +54,12 @@ impl Outgoing {
     }
 
     fn name(&mut self, blob: &NewBlob, transfer: Transfer) {
+        self.name_with_checksum(blob, transfer, None);
+    }
+
+    fn name_with_checksum(&mut self, blob: &NewBlob, transfer: Transfer, checksum: Option<u32>) {
         self.named.insert(blob.hash());
-        self.heads.push(BlobHead { hash: blob.hash().0, len: blob.len(), transfer });
+        self.heads.push(BlobHead { hash: blob.hash().0, len: blob.len(), transfer, checksum });
     }
 
     /// Adds a blob inline, as a separate transfer, or as omitted if it is absent.
@@ -72,15 +78,16 @@ impl Outgoing {
         }
         let structure = blob.structure().cloned();
         let structure_bytes = structure.as_ref().map_or(0, |row| u32::try_from(row.len()).unwrap_or(0));
-        let value = match blob.stored_chunk(0) {
+        let StoredChunk { value, checksum, .. } = match blob.stored_chunk(0) {
             // The receiver may have a copy already.
             Err(error) if error.unreadable_blob().is_some() => {
                 self.name(blob, Transfer::Separate);
                 return Ok(());
             }
-            chunk => chunk?.value,
+            chunk => chunk?,
         };
-        self.name(blob, Transfer::Inline { structure_bytes, stored_bytes: value.len() as u64 });
+        let transfer = Transfer::Inline { structure_bytes, stored_bytes: value.len() as u64 };
+        self.name_with_checksum(blob, transfer, Some(checksum));
         self.tail.extend(structure);
         self.tail.push(value);
         self.bytes = self.bytes.saturating_add(len).saturating_add(u64::from(structure_bytes));
@@ -123,25 +130,26 @@ impl From<Undecodable> for ReceiveError {
 }
 
 impl PeerClient {
-    /// Verifies and collects the blobs of an incoming request, ready to be stored. A large request is
-    /// unpacked on a blocking thread, so a later one may overtake it.
+    /// Verifies and collects the blobs of an incoming request, ready to be stored. A request that takes
+    /// long to verify is handled on a blocking thread, so a later one may overtake it.
     pub(crate) async fn received(
         self: &Arc<Self>,
         heads: &[BlobHead],
         mut tail: Bytes,
     ) -> Result<HashMap<BlobHash, NewBlob>, ReceiveError> {
-        let is_inline = |head: &&BlobHead| matches!(head.transfer, Transfer::Inline { .. });
-        let bytes = heads.iter().filter(is_inline).fold(0_u64, |sum, head| sum.saturating_add(head.len));
-        if bytes <= PACKED_IN_PLACE_BYTES {
-            return self.unpack(heads, &mut tail);
+        let is_unpacked =
+            |head: &&BlobHead| matches!(head.transfer, Transfer::Inline { .. }) && head.checksum.is_none();
+        let bytes = heads.iter().filter(is_unpacked).fold(0_u64, |sum, head| sum.saturating_add(head.len));
+        if bytes <= PACKED_IN_PLACE_BYTES && tail.len() <= CHECKED_IN_PLACE_BYTES {
+            return self.verify(heads, &mut tail);
         }
         let client = Arc::clone(self);
         let heads = heads.to_vec();
-        let unpacked = blocking(&self.store, move || client.unpack(&heads, &mut tail)).await;
-        unpacked.map_err(|_| ReceiveError::Storage)?
+        let verified = blocking(&self.store, move || client.verify(&heads, &mut tail)).await;
+        verified.map_err(|_| ReceiveError::Storage)?
     }
 
-    fn unpack(
+    fn verify(
         &self,
         heads: &[BlobHead],
         tail: &mut Bytes,
@@ -157,9 +165,14 @@ impl PeerClient {
                 Transfer::Inline { structure_bytes, stored_bytes } => {
                     room = room.checked_sub(head.len).ok_or(Undecodable)?;
                     let structure = wire::take(tail, u64::from(structure_bytes))?;
-                    let chunk = StoredChunk { len: head.len, value: wire::take(tail, stored_bytes)? };
-                    let Some(blob) = NewBlob::from_stored(chunk).ok().filter(|blob| blob.hash() == hash)
-                    else {
+                    let value = wire::take(tail, stored_bytes)?;
+                    let blob = match head.checksum {
+                        Some(checksum) => {
+                            NewBlob::from_packed(hash, StoredChunk { len: head.len, value, checksum })
+                        }
+                        None => NewBlob::from_stored(StoredChunk::new(head.len, value)),
+                    };
+                    let Some(blob) = blob.ok().filter(|blob| blob.hash() == hash) else {
                         damaged.push(head.hash);
                         continue;
                     };
@@ -217,8 +230,16 @@ impl PeerClient {
             let behind = structure.clone().filter(|_| last);
             let structure_bytes = behind.as_ref().map_or(0, |row| u32::try_from(row.len()).unwrap_or(0));
             let pieces: Vec<Bytes> = std::iter::once(chunk.value).chain(behind).collect();
-            let part =
-                Rpc::BlobPart(BlobPart { transfer, hash, offset, last, structure_bytes, len: chunk.len });
+            let checksum = Some(chunk.checksum);
+            let part = Rpc::BlobPart(BlobPart {
+                transfer,
+                hash,
+                offset,
+                last,
+                structure_bytes,
+                len: chunk.len,
+                checksum,
+            });
             match self.call::<Done>(to, Channel::Bulk, group, part, pieces).await? {
                 Reply::Value(()) => offset = end,
                 Reply::Refused(refused) => return Err(PushError::Refused(refused)),
@@ -264,8 +285,18 @@ impl PeerClient {
         let key = (from, part.transfer);
         let mut writer = self.blob_cache.take(&self.store, key, part.offset)?;
         let work = move || {
-            writer.push_stored(StoredChunk { len: part.len, value: bytes })?;
-            Ok::<_, estafette_storage::Error>(if part.last { Ok(writer.finish()?) } else { Err(writer) })
+            match part.checksum {
+                Some(checksum) => {
+                    writer.push_packed(StoredChunk { len: part.len, value: bytes, checksum })?
+                }
+                None => writer.push_stored(StoredChunk::new(part.len, bytes))?,
+            }
+            let hash = BlobHash(part.hash);
+            Ok::<_, estafette_storage::Error>(if part.last {
+                Ok(writer.finish_as(hash)?)
+            } else {
+                Err(writer)
+            })
         };
         match blocking(&self.store, work)
             .await

@@ -50,8 +50,7 @@ impl PeerClient {
                 self.call(from, Channel::Bulk, group, call, []).await.map_err(transport_error)?;
             let Reply::Value(Some(part)) = reply else { return Ok(None) };
             let BlobBytes { len, structure, bytes } = part;
-            let chunk =
-                StoredChunk { len: len.saturating_sub(writer.len()).min(PART_BYTES), value: bytes.into() };
+            let chunk = StoredChunk::new(len.saturating_sub(writer.len()).min(PART_BYTES), bytes.into());
             let next_at = came(chunk.len);
             let push = move || (writer.push_stored(chunk), writer);
             let (pushed, grown) = blocking(&self.store, push).await.map_err(interrupted)?;
@@ -102,8 +101,7 @@ impl PeerClient {
             self.call(from, Channel::Bulk, group, call, []).await;
         let Ok(Reply::Value(came)) = reply else { return Err(unavailable) };
         let blobs = came.into_iter().take(SMALL_MAX).filter_map(|small| {
-            let blob =
-                NewBlob::from_stored(StoredChunk { len: small.len, value: small.bytes.into() }).ok()?;
+            let blob = NewBlob::from_stored(StoredChunk::new(small.len, small.bytes.into())).ok()?;
             // Drop a blob that was not requested or is corrupt on the peer.
             wanted.contains(&blob.hash().0).then(|| match small.structure {
                 Some(row) => blob.with_structure(row.into()),
@@ -131,7 +129,7 @@ fn small_blobs(store: &Store, hashes: Vec<[u8; 32]>) -> Result<Vec<SmallBlob>, e
         };
         let stored = NewBlob::stored(&blob);
         // Skip an unreadable blob. Another node may have an intact copy.
-        let Ok(StoredChunk { len, value }) = stored.stored_chunk(0) else { continue };
+        let Ok(StoredChunk { len, value, .. }) = stored.stored_chunk(0) else { continue };
         let small =
             SmallBlob { structure: stored.structure().map(|row| row.to_vec()), bytes: value.into(), len };
         bytes += len;

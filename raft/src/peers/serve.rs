@@ -1,7 +1,7 @@
 //! Handles the Raft RPCs that peers send to this node.
 //!
 //! The transport authenticates the sender. Requests are checked for well-formedness, and blobs
-//! against their hashes.
+//! against their checksums or hashes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

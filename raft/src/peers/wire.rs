@@ -107,6 +107,8 @@ pub(crate) struct BlobHead {
     #[cbor(n(0), with = "as_bytes")] pub(crate) hash: [u8; 32],
     #[n(1)] pub(crate) len: u64,
     #[n(2)] pub(crate) transfer: Transfer,
+    /// The CRC-32 of the stored form of an inline blob. Version 0.1.0 sends none.
+    #[n(3)] pub(crate) checksum: Option<u32>,
 }
 
 /// How the bytes of a blob reach the receiver.
@@ -136,6 +138,8 @@ pub(crate) struct BlobPart {
     #[n(4)] pub(crate) structure_bytes: u32,
     /// The number of original bytes in this part.
     #[n(5)] pub(crate) len: u64,
+    /// The CRC-32 of the stored form of this part. Version 0.1.0 sends none.
+    #[n(6)] pub(crate) checksum: Option<u32>,
 }
 
 /// The head of [`Rpc::SnapshotPart`].
@@ -162,7 +166,7 @@ pub(crate) enum Appended {
     #[n(2)] HigherVote(#[n(0)] VoteRow),
     /// These blobs are missing. The sender must push them and repeat the request.
     #[n(3)] Missing(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
-    /// These blobs do not match their hashes.
+    /// These blobs do not match their checksums or hashes.
     #[n(4)] Damaged(#[cbor(n(0), with = "as_bytes")] Vec<[u8; 32]>),
     #[n(5)] Refused(#[n(0)] Refused),
 }
@@ -288,6 +292,7 @@ mod tests {
                     hash: [7; 32],
                     len: 4,
                     transfer: Transfer::Inline { structure_bytes: 0, stored_bytes: 4 },
+                    checksum: Some(0xFEDC_BA98),
                 }],
                 reads: true,
             },
@@ -304,7 +309,7 @@ mod tests {
 
     #[test]
     fn requests_and_responses_keep_their_format() {
-        let blob = BlobHead { hash: [7; 32], len: 4, transfer: Transfer::Separate };
+        let blob = BlobHead { hash: [7; 32], len: 4, transfer: Transfer::Separate, checksum: None };
         let id = Some(LogIdRow::from(&log_id(1, 2, 9)));
         let vote = VoteRow::from(&Vote::new_committed(1, 2));
         let entries = vec![(10, 300)];

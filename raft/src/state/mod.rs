@@ -20,7 +20,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use estafette_storage::{Batch, Family, Read, RowCache, Transaction, View};
+use estafette_storage::{Batch, Family, FormerCounts, Read, RowCache, Transaction, View};
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
@@ -149,7 +149,12 @@ impl StateMachine {
             let ranges = state.ranges();
             let references = state.references();
             snapshot::replace_rows(&state.shared, reader, &ranges)?;
-            snapshot::replace_references(&state.shared.store, state.shared.group, references)?;
+            snapshot::replace_references(
+                &state.shared.store,
+                state.shared.group,
+                FormerCounts::Any,
+                references,
+            )?;
             state.shared.store.apply_batch(snapshot::installed(state.shared.group, &applied))?;
         }
         state.load()?;
@@ -449,9 +454,11 @@ impl StateMachine {
         let ranges = self.ranges();
         let references = self.references();
         let shared = Arc::clone(&self.shared);
+        // Only applied entries and snapshots add references, and erasing a replica removes them all.
+        let former = if self.applied.log_id.is_none() { FormerCounts::None } else { FormerCounts::Any };
         let work = move || {
             snapshot::replace_rows(&shared, reader, &ranges)?;
-            snapshot::replace_references(&shared.store, group, references)
+            snapshot::replace_references(&shared.store, group, former, references)
         };
         blocking(&self.shared.store, work).await.map_err(interrupted)??;
         durable(&self.shared, snapshot::installed(group, &applied)).await?;

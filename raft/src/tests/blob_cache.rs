@@ -27,9 +27,17 @@ async fn arrives(client: &PeerClient, number: usize) -> Result<BlobHead, Refused
     let bytes = Bytes::from(format!("body {number}"));
     let hash = BlobHash::of(std::slice::from_ref(&bytes)).0;
     let len = bytes.len() as u64;
-    let part = BlobPart { transfer: number as u64, hash, offset: 0, last: true, structure_bytes: 0, len };
+    let part = BlobPart {
+        transfer: number as u64,
+        hash,
+        offset: 0,
+        last: true,
+        structure_bytes: 0,
+        len,
+        checksum: None,
+    };
     client.take_part(NodeId(2), part, bytes).await?;
-    Ok(BlobHead { hash, len, transfer: Transfer::Separate })
+    Ok(BlobHead { hash, len, transfer: Transfer::Separate, checksum: None })
 }
 
 #[tokio::test]
@@ -48,7 +56,11 @@ async fn an_inline_blob_travels_packed_and_is_verified() {
         client.received(&vec![head.clone(); times], tail.repeat(times).into()).await
     };
     assert_eq!(receive(&head, 1).await.unwrap()[&blob.hash()].bytes_to_pack(), 0);
-    for wrong in [BlobHead { hash: [7; 32], ..head }, BlobHead { len: head.len + 1, ..head }] {
+    // A sender of version 0.1.0 has no checksum, so its blob is unpacked and hashed.
+    let old = BlobHead { checksum: None, ..head };
+    assert_eq!(receive(&old, 1).await.unwrap()[&blob.hash()].len(), blob.len());
+    let flipped = BlobHead { checksum: head.checksum.map(|checksum| checksum ^ 1), ..head };
+    for wrong in [flipped, BlobHead { hash: [7; 32], ..old }, BlobHead { len: head.len + 1, ..old }] {
         assert_eq!(receive(&wrong, 1).await.unwrap_err(), ReceiveError::Damaged(vec![wrong.hash]));
     }
     // A small request must not unpack to any size.
@@ -70,6 +82,9 @@ fn long_work_for_a_peer_runs_on_a_blocking_thread() {
     runtime.block_on(async {
         let (release, wait) = std::sync::mpsc::channel::<()>();
         let busy = tokio::task::spawn_blocking(move || wait.recv());
+        assert!(client.received(&sent.heads, tail.clone()).now_or_never().is_some());
+        // Without checksums, the blobs must be unpacked.
+        sent.heads.iter_mut().for_each(|head| head.checksum = None);
         assert!(client.received(&sent.heads[..1], tail.clone()).now_or_never().is_some());
         assert!(client.received(&sent.heads, tail.clone()).now_or_never().is_none());
         assert!(client.has_all_blobs().now_or_never().is_none());
@@ -91,7 +106,15 @@ async fn a_blob_is_kept_while_its_sender_pushes_another() {
     let len = PART_BYTES;
     let chunk = NewBlob::of(vec![vec![7; CHUNK_BYTES].into()]).stored_chunk(0).unwrap().value;
     for offset in (0..10).map(|number| number * len) {
-        let part = BlobPart { transfer: 9, hash: [0; 32], offset, last: false, structure_bytes: 0, len };
+        let part = BlobPart {
+            transfer: 9,
+            hash: [0; 32],
+            offset,
+            last: false,
+            structure_bytes: 0,
+            len,
+            checksum: None,
+        };
         client.take_part(NodeId(2), part, chunk.clone()).await.unwrap();
         tokio::time::advance(Duration::from_secs(20)).await;
     }

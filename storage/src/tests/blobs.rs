@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{commit, open, settings};
+use super::{commit, open, set_chunk, settings};
 use crate::store::now_ms;
 use crate::{Batch, BlobHash, CHUNK_BYTES, Collected, Error, Family, Read, Settings, Store};
 
@@ -79,8 +79,7 @@ fn only_the_chunks_asked_for_are_read() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let hash = put(&store, &[patterned(3 * CHUNK_BYTES)], b"h");
-    let db = store.database();
-    db.db().delete_cf(db.handle(Family::Blob), crate::blob::chunk_key(&hash.into(), 1)).unwrap();
+    set_chunk(&store, hash.into(), 1, None);
     let blob = store.blob(&hash).unwrap().unwrap();
     let chunk = CHUNK_BYTES as u64;
     assert!(blob.read(0..chunk).is_ok());
@@ -110,7 +109,7 @@ fn only_an_unreferenced_blob_is_collected() {
     );
     assert!(store.blob(&hash).unwrap().is_none());
     assert!(store.read(Family::Structure, &hash.0).unwrap().is_none());
-    assert!(store.read(Family::Blob, &crate::blob::chunk_key(&hash.into(), 0)).unwrap().is_none());
+    assert!(store.read(Family::Blob, &crate::content::extent_key(&hash.into(), 0)).unwrap().is_none());
     // A collected blob can be stored again.
     put(&store, &pieces, b"log 9");
     assert_eq!(store.blob(&hash).unwrap().unwrap().all().unwrap().concat(), pieces[0]);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 
-use super::{commit, open};
+use super::{commit, flip_content, open, open_without_files, set_chunk};
 use crate::{Batch, BlobHash, CHUNK_BYTES, Error, Family, Problem, Report, Store};
 
 fn pieces(number: u8) -> Vec<Bytes> {
@@ -84,12 +84,10 @@ fn incomplete_blobs_are_reported() {
     let store = open(dir.path());
     let references = filled(&store);
     let database = store.database();
-    let chunk = crate::blob::chunk_key;
-    let blob = database.handle(Family::Blob);
-    database.db().delete_cf(blob, chunk(&hash(1).into(), 1)).unwrap();
-    database.db().put_cf(blob, chunk(&hash(2).into(), 0), [9; 40]).unwrap();
-    database.db().put_cf(blob, chunk(&hash(3).into(), 0), [3; 4]).unwrap();
-    database.db().put_cf(blob, chunk(&hash(50).into(), 3), [3; 4]).unwrap();
+    set_chunk(&store, hash(1).into(), 1, None);
+    set_chunk(&store, hash(2).into(), 0, Some(&[9; 40]));
+    set_chunk(&store, hash(3).into(), 0, Some(&[3; 4]));
+    set_chunk(&store, hash(50).into(), 3, Some(&[3; 4]));
     database.db().delete_cf(database.handle(Family::BlobRef), hash(4).0).unwrap();
     let report = verify(&store, references);
     let found = |hash: BlobHash| {
@@ -113,6 +111,10 @@ fn incomplete_blobs_are_reported() {
 /// The check reports each corrupt blob, does not stop at the first, and reports nothing else.
 #[test]
 fn blobs_that_cannot_be_read() {
+    [open, open_without_files].into_iter().for_each(check_unreadable_blobs);
+}
+
+fn check_unreadable_blobs(open: fn(&Path) -> Store) {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let blobs: Vec<Vec<Bytes>> = (1..=20_u32)
@@ -131,9 +133,9 @@ fn blobs_that_cannot_be_read() {
     drop(store);
     let mut sorted = hashes.clone();
     sorted.sort_unstable();
-    // The chunks are located in the blob file by their keys.
-    for (damaged, chunk) in [(sorted[3], 0), (sorted[4], 0), (sorted[12], 0), (sorted[19], 0)] {
-        flip_after(dir.path(), "blob", &crate::blob::chunk_key(&damaged.into(), chunk));
+    for damaged in [3, 4, 12, 19].map(|place| sorted[place]) {
+        let number = hashes.iter().position(|hash| *hash == damaged).unwrap();
+        flip_content(dir.path(), &blobs[number][0][100..150]);
     }
     let report = verify(&open(dir.path()), references());
     let told: Vec<_> = report

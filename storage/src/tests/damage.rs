@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 
-use super::{commit, copy, mark, noise, open, settings};
+use super::{commit, content_files, copy, mark, noise, open, open_without_files, settings};
 use crate::{Batch, Blob, BlobHash, Direction, Error, Family, Key, Problem, Read, Settings, Store};
 
 /// A deterministic pseudo-random number generator (SplitMix64).
@@ -272,11 +272,10 @@ fn files_with_a_flipped_bit() {
     drop(store);
     let mut numbers = Numbers(1);
     let mut outcomes = Outcomes::default();
-    for extension in ["sst", "blob"] {
-        let files = files(dir.path(), extension);
-        assert!(!files.is_empty(), "{extension}");
+    for files in [files(dir.path(), "sst"), content_files(dir.path())] {
+        assert!(!files.is_empty());
         for file in files {
-            let name = PathBuf::from(file.file_name().unwrap());
+            let name = Path::new("..").join(file.strip_prefix(dir.path()).unwrap());
             let len = fs::metadata(&file).unwrap().len();
             for _ in 0..30 {
                 let place = numbers.below(len);
@@ -422,7 +421,7 @@ fn watermark_gone_or_damaged() {
 /// Creates a flushed store with a row and a short blob in SST files, and a long blob in a blob
 /// file.
 fn in_tables(dir: &Path) -> (BlobHash, BlobHash) {
-    let store = open(dir);
+    let store = open_without_files(dir);
     let short = vec![Bytes::from_static(b"short")];
     let long = vec![Bytes::from(noise(0, 9000))];
     let mut batch = Batch::new();

@@ -8,12 +8,13 @@ use std::fmt::Write as _;
 use bytes::Bytes;
 use rocksdb::{IteratorMode, WriteBatch};
 
-use super::{commit, mark, open, settings};
+use super::{commit, content_files, mark, open_without_files, settings};
 use crate::blob::candidate_key;
 use crate::gc::{self, BlobRecord};
 use crate::watermark::{Watermark, WatermarkFile};
 use crate::{
-    Batch, BlobHash, CHUNK_BYTES, Family, Key, Mark, NewBlob, Problem, Read, SpoolWriter, Store, count,
+    Batch, BlobHash, CHUNK_BYTES, CommitMode, Family, Key, Mark, NewBlob, Problem, Read, Settings,
+    SpoolWriter, Store, count,
 };
 
 const ROWS: &str = include_str!("fixtures/rows_1.hex");
@@ -22,6 +23,9 @@ const WATERMARK: &str = include_str!("fixtures/watermark_1.hex");
 const SPOOLED_ROWS: &str = include_str!("fixtures/rows_2.hex");
 /// The rows of missing blobs, which use version 3 of the blob row.
 const MISSING_ROWS: &str = include_str!("fixtures/rows_3.hex");
+/// The rows and the files of a store with content files.
+const CONTENT_ROWS: &str = include_str!("fixtures/rows_4.hex");
+const CONTENT_FILES: &str = include_str!("fixtures/content_1.hex");
 /// The time at which the second blob became a GC candidate.
 const CANDIDATE_MS: u64 = 1_700_000_000_123;
 
@@ -71,7 +75,7 @@ fn dump(store: &Store) -> String {
 
 /// Creates a store with exactly the rows of a fixture.
 fn planted(dir: &std::path::Path, rows: &str) -> Store {
-    let store = open(dir);
+    let store = open_without_files(dir);
     let database = store.database();
     for line in rows.lines() {
         let [name, key, value] = line.splitn(3, ' ').collect::<Vec<_>>().try_into().unwrap();
@@ -86,7 +90,7 @@ fn planted(dir: &std::path::Path, rows: &str) -> Store {
 #[test]
 fn written_rows_match_the_fixture() {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     write(&store);
     let rows = dump(&store);
     assert_eq!(rows, ROWS, "the rows now:\n{rows}");
@@ -156,7 +160,7 @@ fn without_times(rows: &str) -> String {
 #[test]
 fn written_spool_rows_match_the_fixture() {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     let _in_flight = write_spooled(&store);
     let rows = dump(&store);
     assert_eq!(without_times(&rows), without_times(SPOOLED_ROWS), "the rows now:\n{rows}");
@@ -183,7 +187,7 @@ fn fixture_spool_rows_are_readable() {
 #[test]
 fn missing_blob_rows_match_the_fixture() {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(&dir.path().join("written"));
+    let store = open_without_files(&dir.path().join("written"));
     let mut batch = Batch::new();
     for (number, len) in [(0x11, Some(0x1234)), (0x22, None)] {
         batch.add_blob(NewBlob::absent(BlobHash([number; 32]), len));
@@ -200,6 +204,45 @@ fn missing_blob_rows_match_the_fixture() {
     let report = store.verify(Vec::new(), &mut |_| {}).unwrap();
     let problems = expected.map(|(hash, _)| Problem::ToFetch { hash });
     assert_eq!((report.problems, report.missing, report.holds), (problems.to_vec(), 2, 2));
+}
+
+/// Covers synced and spooled chunks, a redo row, and a list of freed extents.
+#[test]
+fn content_files_match_the_fixture() {
+    let dir = tempfile::tempdir().unwrap();
+    // Without threads, the list of freed extents stays.
+    let manual = Settings { commit_mode: CommitMode::Manual, ..settings() };
+    let store = Store::open(&dir.path().join("written"), manual).unwrap();
+    store.enable_content_files();
+    let spooled = |location| {
+        let mut writer = store.spool_at(location);
+        large().iter().for_each(|piece| writer.push(piece).unwrap());
+        writer.finish().unwrap()
+    };
+    let blobs =
+        [NewBlob::of(vec![Bytes::from_static(b"synced")]), NewBlob::of(message()), spooled([0x77; 32])];
+    drop(spooled([0x66; 32]));
+    for blob in &blobs {
+        let mut batch = Batch::new();
+        batch.hold_blobs(&[blob.hash()], b"holder");
+        batch.add_blob(blob.clone());
+        store.commit_and_wait(batch).unwrap();
+    }
+    let rows = dump(&store);
+    let files = content_files(store.dir());
+    let lines: String = files.iter().map(|file| hex::encode(std::fs::read(file).unwrap()) + "\n").collect();
+    assert!(rows == CONTENT_ROWS && lines == CONTENT_FILES, "the rows and files now:\n{rows}{lines}");
+
+    let folder = dir.path().join("read");
+    drop(planted(&folder, CONTENT_ROWS));
+    std::fs::create_dir(folder.join("content")).unwrap();
+    for (file, line) in files.iter().zip(CONTENT_FILES.lines()) {
+        std::fs::write(folder.join("content").join(file.file_name().unwrap()), hex::decode(line).unwrap())
+            .unwrap();
+    }
+    let store = open_without_files(&folder);
+    blobs.iter().for_each(|blob| store.blob(&blob.hash()).unwrap().unwrap().verify().unwrap());
+    assert_eq!(store.verify(Vec::new(), &mut |_| {}).unwrap().problems, []);
 }
 
 /// The fixture is the second slot, up to the end of its last mark.

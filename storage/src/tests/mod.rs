@@ -2,6 +2,7 @@
 
 mod blobs;
 mod check;
+mod content;
 mod damage;
 mod fixtures;
 mod kill;
@@ -12,11 +13,13 @@ mod repair;
 mod rows;
 mod spooled;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::{Batch, BlobHash, Error, Mark, NewBlob, Settings, Store};
+use crate::blob::{Location, chunk_key};
+use crate::content::extent_key;
+use crate::{Batch, BlobHash, Error, Family, Mark, NewBlob, Settings, Store};
 
 /// Returns settings with a small cache and no GC grace period.
 fn settings() -> Settings {
@@ -24,7 +27,47 @@ fn settings() -> Settings {
 }
 
 fn open(dir: &Path) -> Store {
+    let store = open_without_files(dir);
+    store.enable_content_files();
+    store
+}
+
+/// Opens a store that keeps its chunks in RocksDB like version 0.1.0, unless it has content files already.
+fn open_without_files(dir: &Path) -> Store {
     Store::open(dir, settings()).unwrap()
+}
+
+/// Lists the content files of a store, sorted by their numbers.
+fn content_files(dir: &Path) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(dir.join("content")).into_iter().flatten();
+    let mut files: Vec<PathBuf> = files.map(|file| file.unwrap().path()).collect();
+    files.sort();
+    files
+}
+
+/// Deletes a chunk, or gives it another value whose checksum is valid.
+fn set_chunk(store: &Store, location: Location, number: u32, value: Option<&[u8]>) {
+    let database = store.database();
+    let family = database.handle(Family::Blob);
+    database.db().delete_cf(family, extent_key(&location, number)).unwrap();
+    match value {
+        Some(value) => database.db().put_cf(family, chunk_key(&location, number), value).unwrap(),
+        None => database.db().delete_cf(family, chunk_key(&location, number)).unwrap(),
+    }
+}
+
+/// Flips a bit of `bytes` in the content file or blob file that holds them.
+fn flip_content(dir: &Path, bytes: &[u8]) {
+    let database = std::fs::read_dir(dir.join("db")).unwrap().map(|entry| entry.unwrap().path());
+    let blob_files = database.filter(|path| path.extension().is_some_and(|extension| extension == "blob"));
+    for path in blob_files.chain(content_files(dir)) {
+        let mut content = std::fs::read(&path).unwrap();
+        if let Some(at) = memchr::memmem::find(&content, bytes) {
+            content[at] ^= 4;
+            return std::fs::write(path, content).unwrap();
+        }
+    }
+    panic!("no file holds these bytes");
 }
 
 /// Returns bytes that cannot be compressed.

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::AtomicBool;
 
-use super::{base64_lines, commit_blobs, noise, open, release};
+use super::{base64_lines, commit_blobs, noise, open, release, set_chunk};
 use crate::blob::{self, Location};
-use crate::{Error, Family, NewBlob, Problem, Store, StoredChunk};
+use crate::{Error, NewBlob, Problem, Store, StoredChunk};
 
 fn message(seed: u64, attachment_bytes: usize) -> Vec<u8> {
     [&b"Subject: a file\r\n\r\n"[..], &base64_lines(&noise(seed, attachment_bytes), 76)].concat()
@@ -21,8 +21,7 @@ fn read(store: &Store, blob: &NewBlob) -> Result<Vec<u8>, Error> {
 }
 
 fn overwrite(store: &Store, blob: &NewBlob, value: &[u8]) {
-    let key = blob::chunk_key(&Location::from(blob.hash()), 0);
-    store.database().db().put_cf(store.database().handle(Family::Blob), key, value).unwrap();
+    set_chunk(store, Location::from(blob.hash()), 0, Some(value));
 }
 
 fn problems(store: &Store) -> Vec<Problem> {
@@ -71,6 +70,53 @@ fn stored_chunks_pass_to_another_store_unchanged() {
         assert_eq!(read(&receiver, &blob).unwrap(), message);
     }
     assert_eq!(problems(&receiver), []);
+}
+
+#[test]
+fn a_receiver_that_has_the_checksums_unpacks_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    for message in [Vec::new(), message(0, 5000), message(1, 700_000), vec![b'x'; crate::CHUNK_BYTES]] {
+        let blob = NewBlob::of(vec![message.clone().into()]);
+        let mut writer = store.spool().unwrap();
+        for number in 0..blob::chunks(blob.len()).max(1) {
+            writer.push_packed(blob.stored_chunk(number.into()).unwrap()).unwrap();
+        }
+        let received = writer.finish_as(blob.hash()).unwrap();
+        assert_eq!(received.read(0..u64::MAX).unwrap().concat(), message);
+        assert_eq!(received.stored_chunk(0).unwrap(), blob.stored_chunk(0).unwrap());
+        commit_blobs(&store, &[received], &blob.hash().0);
+        assert_eq!(read(&store, &blob).unwrap(), message);
+    }
+    assert_eq!(problems(&store), []);
+    // A value that cannot be unpacked is accepted, which shows that no receiver has tried.
+    let nonsense = StoredChunk::new(100, noise(0, 50).into());
+    assert!(NewBlob::from_stored(nonsense.clone()).is_err());
+    let accepted = NewBlob::from_packed(crate::BlobHash([1; 32]), nonsense).unwrap();
+    assert!(store.repair(accepted).is_err(), "a repair checks the original bytes");
+}
+
+#[test]
+fn a_chunk_that_differs_from_its_checksum_is_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    let blob = NewBlob::of(vec![message(0, 5000).into()]);
+    let chunk = blob.stored_chunk(0).unwrap();
+    let mut flipped = chunk.value.to_vec();
+    flipped[100] ^= 1;
+    let wrong = [
+        StoredChunk { value: flipped.into(), ..chunk.clone() },
+        StoredChunk { len: 100, ..chunk.clone() },
+        StoredChunk { len: crate::CHUNK_BYTES as u64 + 1, ..chunk.clone() },
+        StoredChunk::new(100, bytes::Bytes::new()),
+    ];
+    let mut writer = store.spool().unwrap();
+    for chunk in wrong {
+        assert!(NewBlob::from_packed(blob.hash(), chunk.clone()).is_err());
+        assert!(writer.push_packed(chunk).is_err());
+    }
+    writer.push_packed(chunk).unwrap();
+    assert!(writer.finish().is_err(), "the hash is unknown");
 }
 
 #[test]

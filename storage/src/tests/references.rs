@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::{commit, open, settings};
-use crate::{Batch, BlobHash, CommitMode, Error, NewBlob, Problem, Rebuilt, Settings, Store};
+use crate::{Batch, BlobHash, CommitMode, Error, FormerCounts, NewBlob, Problem, Rebuilt, Settings, Store};
 
 const SCOPE: u32 = 20;
 const OTHER: u32 = 21;
@@ -66,7 +66,7 @@ fn counters_follow_the_rows() {
     // Blob 0 is unchanged, 1 gets a new count, 2 and 3 lose their references, 5 gains some, and 100
     // is not stored.
     let wanted = BTreeMap::from([(0, 1), (1, 7), (4, 1), (5, 2), (100, 3)]);
-    let done = store.replace_references(SCOPE, rows(&wanted)).unwrap();
+    let done = store.replace_references(SCOPE, FormerCounts::Any, rows(&wanted)).unwrap();
     assert_eq!(done, Rebuilt { references: 14, blobs: 5, changed: 5 });
     assert_eq!(store.missing(None, 9).unwrap(), [(blob(100).hash(), Some(blob(100).len()))]);
     assert_eq!(problems(&store, &wanted, &[3, 4]), to_fetch([100].into_iter()));
@@ -74,7 +74,7 @@ fn counters_follow_the_rows() {
     assert_eq!(store.collect_garbage(100).unwrap().blobs, 5);
     assert!(store.blob(&blob(2).hash()).unwrap().is_none());
     assert!(store.blob(&blob(3).hash()).unwrap().is_some(), "another scope refers to it");
-    let again = store.replace_references(SCOPE, rows(&wanted)).unwrap();
+    let again = store.replace_references(SCOPE, FormerCounts::Any, rows(&wanted)).unwrap();
     assert_eq!(again, Rebuilt { changed: 0, ..done });
 
     let dropped = store.drop_scope(SCOPE).unwrap();
@@ -87,6 +87,26 @@ fn counters_follow_the_rows() {
 }
 
 #[test]
+fn a_new_scope_gets_its_counts_without_a_scan() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    put(&store, 0..10);
+    refer(&store, 3, OTHER, 1);
+    // A scan would fail at this row.
+    let mut batch = Batch::new();
+    batch.put(crate::Family::BlobRef, blob(9).hash(), b"unreadable");
+    store.apply_batch(batch).unwrap();
+    let wanted = BTreeMap::from([(3, 2), (100, 1)]);
+    assert!(store.replace_references(OTHER, FormerCounts::Any, rows(&BTreeMap::from([(3, 1)]))).is_err());
+    let done = store.replace_references(SCOPE, FormerCounts::None, rows(&wanted)).unwrap();
+    assert_eq!(done, Rebuilt { references: 3, blobs: 2, changed: 2 });
+    assert_eq!(store.missing(None, 9).unwrap(), [(blob(100).hash(), Some(blob(100).len()))]);
+    let mut found = problems(&store, &wanted, &[3]);
+    found.retain(|problem| !matches!(problem, Problem::Damaged { hash, .. } if *hash == blob(9).hash()));
+    assert_eq!(found, to_fetch([100].into_iter()));
+}
+
+#[test]
 fn an_error_of_the_rows_leaves_the_counters_alone() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
@@ -94,9 +114,9 @@ fn an_error_of_the_rows_leaves_the_counters_alone() {
     let before = BTreeMap::from([(0, 1), (1, 2), (2, 1), (3, 2), (4, 1)]);
     let mut rows = rows(&BTreeMap::from([(7, 3)]));
     rows.push(Err(Error::Closed));
-    assert!(matches!(store.replace_references(SCOPE, rows), Err(Error::Closed)));
+    assert!(matches!(store.replace_references(SCOPE, FormerCounts::Any, rows), Err(Error::Closed)));
     assert_eq!(problems(&store, &before, &[3, 4]), []);
-    let scope = store.replace_references(crate::SCOPE_LIMIT, []);
+    let scope = store.replace_references(crate::SCOPE_LIMIT, FormerCounts::Any, []);
     assert!(matches!(scope, Err(Error::Invalid { .. })));
     // The sorted rows of the failed rebuild do not affect the next one.
     assert_eq!(store.drop_scope(SCOPE).unwrap().references, 0);
@@ -109,7 +129,7 @@ fn works_in_manual_commit_mode() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path(), Settings { commit_mode: CommitMode::Manual, ..settings() }).unwrap();
     let wanted = BTreeMap::from([(1, 2)]);
-    assert_eq!(store.replace_references(SCOPE, rows(&wanted)).unwrap().changed, 1);
+    assert_eq!(store.replace_references(SCOPE, FormerCounts::Any, rows(&wanted)).unwrap().changed, 1);
     store.repair(blob(1)).unwrap();
     assert_eq!(problems(&store, &wanted, &[]), []);
 }

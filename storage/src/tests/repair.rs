@@ -1,13 +1,11 @@
 //! Tests that reads and the scrub detect corrupt blobs, never return their bytes, and allow repair.
 
-use std::fs;
-use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
 
-use super::{commit, open};
-use crate::blob::{BlobState, chunk_key};
+use super::{commit, flip_content, open, open_without_files, set_chunk};
+use crate::blob::BlobState;
 use crate::compaction::Job;
 use crate::{
     Batch, Blob, BlobHash, CHUNK_BYTES, Direction, Error, Family, NewBlob, Problem, Read, Scrubbed, Store,
@@ -42,14 +40,12 @@ fn commit_blobs(store: &Store, blob: NewBlob) -> BlobHash {
     hash
 }
 
-/// Overwrites a chunk with different bytes that have a valid RocksDB checksum.
+/// Overwrites a chunk with different bytes that have a valid checksum.
 fn corrupt(store: &Store, hash: BlobHash, chunk: u32) {
     let location = BlobState::find(store.database(), &hash).unwrap().stored().unwrap().location;
-    let key = chunk_key(&location, chunk);
-    let mut bytes = store.read(Family::Blob, &key).unwrap().unwrap().to_vec();
+    let mut bytes = find(store, hash).value(chunk.into()).unwrap().to_vec();
     bytes[7] ^= 1;
-    let database = store.database();
-    database.db().put_cf(database.handle(Family::Blob), key, bytes).unwrap();
+    set_chunk(store, location, chunk, Some(&bytes));
 }
 
 fn find(store: &Store, hash: BlobHash) -> Blob {
@@ -113,15 +109,19 @@ fn corrupt_bytes_are_never_returned() {
     }
 }
 
-/// Simulates a bit flip on disk in a blob file.
+/// Simulates a bit flip on disk, in a content file and in a blob file.
 #[test]
 fn a_flipped_bit_names_the_blob() {
+    [open, open_without_files].into_iter().for_each(flip_and_repair);
+}
+
+fn flip_and_repair(open: fn(&std::path::Path) -> Store) {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let hashes: Vec<BlobHash> = [1, 2, 3, 5].map(|seed| commit_blobs(&store, blob(seed))).to_vec();
     store.flush().unwrap();
     drop(store);
-    flip(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
+    flip_content(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
     let store = open(dir.path());
     for _ in 0..2 {
         assert_damaged(&store, hashes[1], &find(&store, hashes[1]).read(0..10));
@@ -145,7 +145,7 @@ fn duplicates_replace_a_copy_that_no_read_has_found_corrupt() {
     let hashes = [2, 3].map(|seed| commit_blobs(&store, spooled(&store, seed)));
     store.flush().unwrap();
     drop(store);
-    [2, 3].into_iter().for_each(|seed| flip(dir.path(), &text(seed, CHUNK_BYTES)[5000..5050]));
+    [2, 3].into_iter().for_each(|seed| flip_content(dir.path(), &text(seed, CHUNK_BYTES)[5000..5050]));
     let store = open(dir.path());
     let mut batch = Batch::new();
     let twice = spooled(&store, 3);
@@ -159,37 +159,25 @@ fn duplicates_replace_a_copy_that_no_read_has_found_corrupt() {
 #[test]
 fn moving_a_damaged_blob_stops_all_writes() {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     let hash = commit_blobs(&store, blob(2));
     store.flush().unwrap();
     drop(store);
-    flip(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
+    flip_content(dir.path(), &text(2, CHUNK_BYTES)[5000..5050]);
     let all = || Job::Relocate { share: 1.0, parts: vec![Vec::new()..Vec::new()] };
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     all().run(store.database(), &AtomicBool::new(false));
     let mut batch = Batch::new();
     batch.add_blob(blob(1));
     assert!(matches!(commit(&store, batch, Vec::new()), Err(Error::Failed { .. })));
     drop(store);
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     assert_damaged(&store, hash, &find(&store, hash).all());
     store.repair(blob(2)).unwrap();
     assert!(all().run(store.database(), &AtomicBool::new(false)));
     commit_blobs(&store, blob(1));
     find(&store, hash).all().unwrap();
     assert_eq!(problems(&store), []);
-}
-
-fn flip(dir: &Path, bytes: &[u8]) {
-    let files = fs::read_dir(dir.join("db")).unwrap().map(|entry| entry.unwrap().path());
-    for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "blob")) {
-        let mut content = fs::read(&path).unwrap();
-        if let Some(at) = content.windows(bytes.len()).position(|window| window == bytes) {
-            content[at] ^= 4;
-            return fs::write(path, content).unwrap();
-        }
-    }
-    panic!("not found in any blob file");
 }
 
 #[test]
@@ -202,9 +190,8 @@ fn spooled_and_in_memory_blobs_repair_each_other() {
     readers.iter().for_each(|blob| drop(blob.read(0..1).unwrap()));
     corrupt(&store, brought[0], 2);
     corrupt(&store, brought[1], 1);
-    let missing =
-        chunk_key(&BlobState::find(store.database(), &brought[0]).unwrap().stored().unwrap().location, 0);
-    store.database().db().delete_cf(store.database().handle(Family::Blob), missing).unwrap();
+    let location = BlobState::find(store.database(), &brought[0]).unwrap().stored().unwrap().location;
+    set_chunk(&store, location, 0, None);
     assert!(readers.iter().all(|blob| blob.all().is_err()));
     assert_eq!(damaged(&store).len(), 2);
     store.repair(blob(3)).unwrap();

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use super::{commit, commit_blobs, copy, mark, open, release, settings};
+use super::{commit, commit_blobs, copy, mark, open, open_without_files, release, set_chunk, settings};
+use crate::blob::Location;
 use crate::compaction::{BlobFiles, Job};
 use crate::spool::{IN_FLIGHT, find_abandoned};
 use crate::{Batch, BlobHash, CHUNK_BYTES, Direction, Error, Family, NewBlob, Read, Settings, Store};
@@ -246,6 +247,10 @@ fn a_full_disk_fails_the_writer_and_frees_its_chunks() {
 /// Simulates crashes by truncating the write-ahead log at various offsets.
 #[test]
 fn a_crash_while_spooling_leaves_nothing() {
+    [open, open_without_files].into_iter().for_each(crash_while_spooling);
+}
+
+fn crash_while_spooling(open: fn(&Path) -> Store) {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path().join("store").as_path());
     let mut batch = Batch::new();
@@ -258,7 +263,7 @@ fn a_crash_while_spooling_leaves_nothing() {
     aborted.push(&text(2)).unwrap();
     let _finished = spooled(&store, 3, LEN);
     let end = log_len(store.dir());
-    assert!(end > acknowledged + 6 * CHUNK_BYTES as u64);
+    assert!(end > acknowledged);
     let cuts = (0..=12).map(|step| acknowledged + (end - acknowledged) * step / 12);
     for (number, len) in cuts.enumerate() {
         let crashed = dir.path().join(number.to_string());
@@ -296,10 +301,9 @@ fn the_check_covers_spool_locations() {
     }
     assert_eq!(in_flight(&store), 0);
     let database = store.database();
-    let chunk = |location: [u8; 32], number| crate::blob::chunk_key(&crate::blob::Location(location), number);
-    database.db().delete_cf(database.handle(Family::Blob), chunk(locations[0], 2)).unwrap();
-    database.db().put_cf(database.handle(Family::Blob), chunk(locations[1], 3), [0; 77]).unwrap();
-    database.db().put_cf(database.handle(Family::Blob), chunk([0x50; 32], 0), [0; 77]).unwrap();
+    set_chunk(&store, Location(locations[0]), 2, None);
+    set_chunk(&store, Location(locations[1]), 3, Some(&[0; 77]));
+    set_chunk(&store, Location([0x50; 32]), 0, Some(&[0; 77]));
     // Delete the metadata row of the third blob.
     database.db().delete_cf(database.handle(Family::BlobRef), hash(3).0).unwrap();
     let report = store.verify(Vec::new(), &mut |_| {}).unwrap();
@@ -400,7 +404,7 @@ fn partly_used_blob_files_are_compacted() {
     const BLOBS: usize = 48;
     const WANTED_BYTES: u64 = (BLOBS / 4 * 20 * CHUNK_BYTES) as u64;
     let dir = tempfile::tempdir().unwrap();
-    let store = open(dir.path());
+    let store = open_without_files(dir.path());
     let mut hashes = Vec::new();
     noise(BLOBS as u64, 20, |blob| {
         let blob = NewBlob::of(blob.iter().map(|chunk| Bytes::copy_from_slice(chunk)).collect());
@@ -433,7 +437,7 @@ fn partly_used_blob_files_are_compacted() {
 #[test]
 fn unreadable_in_flight_blobs_are_deleted_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
-    let store = open(&dir.path().join("store"));
+    let store = open_without_files(&dir.path().join("store"));
     let mut writer = store.spool().unwrap();
     noise(1, 20, |blob| blob.iter().for_each(|chunk| writer.push(chunk).unwrap()));
     store.flush().unwrap();
@@ -447,7 +451,7 @@ fn unreadable_in_flight_blobs_are_deleted_after_a_crash() {
             std::fs::write(&file, bytes).unwrap();
         }
     }
-    let store = open(&crashed);
+    let store = open_without_files(&crashed);
     settle(&store);
     assert_eq!(find_abandoned(store.database()).unwrap().len(), 0);
     assert_eq!((chunks(&store), in_flight(&store)), (0, 0));

@@ -1,6 +1,6 @@
 """Searches the files of a data directory for words, as somebody with the disk could.
 
-This module decodes RocksDB's files without RocksDB, so it also sees deleted and overwritten values. A file of a
+This module decodes the files of the store without its code or RocksDB, so it also sees deleted and overwritten values. A file of a
 known kind that it cannot decode fails the test. Stop the node first.
 """
 
@@ -18,6 +18,8 @@ ZSTD.ZSTD_decompress_usingDict.argtypes = [ctypes.c_void_p] + [ctypes.c_char_p, 
 CONTEXT = ZSTD.ZSTD_createDCtx()
 DICTIONARY = b"\r\n".join((ROOT / "storage/src/packed/dictionary.txt").read_bytes().splitlines())
 CHUNK_BYTES, LOG_BLOCK_BYTES, TABLE_FOOTER_BYTES = 256 * 1024, 32 * 1024, 53
+CHUNK_MARKER = bytes.fromhex("e57afe77")
+TWO_LEVEL_INDEX = 2
 
 
 def lz4(data, size):
@@ -49,14 +51,13 @@ class Reader:
 
 
 def unpacked(value):
-    """Yields a value, and the content of its segments if it is a packed chunk of a message."""
-    yield value
+    """Yields the content of the segments at the start of a value, if it is a packed chunk of a message."""
     reader = Reader(value)
     while len(head := reader.take(12)) == 12:
         length, size = int.from_bytes(head[2:5], "big"), int.from_bytes(head[9:], "big")
         if head[0] > 2 or not 0 < size <= length <= CHUNK_BYTES:
             return
-        stored = reader.take(size)
+        stored = bytes(reader.take(size))
         content = (zstd, lz4)[head[0] - 1](stored, length) if head[0] else stored
         if content is None:
             return
@@ -109,9 +110,15 @@ def table(data):
     footer = len(data) - TABLE_FOOTER_BYTES
     size, version = struct.unpack_from("<13xI24xI", data, footer)
     assert version == 6
-    index = Reader(dict(entries(data, footer - 5 - size, size))[b"rocksdb.index"])
-    for separator, block in entries(data, index.varint(), index.varint(), is_index=True):
-        yield separator
+    places = {name: Reader(place) for name, place in entries(data, footer - 5 - size, size)}
+    places = {name: (place.varint(), place.varint()) for name, place in places.items()}
+    index_type = dict(entries(data, *places[b"rocksdb.properties"]))[b"rocksdb.block.based.table.index.type"]
+    blocks = [places[b"rocksdb.index"]]
+    for _ in range(2 if int.from_bytes(index_type, "little") == TWO_LEVEL_INDEX else 1):
+        index = [entry for block in blocks for entry in entries(data, *block, is_index=True)]
+        yield from (separator for separator, _ in index)
+        blocks = [block for _, block in index]
+    for block in blocks:
         for entry in entries(data, *block):
             yield from entry
 
@@ -123,12 +130,29 @@ def blobs(data):
             yield reader.take(length)
 
 
+def chunks(data):
+    """Yields the bytes behind each marker of a chunk, in a content file or in a redo row."""
+    start = -1
+    while (start := data.find(CHUNK_MARKER, start + 1)) >= 0:
+        yield memoryview(data)[start + len(CHUNK_MARKER):][:CHUNK_BYTES]
+
+
 def decoded(path):
     """Returns the bytes of a file, followed by all that they decode to."""
     data = path.read_bytes()
     decoder = records if path.name.startswith("MANIFEST") else {".log": log, ".sst": table, ".blob": blobs}.get(path.suffix)
-    values = decoder(data) if decoder and path.parent.name == "db" else []
-    return b"\n".join([data, *(part for value in values for part in unpacked(value))])
+    values = [data, *(decoder(data) if decoder and path.parent.name == "db" else [])]
+    packed = values + [chunk for value in values for chunk in chunks(value)]
+    return b"\n".join(values + [part for value in packed for part in unpacked(value)])
+
+
+def content_files(node):
+    """Lists the files that hold the content of a node's messages."""
+    return sorted(node.data.glob("store/content/*.content"))
+
+
+def largest_content_file(node):
+    return max(content_files(node), key=lambda path: path.stat().st_size)
 
 
 def find(folder, words, skips_unfinished=False):

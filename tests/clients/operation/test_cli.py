@@ -464,7 +464,7 @@ def test_check_finds_damaged_data(new_server, tmp_path):
     assert absent.returncode == 1 and "holds no store" in absent.stderr and not (tmp_path / "absent").exists()
     flipped = 0
     for path in sorted((node.data / "store").rglob("*")):
-        if path.is_file() and path.suffix in (".log", ".sst", ".blob"):
+        if path.is_file() and path.suffix in (".log", ".sst", ".content"):
             content = bytearray(path.read_bytes())
             at = content.find(base64.b64decode(lines.splitlines()[100]))
             if at >= 0:

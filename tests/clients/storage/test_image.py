@@ -16,6 +16,7 @@ from blake3 import blake3
 
 from backups import append, contents, expunge, flip, folders, message, outcome
 from jmap import basic
+from store_files import largest_content_file
 from tenants import Tenant, console, home
 from whole_account import CONFIG, cli, fill
 
@@ -180,7 +181,7 @@ def test_exports_deliver_the_rest_and_name_a_damaged_message(old, new, tmp_path)
     append(old, tenant.ann, "Work", message("first"), message("broken", 200_000), message("last"))
     cli(old, "store", "compact")
     old.stop()
-    flip(max(old.data.glob("store/db/*.blob"), key=lambda file: file.stat().st_size))
+    flip(largest_content_file(old))
     old.start()
     for format in ("maildir", "mbox", "eml"):
         done = old.command("export", name, tmp_path / format, "--format", format, check=False)

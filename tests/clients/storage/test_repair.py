@@ -14,6 +14,7 @@ from backups import Repository, append, flip, folders, message
 from jmap import Jmap
 from mail import wait_for
 from nodes import Cluster, Node
+from store_files import largest_content_file
 from tenants import Tenant
 
 pytestmark = pytest.mark.tier("full", "any_driver")
@@ -39,11 +40,11 @@ def fill(server, size=SMALL):
 
 
 def corrupt(server):
-    """Flips a bit in the large message on every node. A start writes the blob files."""
+    """Flips a bit in the large message on every node. A start ends the use of its redo row."""
     server.stop()
     server.start().stop()
     for node in server.nodes:
-        flip(max((node.data / "store/db").glob("*.blob"), key=lambda path: path.stat().st_size))
+        flip(largest_content_file(node))
     server.start()
 
 
@@ -204,7 +205,7 @@ def test_a_node_catches_up_past_a_message_that_is_corrupt_on_all_others(tmp_path
         cluster.stop()
         for node in others:
             node.command("check")
-            flip(max((node.data / "store/db").glob("*.blob"), key=lambda path: path.stat().st_size))
+            flip(largest_content_file(node))
         cluster.start()
 
         def has_caught_up():

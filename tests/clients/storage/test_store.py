@@ -10,10 +10,11 @@ import pytest
 import mail
 from clustered import deliver, found, text
 from mail import wait_for
+from store_files import content_files
 
 pytestmark = pytest.mark.tier("full", "any_driver", "slow")
 
-# Garbage collection runs every 30 s, and the compaction of blob files follows.
+# Garbage collection runs every 30 s, and the space is freed a second later.
 RECLAIM_SECONDS_MAX = 150
 MIB = 1 << 20
 
@@ -25,9 +26,9 @@ def attachment(seed, size):
 
 def blob_bytes(node):
     total = 0
-    for path in (node.data / "store").rglob("*.blob"):
+    for path in content_files(node):
         try:
-            total += path.stat().st_size
+            total += path.stat().st_blocks * 512
         except FileNotFoundError:
             pass
     return total

@@ -23,8 +23,8 @@ pub(super) async fn flip(mut scene: Scene, ending: &str) -> Result<(), Stop> {
         member.kill();
         member.life += 1;
         if scene.cluster.flips > 1 {
-            // Multiple flips target SST and blob files. A start flushes the write-ahead log to
-            // them.
+            // Multiple flips target SST files and content files. A start moves what the write-ahead
+            // log holds to them.
             member.launch(&mut random)?;
             member.serving("after SIGKILL").await?;
             member.stop().await?;

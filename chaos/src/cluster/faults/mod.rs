@@ -82,7 +82,7 @@ pub(crate) enum Fault {
     SyncFails,
     /// Flip bits in SST files. `--flips` sets their number.
     FlipSst,
-    /// Flip bits in blob files.
+    /// Flip bits in content files.
     FlipBlob,
     /// Flip bits in write-ahead logs.
     FlipWal,
@@ -238,7 +238,7 @@ impl Fault {
             Fault::AllDisksSlow => half_alive::all_disks_slow(scene).await,
             Fault::SyncFails => disk::sync_fails(scene).await,
             Fault::FlipSst => flip::flip(scene, "sst").await,
-            Fault::FlipBlob => flip::flip(scene, "blob").await,
+            Fault::FlipBlob => flip::flip(scene, "content").await,
             Fault::FlipWal => flip::flip(scene, "log").await,
             Fault::Clock => clock::jump(scene).await,
             Fault::ClockAhead => clock::long_jump(scene, 1).await,

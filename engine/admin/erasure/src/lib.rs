@@ -230,7 +230,7 @@ async fn wipe(eraser: Arc<Eraser>, wiped: &mut BTreeSet<Owner>) -> JobResult {
         settle_directory(&eraser).await?;
         eraser.spam_filter.flush().await?;
         Arc::clone(backups).delete_caches().await?;
-        eraser.mail.wipe().await?;
+        eraser.mail.wipe(&accounts).await?;
         wiped.clone_from(&due);
     }
     // The bucket comes last, so that its failure does not delay the wipe.

@@ -25,7 +25,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 const KEY_FILE: &str = "joining.key";
 /// The entries of a store's folder that belong to its database. That comes last, so that an interrupted
 /// join finds the store again.
-const STORE_ENTRIES: [&str; 7] = ["cold-heartbeat", "notes", "cut", "cut.old", "key-id", "watermark", "db"];
+const STORE_ENTRIES: [&str; 8] =
+    ["cold-heartbeat", "notes", "cut", "cut.old", "key-id", "content", "watermark", "db"];
 
 #[rustfmt::skip]
 #[derive(Encode, Decode)]

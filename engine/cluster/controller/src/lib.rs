@@ -17,8 +17,12 @@
 //! use estafette_controller::{ClusterController, Settings};
 //!
 //! # fn example(mail: std::sync::Arc<estafette_mailstore::MailStore>) {
-//! let settings =
-//!     Settings { shards_per_node: 2, repair_bytes_per_second: 32 << 20, scrub_bytes_per_second: 0 };
+//! let settings = Settings {
+//!     shards_per_node: 2,
+//!     repair_bytes_per_second: 32 << 20,
+//!     scrub_bytes_per_second: 0,
+//!     scrub_period: std::time::Duration::ZERO,
+//! };
 //! let mut jobs = mail.job_runner();
 //! ClusterController::new(settings, mail).start(&mut jobs);
 //! # }
@@ -82,6 +86,8 @@ pub struct Settings {
     pub repair_bytes_per_second: u64,
     /// The rate at which stored blobs are verified, in bytes per second; 0 disables the scrub.
     pub scrub_bytes_per_second: u64,
+    /// The time in which the scrub verifies all blobs, if necessary at a higher rate. Zero sets no such time.
+    pub scrub_period: std::time::Duration,
 }
 
 /// The controllers of one node.

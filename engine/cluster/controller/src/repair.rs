@@ -23,6 +23,8 @@ use tokio::time::sleep_until;
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between two steps of the scrub.
 const SCRUB_INTERVAL: Duration = Duration::from_secs(1);
+/// The most steps in one interval, for a scrub that is behind its period.
+const SCRUB_STEPS_MAX: usize = 256;
 /// The most blobs in one write.
 const BATCH_BLOBS: usize = 256;
 /// The most bytes in one write, not counting its last blob. This bounds the delay of other writers.
@@ -46,7 +48,8 @@ pub(crate) fn start(mail: &Arc<MailStore>, settings: Settings, jobs: &mut Jobs) 
     jobs.add(Job::every("blob-repair", IDLE_INTERVAL).backoff(BACKOFF, BACKOFF_MAX), mail, replace_damaged);
     if let rate @ 1.. = settings.scrub_bytes_per_second {
         let job = Job::every("blob-scrub", SCRUB_INTERVAL).backoff(SCRUB_BACKOFF, SCRUB_BACKOFF);
-        jobs.add_with_state(job, mail.store(), move |store, position| Box::pin(scrub(store, rate, position)));
+        let stride = stride(settings.scrub_period);
+        jobs.add_with_state(job, mail.store(), move |store, pass| Box::pin(scrub(store, rate, stride, pass)));
     }
 }
 
@@ -158,25 +161,76 @@ async fn fetch_from_backup(mail: &MailStore, wanted: Vec<BlobHash>) -> bool {
     mail.repair_from_peers(mail.find_in_backup(wanted).await).await > 0
 }
 
-/// Verifies the next `rate` bytes in the cycle through all blobs.
-async fn scrub(store: Store, rate: u64, position: &mut Option<Scrub>) -> JobResult {
-    let mut scrub = position.take().unwrap_or_else(|| {
+/// The progress of the scrub in its cycle through all blobs.
+struct Pass {
+    scrub: Scrub,
+    /// The [`Scrub::position`] that must have been reached for the cycle to end in time.
+    due: u64,
+}
+
+impl Pass {
+    fn new(store: &Store, after: Option<BlobHash>) -> Pass {
+        let scrub = store.scrub(after);
+        Pass { due: scrub.position(), scrub }
+    }
+
+    /// Verifies `rate` bytes, and more while the scrub is behind. Returns whether the cycle has ended.
+    /// This call blocks.
+    fn advance(&mut self, rate: u64, stride: u64) -> Result<bool, estafette_storage::Error> {
+        // A delay is not made up for, because that would take the disk from the users.
+        self.due = self.due.min(self.scrub.position()).saturating_add(stride);
+        for _ in 0..SCRUB_STEPS_MAX {
+            let step = self.scrub.step(rate)?;
+            metrics::counter!("estafette_storage_scrubbed_bytes_total").increment(step.bytes);
+            if step.ended || self.scrub.position() >= self.due {
+                return Ok(step.ended);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Returns the distance between two [`Scrub::position`]s that one interval must cover, or 0 without a period.
+fn stride(period: Duration) -> u64 {
+    u64::MAX.checked_div(period.as_secs() / SCRUB_INTERVAL.as_secs()).unwrap_or(0)
+}
+
+/// Verifies the blobs of one interval.
+async fn scrub(store: Store, rate: u64, stride: u64, state: &mut Option<Pass>) -> JobResult {
+    let mut pass = state.take().unwrap_or_else(|| {
         // A random start lets a node that restarts often still reach all of its blobs.
         let mut start = [0; 32];
-        store.scrub(getrandom::fill(&mut start).ok().map(|()| BlobHash(start)))
+        Pass::new(&store, getrandom::fill(&mut start).ok().map(|()| BlobHash(start)))
     });
-    let (step, scrub) = blocking(&store, move || (scrub.step(rate), scrub)).await?;
+    let (ended, pass) = blocking(&store, move || (pass.advance(rate, stride), pass)).await?;
     // An error may be transient, so the scrub resumes at the same position.
-    *position = Some(if step.as_ref().is_ok_and(|step| step.ended) { store.scrub(None) } else { scrub });
-    let step =
-        step.inspect_err(|_| metrics::counter!("estafette_storage_scrub_errors_total").increment(1))?;
-    metrics::counter!("estafette_storage_scrubbed_bytes_total").increment(step.bytes);
+    *state = Some(if matches!(ended, Ok(true)) { Pass::new(&store, None) } else { pass });
+    ended.inspect_err(|_| metrics::counter!("estafette_storage_scrub_errors_total").increment(1))?;
     Ok(Done)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_scrub_exceeds_its_rate_only_to_keep_its_period() {
+        const BLOBS: u32 = 500;
+        let folder = tempfile::tempdir().unwrap();
+        let settings = estafette_storage::Settings { min_free_bytes: 0, ..Default::default() };
+        let store = Store::open(folder.path(), settings).unwrap();
+        let mut batch = estafette_storage::Batch::new();
+        (0..BLOBS).for_each(|number| batch.add_blob(NewBlob::of(vec![number.to_be_bytes().to_vec().into()])));
+        store.commit_and_wait(batch).unwrap();
+        // The rate is one blob in each interval.
+        let intervals = |period_seconds| {
+            let mut pass = Pass::new(&store, None);
+            let stride = stride(Duration::from_secs(period_seconds));
+            (1..=2 * BLOBS).find(|_| pass.advance(4, stride).unwrap()).unwrap()
+        };
+        assert!((15..=21).contains(&intervals(20)), "{}", intervals(20));
+        assert_eq!([intervals(0), intervals(1_000_000)], [BLOBS + 1; 2]);
+    }
 
     #[test]
     fn a_batch_holds_many_small_blobs_or_one_large_one() {

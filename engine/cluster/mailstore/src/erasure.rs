@@ -8,6 +8,7 @@ use estafette_directory::{ErasedNames, Erasure, Owner};
 use estafette_mailbox::{AccountRef, AccountState, Action, read};
 use estafette_message_log::{self as message_log, Erased};
 use estafette_queue::{self as queue, Entry, EntryId};
+use estafette_storage::Key;
 use estafette_types::{AccountId, ReversePath, ShardId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -132,13 +133,14 @@ impl MailStore {
         }
     }
 
-    /// Removes all that the cluster has deleted by now from this node's Raft logs, snapshots and
-    /// database files, with the search indexes of erased accounts. This may rewrite the whole store.
+    /// Removes all that the cluster has deleted by now from this node's Raft logs, snapshots and files,
+    /// with the search indexes of erased accounts. Of the rows of mailboxes and of the search index, only
+    /// those of `accounts` are certain to be gone.
     ///
     /// # Errors
     /// [`Error::Raft`] if a local replica is behind; [`Error::Storage`] if data may remain in a file.
     #[crate::boxed]
-    pub async fn wipe(&self) -> Result<(), Error> {
+    pub async fn wipe(&self, accounts: &[AccountId]) -> Result<(), Error> {
         for group in self.peers.raft().groups() {
             group.read_barrier().await?;
         }
@@ -159,6 +161,16 @@ impl MailStore {
         })
         .await?;
         self.peers.raft().purge_logs().await?;
-        self.in_background(|store, stop| store.wipe(GC_GRACE_MIN.get(), stop)).await
+        // An account may have left rows in any shard from which it was moved. The keys of its rows and of
+        // its search index begin with the shard and the account.
+        let shards = self.directory().read().shards().to_vec();
+        let accounts = accounts.to_vec();
+        self.in_background(move |store, stop| {
+            let ranges = |account: &AccountId| {
+                shards.iter().map(|shard| Key::new().u32(shard.0).u64(account.0).range()).collect()
+            };
+            store.wipe(&accounts.iter().map(ranges).collect::<Vec<_>>(), GC_GRACE_MIN.get(), stop)
+        })
+        .await
     }
 }

@@ -4,7 +4,6 @@
 use crate::Peers;
 use crate::job::{Done, Due, Job, JobResult, Jobs};
 use estafette_raft::ClockState;
-use estafette_record::format::FORMAT_V0_2;
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,15 +24,7 @@ pub(crate) fn start(peers: &Arc<Peers>, jobs: &mut Jobs) {
     jobs.add_with_state(job, peers, |peers, seen| Box::pin(check(peers, seen)));
 }
 
-/// Lets the log entries use what the active cluster format allows.
-pub(crate) fn follow_format(peers: &Peers) {
-    if peers.directory().read().format() >= FORMAT_V0_2 {
-        peers.raft().clock().allow_marked_entries();
-    }
-}
-
 async fn check(peers: Arc<Peers>, seen: &mut Seen) -> JobResult {
-    follow_format(&peers);
     let state = peers.raft().clock().state();
     let is_in_doubt = !matches!(state, ClockState::Confirmed | ClockState::Comparing);
     let ahead_ms = peers.raft().groups().iter().filter_map(|group| group.time_ahead_ms()).max();

@@ -129,7 +129,7 @@ impl Peers {
             leases: Arc::default(),
             stop: Stop::default(),
         });
-        clock::follow_format(&peers);
+        format::follow(&peers);
         addresses::serve(&peers);
         old_server::serve(&peers);
         readiness::serve(&peers);

@@ -85,6 +85,9 @@ impl Rebuild {
         let mut walk = Walk::new(run);
         write_rows(&mut walk, &parts, &store)?;
         estafette_directory::require_known_format(&store)?;
+        if estafette_directory::stored_format(&store) >= Some(estafette_record::format::FORMAT_V0_2) {
+            store.enable_content_files();
+        }
         if self.allow_missing || walk.broken.is_empty() {
             write_blobs(&mut walk, &store)?;
         }

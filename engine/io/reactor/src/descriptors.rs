@@ -10,8 +10,12 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 /// and every listener holds slots for its pending accepts.
 const SLACK: usize = 256;
 
-/// The maximum number of table files that the store keeps open.
-const STORE_FILES_MAX: u64 = 1024;
+/// The store keeps this fraction of the descriptors open as table files. All of its tables should fit,
+/// because opening one reads its whole index and filter. A store of 30 TB has about 50,000.
+const STORE_FILES_DIVISOR: u64 = 8;
+/// The bounds on that share.
+const STORE_FILES_MIN: u64 = 1024;
+const STORE_FILES_MAX: u64 = 131_072;
 /// The allowance for the store's other files, the API, the relay host, logs and the runtime.
 const OTHERS: u64 = 768;
 /// The kernel's limit on the direct descriptors of one ring. The limit on open files also applies.
@@ -81,7 +85,8 @@ impl Descriptors {
 
     /// Under a low limit, half of the descriptors are withheld from sessions.
     fn divide(limit: u64) -> Descriptors {
-        let kept = (STORE_FILES_MAX + OTHERS).min(limit / 2);
+        let wanted = (limit / STORE_FILES_DIVISOR).clamp(STORE_FILES_MIN, STORE_FILES_MAX);
+        let kept = (wanted + OTHERS).min(limit / 2);
         let store_files = kept.saturating_sub(OTHERS).max(kept / 4);
         Descriptors {
             sessions: usize::try_from(limit - kept).unwrap_or(usize::MAX),
@@ -101,7 +106,7 @@ mod tests {
             let Descriptors { sessions, store_files, .. } = Descriptors::divide(limit);
             (sessions, store_files)
         };
-        assert_eq!(divided(524_288), (522_496, 1024));
+        assert_eq!(divided(524_288), (457_984, 65_536));
         assert_eq!(divided(4096), (2304, 1024));
         assert_eq!(divided(1024), (512, 128));
         assert_eq!(divided(256), (128, 32));
@@ -114,7 +119,7 @@ mod tests {
             let limits = Descriptors::divide(limit).limits(io, threads, wanted, false);
             (limits.sessions, limits.connections)
         };
-        assert_eq!(limits(Io::Epoll, 20_000, 2, 100_000), (18_208, 0));
+        assert_eq!(limits(Io::Epoll, 20_000, 2, 100_000), (16_732, 0));
         assert_eq!(limits(Io::Uring, 20_000, 2, 100_000), (36_000, 20_000));
         assert_eq!(limits(Io::Uring, 20_000, 3, 50_000), (50_000, 20_000));
         assert_eq!(limits(Io::Uring, 1 << 20, 2, 1_000), (1_000, 881));
@@ -127,9 +132,9 @@ mod tests {
                 Descriptors::divide(limit).limits(io, 2, 100_000, joined);
             (sessions, streams)
         };
-        assert_eq!(limits(Io::Epoll, 20_000, false), (18_208, STREAMS_MIN));
-        assert_eq!(limits(Io::Epoll, 20_000, true), (13_656, 1517));
-        assert_eq!(limits(Io::Uring, 20_000, true), (36_000, 6069));
+        assert_eq!(limits(Io::Epoll, 20_000, false), (16_732, STREAMS_MIN));
+        assert_eq!(limits(Io::Epoll, 20_000, true), (12_549, 1394));
+        assert_eq!(limits(Io::Uring, 20_000, true), (36_000, 5577));
         assert_eq!(limits(Io::Epoll, 524_288, true), (100_000, STREAMS_MAX));
     }
 }

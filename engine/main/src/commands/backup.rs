@@ -34,7 +34,8 @@ pub(super) fn offline(
         }
         OfflineRequest::Verify(request) => offline.verify(&request),
         OfflineRequest::RestoreAll { location, backup, new_uid_validity, allow_missing } => {
-            let storage = config.storage.database(estafette_reactor::Descriptors::of_system().store_files);
+            let storage =
+                config.storage.database(data, estafette_reactor::Descriptors::of_system().store_files);
             let data = data.to_owned();
             let sealing = config.secrets;
             let options = Rebuild { data, backup, new_uid_validity, allow_missing, storage, sealing };

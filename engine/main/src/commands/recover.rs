@@ -56,7 +56,7 @@ impl RecoverArguments {
         let config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
         let data = &context.data;
         config.secrets.check(data).map_err(StartError::from)?;
-        let settings = config.storage.database(Descriptors::of_system().store_files);
+        let settings = config.storage.database(data, Descriptors::of_system().store_files);
         let open = |data: &PathBuf| {
             super::check::open(data, settings.clone()).map(|store| Survivor { data: data.clone(), store })
         };

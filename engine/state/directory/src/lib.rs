@@ -175,7 +175,7 @@ pub use store::journal::{JOURNAL_MIN, Touched};
 pub use store::rows::{RowSource, Rows, Visit, key_range};
 pub use store::table::Owner;
 pub use store::tables::Directory;
-pub use store::{is_membership_key, require_known_format};
+pub use store::{is_membership_key, require_known_format, stored_format};
 pub use view::{ReadGuard, View};
 pub use webhook::{
     Event, EventObject, EventPage, EventPosition, GivenUpEvent, LoggedEvent, Webhook, WebhookChange,

@@ -39,13 +39,19 @@ pub(crate) fn membership_tables() -> impl Iterator<Item = u8> {
 /// # Errors
 /// [`Error::NewerFormat`].
 pub fn require_known_format(rows: &dyn estafette_storage::Read) -> Result<(), Error> {
-    let (key, _) = Record::Options(Default::default()).row();
-    let row = rows.read(estafette_storage::Family::Directory, &key).ok().flatten();
-    match row.and_then(|row| Record::read(&key, &row).ok()) {
-        Some(Record::Options(options)) if options.format > crate::FORMAT_NEWEST => {
-            Err(Error::NewerFormat { active: options.format })
-        }
+    match stored_format(rows) {
+        Some(active) if active > crate::FORMAT_NEWEST => Err(Error::NewerFormat { active }),
         _ => Ok(()),
+    }
+}
+
+/// Returns the active cluster format according to the rows of a store, or `None` if no readable row has it.
+pub fn stored_format(rows: &dyn estafette_storage::Read) -> Option<u32> {
+    let (key, _) = Record::Options(Default::default()).row();
+    let row = rows.read(estafette_storage::Family::Directory, &key).ok()??;
+    match Record::read(&key, &row) {
+        Ok(Record::Options(options)) => Some(options.format),
+        _ => None,
     }
 }
 

@@ -42,6 +42,7 @@ impl Fixture {
             shards_per_node: 1,
             repair_bytes_per_second: 1 << 20,
             scrub_bytes_per_second: 0,
+            scrub_period: std::time::Duration::ZERO,
         };
         let cluster = ClusterController::new(settings, Arc::clone(&self.mail));
         let mut jobs = self.mail.job_runner();
