@@ -18,7 +18,7 @@ use crate::{Error, Settings, Shards};
 use estafette_directory::{ShardMove, View};
 use estafette_mailbox::{AccountRef, AccountState, Action, Refusal, Response, Retention, ShardMoveId, read};
 use estafette_raft::{Deadline, GroupClient, NewBlob};
-use estafette_record::format::{ClusterFormat, FORMAT_FIRST};
+use estafette_record::format::{ClusterFormat, FORMAT_FIRST, FORMAT_V0_2};
 use estafette_storage::Store;
 use estafette_types::{AccountId, Size, TimeSpan};
 use std::time::Duration;
@@ -261,7 +261,12 @@ impl AccountLocator {
         let mut backoff = BACKOFF;
         let mut command = self.shards.command(at, action)?;
         command.request = request.or(command.request);
-        command.retention = command.action.concerns_history().then(|| self.retention(at.account));
+        // Only commands that change or remove mail need these fields. The others keep their entries short.
+        if command.action.concerns_history() {
+            command.retention = Some(self.retention(at.account));
+            let format = self.directory.read().format();
+            command.cluster_format = (format >= FORMAT_V0_2).then_some(format);
+        }
         command.max_messages = crate::max_messages(&self.directory.read(), at.account, &command.action);
         loop {
             // Avoid a proposal that the local rows show would be rejected.

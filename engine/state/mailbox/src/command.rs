@@ -128,6 +128,9 @@ pub struct Command {
     /// The most messages that the account may have. The command is rejected if it would add some beyond
     /// them. It must be `None` before the cluster format of version 0.2 is active.
     #[n(4)] pub max_messages: Option<u64>,
+    /// The active cluster format, whose row layouts the command may write. With `None`, it writes those of
+    /// version 0.1.0. It must be `None` before the cluster format of version 0.2 is active.
+    #[n(5)] pub cluster_format: Option<u32>,
     /// The account.
     #[n(0)] pub account: AccountId,
     /// The operation.
@@ -703,9 +706,9 @@ pub enum Refusal {
 }
 
 impl Command {
-    /// Creates a command without a request ID, a retention and a limit on messages.
+    /// Creates a command without a request ID, a retention, a limit on messages and a cluster format.
     pub fn new(account: AccountId, action: Action) -> Command {
-        Command { request: None, retention: None, max_messages: None, account, action }
+        Command { request: None, retention: None, max_messages: None, cluster_format: None, account, action }
     }
 
     /// Encodes the command for the Raft log.

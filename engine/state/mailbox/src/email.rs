@@ -11,7 +11,6 @@ use estafette_record::{Decode, DecodeError, Decoder, Encode};
 use estafette_storage::BlobHash;
 use estafette_types::{EmailId, MailboxId, ThreadId, Uid};
 use smallvec::SmallVec;
-use std::collections::BTreeMap;
 
 /// The maximum number of copies of an email. A further COPY makes a new email.
 pub const EMAIL_COPIES_MAX: usize = 100;
@@ -332,25 +331,32 @@ pub(crate) struct Share {
 }
 
 /// A thread. It has an entry from the arrival of its second email until it loses the last.
+///
+/// The lists of a short thread are inline, because a command on many messages decodes thousands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ThreadRow {
     /// All of its emails, visible or not, ascending.
-    pub(crate) emails: Vec<EmailId>,
-    /// The mailboxes in which it has a visible email.
-    pub(crate) shares: BTreeMap<MailboxId, Share>,
+    pub(crate) emails: SmallVec<[EmailId; 6]>,
+    /// The mailboxes in which it has a visible email, ascending.
+    pub(crate) shares: SmallVec<[(MailboxId, Share); 2]>,
 }
 
 impl ThreadRow {
     /// Adds an email to the share of a mailbox if `sign` is 1, or removes it if `sign` is -1. Returns
     /// the share without that email.
     pub(crate) fn count(&mut self, mailbox: MailboxId, is_unread: bool, sign: i32) -> Share {
-        let share = self.shares.entry(mailbox).or_default();
-        let before = *share;
-        share.emails = share.emails.saturating_add_signed(sign);
-        share.unread = share.unread.saturating_add_signed(sign * i32::from(is_unread));
-        let after = *share;
-        if after.emails == 0 {
-            self.shares.remove(&mailbox);
+        let place = self.shares.partition_point(|(other, _)| *other < mailbox);
+        let share = self.shares.get_mut(place).filter(|(other, _)| *other == mailbox).map(|(_, share)| share);
+        let before = share.as_deref().copied().unwrap_or_default();
+        let after = Share {
+            emails: before.emails.saturating_add_signed(sign),
+            unread: before.unread.saturating_add_signed(sign * i32::from(is_unread)),
+        };
+        match share {
+            Some(share) if after.emails > 0 => *share = after,
+            Some(_) => _ = self.shares.remove(place),
+            None if after.emails > 0 => self.shares.insert(place, (mailbox, after)),
+            None => {}
         }
         if sign > 0 { before } else { after }
     }
@@ -384,9 +390,9 @@ impl Packed for ThreadRow {
         }
         for _ in 0..reader.number()? {
             let mailbox = MailboxId(reader.short()?);
-            row.shares.insert(mailbox, Share { emails: reader.short()?, unread: reader.short()? });
+            row.shares.push((mailbox, Share { emails: reader.short()?, unread: reader.short()? }));
         }
-        Some(row)
+        row.shares.is_sorted_by(|one, next| one.0 < next.0).then_some(row)
     }
 }
 

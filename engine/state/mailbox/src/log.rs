@@ -5,8 +5,11 @@
 //! every replica, and after a shard move.
 //!
 //! Changes that differ only in consecutive UIDs and IDs are stored as one range, which readers expand.
-//! Changes of JMAP objects follow those of the rows that caused them.
+//! From cluster format 4 on, a row can list the threads of replies in a column of their own, so that
+//! they do not break its ranges (decision 155). Changes of JMAP objects follow those of the rows that
+//! caused them.
 
+use crate::codec::{Reader, Writer};
 use crate::email::ThreadLinks;
 use crate::error::Error;
 use crate::flags::{KeywordSet, SystemFlags};
@@ -14,7 +17,7 @@ use crate::key::{Kind, Parsed};
 use crate::objects::ObjectKind;
 use crate::read::damaged;
 use crate::rows::{DATA_TYPES, LogHead, NameRow};
-use estafette_record::{Decode, Encode};
+use estafette_record::{AsBytes, Decode, Encode, as_bytes};
 use estafette_storage::Row;
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
 
@@ -199,6 +202,18 @@ impl Change {
         Some(next)
     }
 
+    /// The email and the thread of a change that can be part of a range.
+    fn email_and_thread(&mut self) -> Option<(EmailId, &mut ThreadId)> {
+        match self {
+            Change::Added { email, thread, .. }
+            | Change::Flagged { email, thread, .. }
+            | Change::Removed { email, thread, .. }
+            | Change::Dropped { email, thread }
+            | Change::Email { id: email, thread, .. } => Some((*email, thread)),
+            _ => None,
+        }
+    }
+
     /// The ID and event of the object that this changes, if it is of the given type.
     pub fn event(&self, of: DataType) -> Option<(u64, Event)> {
         match (self, of) {
@@ -316,16 +331,72 @@ pub(crate) struct LogRow {
     pub(crate) changes: Vec<Change>,
 }
 
+/// The value of a [`LogRow`] as it is read. The encoders write the same fields from borrowed changes.
+#[rustfmt::skip]
+#[derive(Decode)]
+struct StoredRow {
+    #[n(0)] time_ms: u64,
+    /// The first change of each range, and the length of the range.
+    #[n(1)] ranges: Vec<(Change, usize)>,
+    /// The output of [`take_threads`].
+    #[cbor(n(2), with = "as_bytes")] threads: Option<Vec<u8>>,
+}
+
+fn ranges(changes: &[Change]) -> Vec<(&Change, usize)> {
+    let ranges = changes.chunk_by(|one, next| one.successor().as_ref() == Some(next));
+    ranges.filter_map(|all| Some((all.first()?, all.len()))).collect()
+}
+
+/// Gives each change the thread that its email would have alone. Returns the column that reverses this,
+/// or `None` if nothing was changed.
+///
+/// The column has two numbers for each change with another thread: how many changes lie between it and
+/// the previous such change, and the ID of its email minus that of its thread.
+fn take_threads(changes: &mut [Change]) -> Option<Vec<u8>> {
+    let mut column = None;
+    let mut skipped = 0;
+    for change in changes {
+        match change.email_and_thread() {
+            Some((email, thread)) if thread.0 != email.0 => {
+                let column = column.get_or_insert_with(|| Writer::new(1));
+                column.push_number(std::mem::take(&mut skipped));
+                column.push_number(email.0.wrapping_sub(thread.0));
+                thread.0 = email.0;
+            }
+            _ => skipped += 1,
+        }
+    }
+    column.map(Writer::done)
+}
+
+/// Reverses [`take_threads`]. Returns `None` if the column is corrupt.
+fn restore_threads(changes: &mut [Change], column: &[u8]) -> Option<()> {
+    let mut reader = Reader::new(column, 1)?;
+    let mut rest = changes.iter_mut();
+    while !reader.is_at_end() {
+        let skipped = usize::try_from(reader.number()?).ok()?;
+        let (email, thread) = rest.nth(skipped)?.email_and_thread()?;
+        thread.0 = email.0.wrapping_sub(reader.number()?);
+    }
+    Some(())
+}
+
 impl LogRow {
+    /// Encodes a row that every version reads.
     pub(crate) fn encode(time_ms: u64, changes: &[Change]) -> Vec<u8> {
-        let ranges = changes.chunk_by(|one, next| one.successor().as_ref() == Some(next));
-        let ranges: Vec<(&Change, usize)> =
-            ranges.filter_map(|all| Some((all.first()?, all.len()))).collect();
-        crate::codec::encode(&(time_ms, ranges))
+        crate::codec::encode(&(time_ms, ranges(changes)))
+    }
+
+    /// Encodes a row of cluster format 4. `changes` have lost their threads afterwards.
+    pub(crate) fn encode_with_thread_column(time_ms: u64, changes: &mut [Change]) -> Vec<u8> {
+        match take_threads(changes) {
+            Some(column) => crate::codec::encode(&(time_ms, ranges(changes), AsBytes(column))),
+            None => LogRow::encode(time_ms, changes),
+        }
     }
 
     pub(crate) fn decode(last: u64, bytes: &[u8]) -> Option<LogRow> {
-        let (time_ms, ranges): (u64, Vec<(Change, usize)>) = crate::codec::decode(bytes)?;
+        let StoredRow { time_ms, ranges, threads } = estafette_record::decode(bytes).ok()?;
         let mut changes = Vec::with_capacity(ranges.len());
         for (first, count) in ranges {
             changes.len().checked_add(count).filter(|total| *total <= ROW_CHANGES_MAX)?;
@@ -333,6 +404,9 @@ impl LogRow {
             for _ in 1..count {
                 changes.push(changes.last()?.successor()?);
             }
+        }
+        if let Some(column) = threads {
+            restore_threads(&mut changes, &column)?;
         }
         Some(LogRow { after: last.checked_sub(changes.len() as u64)?, last, time_ms, changes })
     }
@@ -346,5 +420,56 @@ impl LogRow {
         let time_ms = self.time_ms;
         let numbers = self.after.saturating_add(1)..=self.last;
         numbers.zip(self.changes).map(move |(number, change)| Logged { number, time_ms, change })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    /// Changes of consecutive emails, of which some are replies, and changes without an email.
+    fn changes() -> impl Strategy<Value = Vec<Change>> {
+        let change = |(number, (kind, thread)): (u64, (u8, Option<u64>))| {
+            let email = EmailId(number);
+            let thread = ThreadId(thread.unwrap_or(number));
+            match kind {
+                0 => Change::Counts { id: MailboxId(1) },
+                1 => Change::Dropped { email, thread },
+                _ => Change::Email { id: email, thread, event: Event::Updated },
+            }
+        };
+        let thread = proptest::option::of(prop_oneof![0..300_u64, any::<u64>()]);
+        vec((0..12_u8, thread), 0..300).prop_map(move |kinds| (1..).zip(kinds).map(change).collect())
+    }
+
+    proptest! {
+        #[test]
+        fn both_layouts_round_trip(changes in changes()) {
+            let with_column = LogRow::encode_with_thread_column(7, &mut changes.clone());
+            for bytes in [LogRow::encode(7, &changes), with_column] {
+                let row = LogRow::decode(300, &bytes).unwrap();
+                prop_assert_eq!((row.time_ms, &row.changes), (7, &changes));
+            }
+        }
+
+        #[test]
+        fn reading_a_column_is_total(mut changes in changes(), bytes in vec(any::<u8>(), 0..40)) {
+            let _ = restore_threads(&mut changes, &[&[1], bytes.as_slice()].concat());
+        }
+    }
+
+    #[test]
+    fn a_column_that_names_no_email_is_corrupt() {
+        let changes = [Change::Dropped { email: EmailId(9), thread: ThreadId(9) }, Change::Cold];
+        let is_readable = |column: &[u8]| {
+            let bytes = crate::codec::encode(&(7_u64, ranges(&changes), AsBytes(column.to_vec())));
+            LogRow::decode(2, &bytes).is_some()
+        };
+        assert!(is_readable(&[1, 0, 5]));
+        for column in [&[1, 1, 5][..], &[1, 2, 5], &[1, 0], &[2, 0, 5], &[]] {
+            assert!(!is_readable(column), "{column:?}");
+        }
     }
 }

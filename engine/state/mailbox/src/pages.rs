@@ -11,6 +11,11 @@ use estafette_storage::{Direction, Family, Read, Transaction};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::ops::RangeInclusive;
 
+/// From this many neighbouring pages on, a scan is cheaper than point lookups.
+const SCAN_PAGES_MIN: usize = 8;
+/// Pages are neighbours if their numbers differ by at most this much.
+const SCAN_STEP_MAX: u64 = 4;
+
 /// The entries of a paged table.
 pub(crate) trait Paged: Packed {
     const KIND: Kind;
@@ -104,6 +109,47 @@ impl<T: Paged> Pages<T> {
         })
     }
 
+    /// Prepares the use of many keys, in any order: reads each run of neighbouring pages with one scan.
+    /// The other pages are read when they are used.
+    ///
+    /// A scan also bypasses the row cache, so a large command does not evict the rows of other accounts.
+    pub(crate) fn prefetch<R: Read + ?Sized>(
+        &mut self,
+        rows: &R,
+        keys: impl Iterator<Item = u64>,
+    ) -> Result<(), Error> {
+        let mut numbers = Vec::new();
+        for number in keys.map(|key| key / T::WIDTH) {
+            if numbers.last() != Some(&number) {
+                numbers.push(number);
+            }
+        }
+        numbers.sort_unstable();
+        numbers.dedup();
+        // A loaded page may have changes that are not written yet.
+        numbers.retain(|number| !self.loaded.contains_key(number));
+        let runs = numbers.chunk_by(|one, next| next - one <= SCAN_STEP_MAX);
+        runs.filter(|run| run.len() >= SCAN_PAGES_MIN).try_for_each(|run| self.load_run(rows, run))
+    }
+
+    /// Loads those of the pages that have a row. `numbers` must be ascending.
+    fn load_run<R: Read + ?Sized>(&mut self, rows: &R, numbers: &[u64]) -> Result<(), Error> {
+        let (Some(first), Some(last)) = (numbers.first(), numbers.last()) else { return Ok(()) };
+        let mut scan = read::scan(rows, T::page_key(self.at, *first)..after(T::page_key(self.at, *last)))?;
+        let mut load = |key: &[u8], value: &[u8]| -> Result<(), Error> {
+            let corrupt = || damaged(T::KIND, key);
+            let number = Parsed::of(key).and_then(|key| key.long()).ok_or_else(corrupt)?;
+            if numbers.binary_search(&number).is_ok() {
+                self.loaded.insert(number, Page::decode(value).ok_or_else(corrupt)?);
+            }
+            Ok(())
+        };
+        while let Some(loaded) = scan.next_with(&mut load) {
+            loaded??;
+        }
+        Ok(())
+    }
+
     pub(crate) fn get<R: Read + ?Sized>(&mut self, rows: &R, key: u64) -> Result<Option<&T>, Error> {
         Ok(self.load(rows, key / T::WIDTH)?.get(key))
     }
@@ -141,6 +187,44 @@ impl<T: Paged> Pages<T> {
                 Some(page) => tx.put(Family::Row, T::page_key(self.at, number), page.encode()),
                 None => tx.delete(Family::Row, T::page_key(self.at, number)),
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::key::AccountRef;
+    use estafette_storage::{Settings, Store, rows_read};
+    use estafette_types::{AccountId, EmailId, ShardId};
+
+    #[test]
+    fn a_prefetch_loads_neighbours_and_keeps_unwritten_changes() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), Settings { min_free_bytes: 0, ..Settings::default() }).unwrap();
+        let at = AccountRef { shard: ShardId(1), account: AccountId(7) }.history();
+        let key = |page: u64| page * Deleted::WIDTH;
+        let entry = |id| Some(Deleted::Restored(EmailId(id)));
+        let mut tx = store.transaction();
+        let mut pages = Pages::new(at);
+        for page in 0..100 {
+            pages.set(&tx, key(page), entry(1)).unwrap();
+        }
+        pages.write(&mut tx);
+        store.apply(tx).unwrap();
+        // Page 2 is written to the transaction, and page 4 is changed only in memory.
+        let mut tx = store.transaction();
+        pages.set(&tx, key(2), entry(2)).unwrap();
+        pages.write(&mut tx);
+        let mut pages = Pages::new(at);
+        pages.set(&tx, key(4), entry(4)).unwrap();
+
+        let before = rows_read();
+        pages.prefetch(&tx, [99].into_iter().chain((0..=20).step_by(2)).map(key)).unwrap();
+        assert!(rows_read() - before < 30, "the scan has gone on to the distant page");
+        assert!(pages.loaded.keys().copied().eq((0..=20).step_by(2)));
+        for (page, id) in [(0, 1), (2, 2), (4, 4), (20, 1), (99, 1)] {
+            assert_eq!(pages.get(&tx, key(page)).unwrap().copied(), entry(id));
         }
     }
 }

@@ -411,7 +411,7 @@ impl EmailReader {
     ) -> Result<Vec<EmailId>, Error> {
         let mut visible = Vec::new();
         for email in
-            self.threads.get(rows, id.0)?.map_or_else(|| vec![EmailId(id.0)], |row| row.emails.clone())
+            self.threads.get(rows, id.0)?.map_or_else(|| vec![EmailId(id.0)], |row| row.emails.to_vec())
         {
             self.count_lookup();
             let row = self.emails.get(rows, email.0)?.filter(|row| row.thread(email) == id);

@@ -19,6 +19,7 @@ use crate::pages::Pages;
 use crate::read;
 use crate::rows::{MessageState, NameRow};
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
+use smallvec::smallvec;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -124,7 +125,7 @@ impl Applier<'_> {
         if self.thread_size(thread)? == 0 {
             // The thread gets the entry that it would have had before this command.
             let first = EmailId(thread.0);
-            let mut row = ThreadRow { emails: vec![first], ..ThreadRow::default() };
+            let mut row = ThreadRow { emails: smallvec![first], ..ThreadRow::default() };
             let presence = Presence::of(self.pending.email_pages.get(&*self.tx, first.0)?);
             for mailbox in presence.mailboxes {
                 row.count(mailbox, presence.is_unread, 1);
@@ -217,6 +218,9 @@ impl Applier<'_> {
     fn settle_flags(&mut self, tally: &mut Tally) -> Result<(), Abort> {
         let mut flagged = std::mem::take(&mut self.pending.flagged);
         flagged.sort_by_key(|change| change.email);
+        let counted = flagged.iter().filter(|change| change.counted.is_some());
+        self.pending.email_pages.prefetch(&*self.tx, counted.clone().map(|change| change.email.0))?;
+        self.thread_pages.prefetch(&*self.tx, counted.map(|change| change.thread.0))?;
         self.changes.reserve(flagged.len());
         let mut effect = Effect::default();
         for changes in flagged.chunk_by(|one, next| one.email == next.email) {

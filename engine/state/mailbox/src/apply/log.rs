@@ -9,6 +9,7 @@ use crate::log::{CHANGE_RETENTION_MS, CHANGES_MAX, Change, Event, LogRow, ROW_CH
 use crate::read;
 use crate::rows::NameRow;
 use crate::watch::Notification;
+use estafette_record::format::FORMAT_V0_2;
 use estafette_types::MailboxId;
 use std::collections::BTreeSet;
 
@@ -37,15 +38,20 @@ impl Applier<'_> {
         let named =
             changes.iter().filter(|one| matches!(one, Change::Name { .. } | Change::Annotation { .. }));
         let per_row = if named.count() > ROW_NAMES_MAX { ROW_NAMES_MAX } else { ROW_CHANGES_MAX };
-        for part in changes.chunks(per_row) {
-            for change in part {
+        for part in changes.chunks_mut(per_row) {
+            for change in &*part {
                 head.last = head.last.saturating_add(1);
                 change.mark(head.last, &mut head.states);
                 if matches!(change, Change::Dropped { .. }) {
                     head.last_dropped = head.last;
                 }
             }
-            self.put(self.at.indexed(Kind::Log, head.last), LogRow::encode(now_ms, part));
+            let row = if self.cluster_format >= FORMAT_V0_2 {
+                LogRow::encode_with_thread_column(now_ms, part)
+            } else {
+                LogRow::encode(now_ms, part)
+            };
+            self.put(self.at.indexed(Kind::Log, head.last), row);
         }
         self.account.log = head;
         self.notify(Notification::of_account(self.at, head.last));

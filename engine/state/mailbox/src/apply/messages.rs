@@ -38,6 +38,7 @@ impl Applier<'_> {
         if found.len() as usize > COMMAND_MESSAGES_MAX {
             return Err(Refusal::TooMuch.into());
         }
+        open.pages.prefetch(&*self.tx, found.iter().map(|uid| uid.value().into()))?;
         let mut messages = Vec::with_capacity(found.len() as usize);
         for uid in found.iter() {
             messages.push((uid, *open.pages.existing(&*self.tx, uid.value().into())?));
@@ -78,8 +79,12 @@ impl Applier<'_> {
         messages: &[Placed],
         new: impl Fn(&MessageState) -> Option<MessageState>,
     ) -> Result<(), Abort> {
+        let mut modseqs = Vec::new();
         for (number, part) in by_page(messages) {
-            let mut modseqs: Vec<ModSeq> = part.iter().map(|(_, state)| state.modseq).collect();
+            // A message whose flags have never changed has no row in the index by mod-sequence.
+            let indexed = part.iter().filter(|(_, state)| state.modseq != state.arrival);
+            modseqs.clear();
+            modseqs.extend(indexed.map(|(_, state)| state.modseq));
             modseqs.extend(part.iter().filter_map(|(_, state)| Some(new(state)?.modseq)));
             modseqs.dedup();
             self.edit_page(pages, number, &modseqs, |page| {
@@ -109,7 +114,7 @@ impl Applier<'_> {
         Ok(())
     }
 
-    /// `modseqs` must have the old and new mod-sequences of the messages that `edit` flags or removes.
+    /// `modseqs` must have the old and new indexed mod-sequences of the messages that `edit` changes.
     fn edit_page(
         &mut self,
         pages: &mut Pages<MessageState>,

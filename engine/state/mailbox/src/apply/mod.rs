@@ -46,6 +46,7 @@ use crate::read;
 use crate::rows::{AccountRow, AccountState, MailboxRow, MessageState};
 use crate::watch::Notification;
 use delivery::period_of;
+use estafette_record::format::FORMAT_FIRST;
 use estafette_types::Keyword;
 use std::collections::BTreeMap;
 
@@ -112,6 +113,7 @@ fn run(
     };
     applier.retention = command.retention;
     applier.max_messages = command.max_messages;
+    applier.cluster_format = command.cluster_format.unwrap_or(FORMAT_FIRST);
     if let Some(id) = command.request {
         if let Some(before) = applier.stored_response(id)? {
             return Ok(before);
@@ -173,6 +175,8 @@ pub(crate) struct Applier<'a> {
     purge_budget: usize,
     retention: Option<Retention>,
     max_messages: Option<u64>,
+    /// The cluster format whose row layouts the command may write.
+    cluster_format: u32,
     /// The creation time and the keywords of the mailboxes that the command has deleted.
     deleted_mailboxes: BTreeMap<MailboxId, (u64, KeywordTable)>,
 }
@@ -226,6 +230,7 @@ impl<'a> Applier<'a> {
             purge_budget: COMMAND_MESSAGES_MAX,
             retention: None,
             max_messages: None,
+            cluster_format: FORMAT_FIRST,
             deleted_mailboxes: BTreeMap::new(),
         };
         if row.is_none() {

@@ -81,6 +81,7 @@ impl Applier<'_> {
         for (id, gained) in std::mem::take(&mut self.pending.joined) {
             let mut row = self.thread_pages.set(self.tx, id.0, None)?.unwrap_or_default();
             row.emails.extend(gained.emails);
+            // Only a thread that had no entry gains shares here, so they stay in order.
             row.shares.extend(gained.shares);
             self.thread_pages.set(self.tx, id.0, Some(row))?;
         }
@@ -193,7 +194,10 @@ mod tests {
         assert!(applier.execute(&Action::Edit { if_state: None, edits, quota: None }).is_ok());
         assert_eq!(ThreadRow::find(&*applier.tx, at.index(), 1).unwrap(), None);
         assert!(applier.finish().is_ok());
-        assert_eq!(ThreadRow::find(&tx, at.index(), 1).unwrap().unwrap().emails, [EmailId(2), EmailId(4)]);
+        assert_eq!(
+            ThreadRow::find(&tx, at.index(), 1).unwrap().unwrap().emails[..],
+            [EmailId(2), EmailId(4)]
+        );
         store.apply(tx).unwrap();
         assert_eq!(crate::check(&store.view(), at.shard, &mut |_, _| {}).unwrap().problems, []);
     }

@@ -5,6 +5,7 @@ use super::*;
 use estafette_mailbox::{
     CurrentLocation, History, HistoryAction, HistoryUsage, PastMessage, Retention, Source,
 };
+use estafette_record::format::FORMAT_NEWEST;
 use proptest::sample::Index;
 
 const KEEP_MS: u64 = 40_000;
@@ -80,6 +81,7 @@ pub(super) fn past(at: AccountRef, time_ms: u64, direction: Direction, limit: us
 pub(super) struct Run {
     pub(super) at: AccountRef,
     retention: Retention,
+    pub(super) cluster_format: Option<u32>,
     pub(super) time_ms: u64,
     /// The state after the last command of each time.
     pub(super) states: BTreeMap<u64, State>,
@@ -90,14 +92,20 @@ impl Run {
     pub(super) fn new() -> Run {
         let at = AccountRef { shard: fresh_shard(), account: AccountId(1) };
         let retention = Retention { keep_ms: KEEP_MS, max_bytes: u64::MAX, max_records: u64::MAX };
-        let mut run = Run { at, retention, time_ms: START_MS, states: BTreeMap::new(), expired_ms: 0 };
+        let cluster_format = Some(FORMAT_NEWEST);
+        let mut run =
+            Run { at, retention, cluster_format, time_ms: START_MS, states: BTreeMap::new(), expired_ms: 0 };
         run.apply(Action::Ensure);
         run
     }
 
+    pub(super) fn command(&self, action: Action) -> Command {
+        let retention = Some(self.retention);
+        Command { retention, cluster_format: self.cluster_format, ..Command::new(self.at.account, action) }
+    }
+
     pub(super) fn apply(&mut self, action: Action) -> Response {
-        let command = Command { retention: Some(self.retention), ..Command::new(self.at.account, action) };
-        let command = Command::decode(&command.encode()).unwrap();
+        let command = Command::decode(&self.command(action).encode()).unwrap();
         let context = Context { shard: self.at.shard, time_ms: self.time_ms, time_in_doubt: false };
         let mut tx = store().transaction();
         let response = apply(&context, &command, &mut tx, &mut Vec::new()).unwrap();

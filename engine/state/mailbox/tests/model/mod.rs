@@ -6,6 +6,7 @@ mod emails;
 mod history;
 mod pages;
 mod plain;
+mod ranges;
 
 use estafette_mailbox::{
     AccountRef, Action, Command, Context, DeliveryId, FlagChange, Flags, Keyword, MailboxName, MailboxRef,

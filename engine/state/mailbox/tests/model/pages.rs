@@ -54,7 +54,7 @@ fn actions(max: usize) -> impl Strategy<Value = Vec<Action>> {
 }
 
 /// One more pass of a shard move must make all rows equal, apart from the account row.
-fn same_after_a_pass(from: AccountRef, shard: ShardId) {
+pub(super) fn same_after_a_pass(from: AccountRef, shard: ShardId) {
     let to = AccountRef { shard, ..from };
     let batch = Transfer::new(from, to).next(&store().view(), usize::MAX, usize::MAX).unwrap();
     let mut tx = store().transaction();
