@@ -1,5 +1,6 @@
 """The parts that the benchmarks in Python share."""
 
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -9,16 +10,22 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/clients/helpers"))
+from api import local  # noqa: E402
 from nodes import PROGRAM  # noqa: E402
 
 BENCH = os.environ.get("ESTAFETTE_BENCH") or pathlib.Path(shutil.which(PROGRAM) or PROGRAM).with_name("estafette-bench")
 COMMAND_SECONDS_MAX = 900
+THREADS_MAX = 64
 MIB = 2**20
 STARTED = time.monotonic()
 
 
 def progress(text):
     print(f"[{time.monotonic() - STARTED:.0f} s] {text}", file=sys.stderr, flush=True)
+
+
+def shown(figure):
+    return "" if figure is None else f"{figure:,.0f}" if figure >= 100 else f"{figure:.3g}"
 
 
 def table(title, header, rows):
@@ -37,6 +44,21 @@ def run(*command):
 
 def cli(node, *arguments):
     return run(PROGRAM, *arguments, "--data", node.data)
+
+
+def post(node, path, body=None):
+    status, answer = local(node, "POST", "/api/v1" + path, body)
+    assert status < 300, answer
+
+
+def in_parallel(function, items, threads=THREADS_MAX):
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        return list(pool.map(function, items))
+
+
+def builds(baselines):
+    """Returns the programs to compare, by the titles of their columns."""
+    return {"Estafette": PROGRAM} | {f"baseline {number}": program for number, program in enumerate(baselines, 1)}
 
 
 def wait_until(condition, seconds, interval=0.2):

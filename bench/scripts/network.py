@@ -1,4 +1,4 @@
-"""A private network for `bench/run scale`: one namespace for each node, and a router between three zones.
+"""A private network for benchmarks: one namespace for each node, and a router between three zones.
 
 The calling process is the router, and also holds the addresses of the clients and the name server.
 Not every kernel has netem, so a child process delays the packets between zones.

@@ -1,4 +1,4 @@
-"""The parts that the benchmarks of storage share: real mail, Dovecot, and the size of a store."""
+"""The parts that the benchmarks of storage share: real and generated mail, Dovecot, and the size of a store."""
 
 import collections
 import contextlib
@@ -19,12 +19,15 @@ from drivers import progress, run, wait_until
 from api import local, metrics
 from nodes import free_port
 
+CACHE = os.environ.get("ESTAFETTE_CACHE") or f"{os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache'}/estafette"
+TOOLS = pathlib.Path(CACHE, "tools")
 INDEX_SECONDS_MAX = 600
 # The gauges of the store are updated within this time.
 SAMPLE_SECONDS = 6
 # The column families of each row of the table.
 PARTS = {"blobs": ["blob"], "rows": ["row", "blob_ref"], "parsed headers and MIME structures": ["structure"],
          "search index": ["search"], "Raft logs": ["raft_log", "raft_meta"]}
+WORDS = b"mail the of a server message and letter to is for that reads with queue on writes from road horse relay bag rider station"
 DOVECOT = """
 base_dir = {folder}/run
 state_dir = {folder}/state
@@ -95,9 +98,11 @@ Dovecot = collections.namedtuple("Dovecot", "config compression_plugin root")
 INSTALLED_DOVECOT = Dovecot(DOVECOT_2_3, "zlib", None)
 
 
-def read_mail(sources, count):
-    """Returns up to `count` distinct messages with CRLF line ends, in a fixed random order."""
-    paths = sorted(path for source in sources for path in source.rglob("*") if path.is_file())
+def read_mail(sources, count, without=frozenset()):
+    """Returns up to `count` distinct messages with CRLF line ends, in a fixed random order. The files
+    in `without` are left out.
+    """
+    paths = sorted(path for source in sources for path in source.rglob("*") if path.is_file() and path not in without)
     random.Random(0).shuffle(paths)
     mail = {}
     for path in paths:
@@ -107,6 +112,20 @@ def read_mail(sources, count):
         if len(mail) == count:
             break
     return list(mail) or sys.exit("the directories hold no mail")
+
+
+def header(number, content_type):
+    return (b"From: A Sender <sender@load.test>\r\nTo: A Reader <reader@load.test>\r\nSubject: Message %d\r\n"
+            b"Message-ID: <%d@load.test>\r\nDate: Sat, 21 Nov 2026 12:00:00 +0000\r\nMIME-Version: 1.0\r\n"
+            b"Content-Type: %b\r\n\r\n" % (number, number, content_type))
+
+
+def small_mail(count, kib=4):
+    """Returns distinct messages of that size, with the text of those of `estafette-bench`."""
+    dice = random.Random(0)
+    lines = [b" ".join(dice.choices(WORDS.split(), k=36))[:72] for _ in range(5000)]
+    return [(header(number, b"text/plain; charset=utf-8") + b"\r\n".join(dice.choices(lines, k=14 * kib)))[:1024 * kib - 2].rstrip()
+            + b"\r\n" for number in range(count)]
 
 
 def file_sizes(folder):
@@ -136,8 +155,7 @@ def usage(node):
 
 def flatcurve_dovecot():
     """Returns Dovecot 2.4 with its full-text index, from a Debian 13 that is kept in the cache."""
-    cache = os.environ.get("ESTAFETTE_CACHE") or f"{os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache'}/estafette"
-    root = pathlib.Path(cache, "tools/dovecot-2.4")
+    root = TOOLS / "dovecot-2.4"
     if not root.exists():
         progress(f"installing Debian 13 with Dovecot in {root}")
         shutil.rmtree(partial := f"{root}.part", ignore_errors=True)
@@ -183,10 +201,10 @@ def dovecot(folder, accounts, fsync, zstd=True, version=INSTALLED_DOVECOT):
         progress(f"  Dovecot has logged {len(errors)} errors, the first being: {errors[0]}")
 
 
-def wait_for_index(node):
-    """Waits for the indexer, and returns the number of messages in the index."""
+def wait_for_index(node, account=None):
+    """Waits for the indexer, and returns the number of messages in the index, or in that of one address."""
     def index():
-        return local(node, "GET", "/api/v1/search-index")[1]
+        return local(node, "GET", "/api/v1/search-index" + (f"?account={account}" if account else ""))[1]
 
     if wait_until(lambda: index()["pending_accounts"] == 0, INDEX_SECONDS_MAX, interval=0.5) is None:
         sys.exit(f"the search index is not complete: {index()}")

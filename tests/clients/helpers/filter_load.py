@@ -104,11 +104,16 @@ def ingest(node, corpus, operations, seconds):
     return found["per_second"], found["used"]["cpu_seconds"] * 1000 / found["operations"]
 
 
+def training_paths(corpus, kind):
+    """Returns the files from which the classifier learns `spam` or `ham`."""
+    paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
+    return paths[::max(1, len(paths) // TRAINING_MESSAGES)][:TRAINING_MESSAGES]
+
+
 def train(node, corpus):
     """Trains the Bayes classifier with spam and ham reports."""
     for kind, keyword in (("spam", "$Junk"), ("ham", "$NotJunk")):
-        paths = sorted(path for path in pathlib.Path(corpus).glob(f"*{kind}*/*") if path.suffix != ".json")
-        paths = paths[::max(1, len(paths) // TRAINING_MESSAGES)][:TRAINING_MESSAGES]
+        paths = training_paths(corpus, kind)
         # The classifier takes only a small share from each account.
         for index, account in enumerate(node.accounts):
             own = paths[index::len(node.accounts)]
