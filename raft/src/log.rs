@@ -45,7 +45,7 @@ pub(crate) struct Shared {
     pub(crate) gauges: Gauges,
     pub(crate) compaction: Compaction,
     /// The index of the last entry submitted to the store.
-    appended: watch::Sender<u64>,
+    pub(crate) appended: watch::Sender<u64>,
     /// The index of the last entry that is durable here with its blobs, and may therefore be
     /// applied.
     pub(crate) written: watch::Sender<u64>,
@@ -209,7 +209,7 @@ impl Shared {
             written: watch::Sender::new(found.last.map_or(0, |id| id.index)),
             readable: watch::Sender::new(0),
             awaited: watch::Sender::new(0),
-            commit_notify_delay: Duration::from_millis(settings.commit_notify_delay_ms),
+            commit_notify_delay: settings.commit_notify_delay(group),
             row_cache_bytes: settings.row_cache_bytes,
             snapshot_lock: Mutex::default(),
             left: watch::Sender::new(false),

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::GroupId;
+
 /// The settings of a [`crate::Node`]. All but the snapshot directory have defaults.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -24,8 +26,8 @@ pub struct Settings {
     /// 0 disables it. It is capped at [`BATCH_DELAY_MS_MAX`], and ignored if `entries_in_flight`
     /// exceeds 1.
     pub batch_delay_ms: u64,
-    /// How long a commit notification waits to piggyback on entries, in milliseconds. 0 disables
-    /// the delay. It is skipped while a reader on a follower waits for the commit.
+    /// How long the commit notification of a shard waits to piggyback on entries, in milliseconds. 0
+    /// disables the delay. It is skipped while a reader on a follower waits for the commit.
     pub commit_notify_delay_ms: u64,
     /// The capacity of each group's proposal queue. Further callers wait.
     pub queue: usize,
@@ -64,7 +66,7 @@ impl Settings {
             entries_in_flight: 1,
             entries_unanswered: 8,
             batch_delay_ms: 1,
-            commit_notify_delay_ms: 2,
+            commit_notify_delay_ms: 100,
             queue: 4096,
             compact_entries: 50_000,
             compact_bytes: 256 << 20,
@@ -77,6 +79,13 @@ impl Settings {
             failing_markers: Vec::new(),
         }
     }
+
+    /// Returns how long a commit notification of `group` waits to piggyback on entries.
+    pub(crate) fn commit_notify_delay(&self, group: GroupId) -> Duration {
+        let delay = Duration::from_millis(self.commit_notify_delay_ms);
+        let is_shard = ![GroupId::CONTROL, GroupId::SHARED_STATE].contains(&group);
+        if is_shard { delay } else { delay.min(PROMPT_NOTIFY_DELAY_MAX) }
+    }
 }
 
 /// The upper limit of [`Settings::batch_delay_ms`], far below any client's timeout.
@@ -84,6 +93,9 @@ pub const BATCH_DELAY_MS_MAX: u64 = 1_000;
 /// The recommended upper limit of [`Settings::commit_notify_delay_ms`], well below the timeout of a
 /// read barrier.
 pub const COMMIT_NOTIFY_DELAY_MS_MAX: u64 = 100;
+/// The longest delay of a commit notification in the control and shared-state groups, whose state is
+/// mostly read without a barrier.
+const PROMPT_NOTIFY_DELAY_MAX: Duration = Duration::from_millis(2);
 /// The maximum bytes of entries in one read from the store.
 pub(crate) const READ_BYTES: usize = 4 << 20;
 /// The maximum number of entries in one read from the store.

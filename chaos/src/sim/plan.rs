@@ -95,7 +95,7 @@ impl Plan {
             keep_entries: pick(&[0, 1, 10, 100]),
             entries_in_flight: usize::try_from(pick(&[1, 1, 4])).unwrap_or(1),
             max_entry_commands: usize::try_from(pick(&[1, 4, 256])).unwrap_or(1),
-            commit_wait_ms: pick(&[0, 2, 2, 50]),
+            commit_wait_ms: pick(&[0, 2, 100, 100]),
             // The second size holds only a few rows, which exercises eviction.
             recent_bytes: usize::try_from(pick(&[0, 2_000, 1 << 20])).unwrap_or(0),
             compact_bytes: pick(&[4_000, 256 << 20, 256 << 20]),

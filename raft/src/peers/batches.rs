@@ -3,6 +3,8 @@
 //!
 //! A batch is encoded just before it is sent, so memory use is bounded by the batches in flight.
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use estafette_storage::NewBlob;
 use openraft::raft::AppendEntriesRequest;
@@ -52,9 +54,12 @@ impl AppendBatches {
         self.follows
     }
 
-    /// Returns the leader's commit index in this request.
-    pub(crate) fn commit(&self) -> u64 {
-        self.rpc.leader_commit.map_or(0, |commit| commit.index)
+    /// Returns the indexes from the first that the request does not declare committed to that of its
+    /// last entry. Returns `None` if it has no such entry.
+    pub(crate) fn uncommitted(&self) -> Option<RangeInclusive<u64>> {
+        let first = crate::log::next(self.rpc.leader_commit);
+        let last = self.rpc.entries.last()?.log_id.index;
+        (first <= last).then_some(first..=last)
     }
 
     /// Returns whether all batches have been encoded.

@@ -7,12 +7,12 @@
 //! - A response never acknowledges a later request. The leader lease depends on this; see
 //!   [`Unacknowledged`].
 //! - Heartbeats use the urgent channel and are not delayed by entries.
-//! - A commit notification waits briefly to piggyback on entries, unless a reader on a follower is
-//!   waiting for it. With sequential entries, this halves the number of requests.
+//! - A commit notification waits to piggyback on entries, unless a reader on a follower is waiting
+//!   for it. With sequential entries, this halves the number of requests.
 //! - The first failure ends the stream. openraft then restarts after the last acknowledged entry.
 
 use std::collections::VecDeque;
-use std::pin::pin;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt, stream};
@@ -26,6 +26,7 @@ use super::batches::{AppendBatch, AppendBatches};
 use super::network::{Peer, unreachable_error};
 use super::wire::Appended;
 use crate::Channel;
+use crate::log::Shared;
 use crate::types::{LogId, Types};
 
 /// The maximum number of batches in flight to one peer, per group.
@@ -57,10 +58,6 @@ impl Unacknowledged {
     /// request. Returns whether openraft may be told.
     fn answered(&self, last: Option<LogId>) -> bool {
         let mut unacknowledged = self.0.lock();
-        // Drop notifications that were never sent because this request superseded them.
-        while unacknowledged.front().is_some_and(|end| *end < last) {
-            unacknowledged.pop_front();
-        }
         if unacknowledged.front() == Some(&last) {
             unacknowledged.pop_front();
         }
@@ -109,23 +106,20 @@ fn batches<S>(
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
 {
-    let state = (requests, unacknowledged, None::<AppendBatches>, None);
-    stream::unfold(state, move |(mut requests, unacknowledged, open, notified_commit)| async move {
-        let follows = notified_commit.is_some();
+    let state = (requests, unacknowledged, None::<AppendBatches>);
+    stream::unfold(state, move |(mut requests, unacknowledged, open)| async move {
         let mut open = match open {
             // openraft treats the first request of a stream as a probe, and its first response as
             // final.
             Some(open) if !open.ended() && !open.follows() => return None,
             Some(open) if !open.ended() => open,
-            _ => {
+            previous => {
+                let follows = previous.is_some();
+                if let Some(uncommitted) = previous.and_then(|sent| sent.uncommitted()) {
+                    delay_notification(&peer.shared, uncommitted).await;
+                }
                 let request = requests.next().await?;
                 unacknowledged.taken(&request);
-                let request = match notified_commit {
-                    Some(notified_commit) => {
-                        with_entries(peer, request, &mut requests, &unacknowledged, notified_commit).await?
-                    }
-                    None => request,
-                };
                 AppendBatches::new(request, follows)
             }
         };
@@ -133,47 +127,26 @@ where
             tracing::error!(group = %peer.shared.group, %error, "cannot read log entries for replication");
             unreachable_error(&error)
         });
-        let notified_commit = open.commit();
-        Some((batch, (requests, unacknowledged, Some(open), Some(notified_commit))))
+        Some((batch, (requests, unacknowledged, Some(open))))
     })
 }
 
-/// Holds back an empty request until one with entries replaces it or the delay ends.
-/// `notified_commit` is the commit index that the peer was last sent. Returns `None` when the
-/// requests end.
+/// Waits until the log has a further entry, a reader waits for one of the `uncommitted` entries that
+/// were just sent, or the delay ends.
 ///
-/// An empty request is sent at once while sent entries are uncommitted, because it withholds a
-/// response that the commit may depend on.
-async fn with_entries<S>(
-    peer: &Peer,
-    mut request: AppendEntriesRequest<Types>,
-    requests: &mut S,
-    unacknowledged: &Unacknowledged,
-    notified_commit: u64,
-) -> Option<AppendEntriesRequest<Types>>
-where
-    S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
-{
-    if peer.shared.commit_notify_delay.is_zero() || request.leader_commit < request.prev_log_id {
-        return Some(request);
+/// openraft builds a request only when it is asked for one. The next request thus carries the new
+/// entries together with the commit index, and no unsent request withholds an acknowledgement.
+async fn delay_notification(shared: &Shared, uncommitted: RangeInclusive<u64>) {
+    if shared.commit_notify_delay.is_zero() {
+        return;
     }
-    let mut awaited = peer.shared.awaited.subscribe();
-    let mut end = pin!(sleep(peer.shared.commit_notify_delay));
-    while request.entries.is_empty() {
-        tokio::select! {
-            biased;
-            next = requests.next() => {
-                request = next?;
-                // Consecutive notifications collapse into the newest and share one record.
-                if !request.entries.is_empty() {
-                    unacknowledged.taken(&request);
-                }
-            }
-            _ = awaited.wait_for(|index| *index > notified_commit) => break,
-            () = &mut end => break,
-        }
+    let mut awaited = shared.awaited.subscribe();
+    tokio::select! {
+        biased;
+        () = shared.appended_to(uncommitted.end().saturating_add(1)) => {}
+        _ = awaited.wait_for(|index| index >= uncommitted.start()) => {}
+        () = sleep(shared.commit_notify_delay) => {}
     }
-    Some(request)
 }
 
 async fn send(peer: &Peer, batch: Result<AppendBatch, RPCError<Types>>) -> Sent {

@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::stream::{self, BoxStream, StreamExt};
+use futures_util::stream::{self, StreamExt};
 use openraft::RaftNetworkFactory;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use tokio::sync::mpsc::UnboundedSender;
 
 use super::{GROUP, entry};
 use crate::codec::log_id;
@@ -105,12 +104,6 @@ async fn a_response_does_not_acknowledge_later_requests() {
     assert_eq!(responses, [Some(2), Some(4)]);
 }
 
-/// Returns a sender and the stream of the requests that it sends.
-fn fed() -> (UnboundedSender<AppendEntriesRequest<Types>>, BoxStream<'static, AppendEntriesRequest<Types>>) {
-    let (give, take) = tokio::sync::mpsc::unbounded_channel();
-    (give, stream::unfold(take, |mut take| async move { Some((take.recv().await?, take)) }).boxed())
-}
-
 /// Returns entries, followed by the notification that they are committed.
 fn entries_and_notification() -> [AppendEntriesRequest<Types>; 2] {
     let [entries, notification, _] = requests();
@@ -125,69 +118,56 @@ async fn soon(reply: &mut Responses<'_>, within: Duration) -> Option<u64> {
     response.unwrap().unwrap().unwrap().map(|last| last.index)
 }
 
-/// A response also does not acknowledge a notification that is waiting to piggyback.
+/// A follower that is slower than the quorum must not seem to lag for as long as notifications wait.
 #[tokio::test]
-async fn a_commit_notification_piggybacks_on_entries() {
-    let sender = Sender::new(10_000).await;
-    let (give, requests_fed) = fed();
-    let mut reply = pipeline::run(&sender.peer, requests_fed);
-    for request in entries_and_notification() {
-        give.send(request).unwrap();
-    }
-    let early = soon(&mut reply, Duration::from_millis(200)).await;
-    assert_eq!(early, None, "the lease would count from an unsent notification");
-    let [_, _, more] = requests();
-    give.send(more).unwrap();
+async fn a_waiting_commit_notification_withholds_no_acknowledgement() {
+    let sender = Sender::new(60_000).await;
+    let mut reply = pipeline::run(&sender.peer, stream::iter(entries_and_notification()));
+    assert_eq!(soon(&mut reply, LONG).await, Some(2));
+    assert_eq!(soon(&mut reply, Duration::from_millis(200)).await, None);
+    assert_eq!(*sender.came.lock(), [1]);
+}
+
+#[tokio::test]
+async fn a_further_entry_does_not_wait_for_the_delay() {
+    let sender = Sender::new(600_000).await;
+    let [entries, _, more] = requests();
+    let mut reply = pipeline::run(&sender.peer, stream::iter([entries, more]));
+    assert_eq!(soon(&mut reply, LONG).await, Some(2));
+    sender.shared.appended.send_replace(3);
     assert_eq!(soon(&mut reply, LONG).await, Some(4));
     assert_eq!(*sender.came.lock(), [1, 2]);
 }
 
-/// A notification is sent alone if no entries follow in time, and several are merged.
 #[tokio::test]
 async fn a_commit_notification_is_sent_after_the_delay() {
     let sender = Sender::new(50).await;
     sender.empties.add_permits(1);
-    let (give, requests_fed) = fed();
-    let mut reply = pipeline::run(&sender.peer, requests_fed);
-    let [entries, notification] = entries_and_notification();
-    for request in [entries, notification.clone(), notification] {
-        give.send(request).unwrap();
-    }
+    let replies = pipeline::run(&sender.peer, stream::iter(entries_and_notification()));
+    tokio::time::timeout(LONG, replies.count()).await.unwrap();
+    assert_eq!(*sender.came.lock(), [1, 0]);
+}
+
+#[tokio::test]
+async fn an_awaited_commit_notification_is_sent_at_once() {
+    let sender = Sender::new(600_000).await;
+    sender.empties.add_permits(1);
+    let mut reply = pipeline::run(&sender.peer, stream::iter(entries_and_notification()));
+    assert_eq!(soon(&mut reply, LONG).await, Some(2));
+    // The peer knows already that this entry is committed.
+    sender.shared.awaits(1);
+    assert_eq!(soon(&mut reply, Duration::from_millis(200)).await, None);
+    sender.shared.awaits(2);
     assert_eq!(soon(&mut reply, LONG).await, Some(2));
     assert_eq!(*sender.came.lock(), [1, 0]);
 }
 
-/// A notification is sent at once if a reader waits for it, or if sent entries are still
-/// uncommitted.
+/// openraft counts a heartbeat only when its stream has ended.
 #[tokio::test]
-async fn an_awaited_commit_notification_is_sent_at_once() {
-    let sender = Sender::new(60_000).await;
-    sender.empties.add_permits(2);
-    let (give, requests_fed) = fed();
-    let mut reply = pipeline::run(&sender.peer, requests_fed);
-    for request in entries_and_notification() {
-        give.send(request).unwrap();
-    }
-    assert_eq!(soon(&mut reply, Duration::from_millis(200)).await, None);
-    sender.shared.awaits(2);
-    assert_eq!(soon(&mut reply, LONG).await, Some(2));
-    let [_, notification, more] = requests();
-    give.send(more).unwrap();
-    give.send(AppendEntriesRequest {
-        prev_log_id: Some(log_id(1, 1, 4)),
-        leader_commit: Some(log_id(1, 1, 3)),
-        ..notification
-    })
-    .unwrap();
-    assert_eq!(soon(&mut reply, LONG).await, Some(4));
-    assert_eq!(*sender.came.lock(), [1, 0, 2, 0]);
-}
-
-/// The stream ends when the requests end, even while a notification is waiting.
-#[tokio::test]
-async fn the_end_of_requests_ends_the_wait() {
-    let sender = Sender::new(60_000).await;
-    let mut reply = pipeline::run(&sender.peer, stream::iter(entries_and_notification()));
-    assert!(tokio::time::timeout(LONG, reply.next()).await.unwrap().is_none());
-    assert_eq!(*sender.came.lock(), [1]);
+async fn the_stream_of_a_heartbeat_ends_without_a_delay() {
+    let sender = Sender::new(600_000).await;
+    sender.empties.add_permits(1);
+    let [_, heartbeat, _] = requests();
+    let replies = pipeline::run(&sender.peer, stream::iter([heartbeat]));
+    assert_eq!(tokio::time::timeout(LONG, replies.count()).await.unwrap(), 1);
 }

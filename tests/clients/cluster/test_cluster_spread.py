@@ -182,7 +182,7 @@ def test_a_full_account_is_refused_at_rcpt_on_any_node(cluster):
             return client.rcpt(account["address"])[0] == 452
 
     for node in cluster.nodes:
-        # It looks at its own rows, which come some milliseconds after the 250 of another.
+        # It looks at its own rows, which come up to 100 ms after the 250 of another.
         wait_for(lambda: refuses(node), f"a refusal by node {node.number}", SOON_SECONDS)
 
 

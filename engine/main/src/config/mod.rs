@@ -270,9 +270,9 @@ pub(crate) struct RaftConfig {
     /// Group commit: the longest delay for batching writes into one log entry and one fsync. A
     /// single client is never delayed. 0 disables the delay. Maximum: 1s.
     pub(crate) batch_delay: TimeSpan,
-    /// The longest time for which the leader withholds a new commit index from followers, in order
-    /// to send it with the next entries. A follower with a pending read is notified immediately. 0
-    /// disables the delay. Maximum: 100ms.
+    /// The longest time for which the leader of a shard withholds a new commit index from followers,
+    /// in order to send it with the next entries. Their idle sessions learn of new mail that much later.
+    /// A follower with a pending read is notified immediately. 0 disables the delay. Maximum: 100ms.
     pub(crate) commit_notify_delay: TimeSpan,
     /// The size of each group's cache of frequently updated rows, such as the counters of accounts
     /// and mailboxes. 0 disables the cache. Maximum: 16MiB.
@@ -284,7 +284,7 @@ impl Default for RaftConfig {
         RaftConfig {
             snapshot_after_entries: 50_000,
             batch_delay: TimeSpan::from_millis(1),
-            commit_notify_delay: TimeSpan::from_millis(2),
+            commit_notify_delay: TimeSpan::from_millis(100),
             row_cache_size: Size::mib(1),
         }
     }
