@@ -97,6 +97,7 @@ pub use members::{MemberStatus, Reconfiguration, Status};
 pub use node::Node;
 pub use peers::progress::{TRANSFER_TIME_MAX, until_moving_deadline};
 pub use remote::RemoteGroup;
+pub use runtime::tick_origin;
 pub use settings::{BATCH_DELAY_MS_MAX, COMMIT_NOTIFY_DELAY_MS_MAX, Settings};
 pub use snapshot::is_installing;
 pub use threads::{Threads, spawn};

@@ -2,14 +2,13 @@
 //!
 //! openraft ticks each group ten times per second, at evenly spread times. With hundreds of groups,
 //! these wake-ups and the separate heartbeat packets are most of the idle cost. Here a group ticks
-//! twice per heartbeat interval, in one of a few slots that many groups share, so their heartbeats
-//! are also sent together.
+//! twice per heartbeat interval, at the same instants as all others, so their heartbeats are also sent
+//! together. The other periodic timers of a node count from the same [origin](tick_origin).
 //!
 //! A timer fires at most a few microseconds early, and at most half a heartbeat interval late. Very
 //! short timers are not delayed.
 
 use std::future::Future;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -22,8 +21,6 @@ type Tokio = openraft::impls::TokioRuntime;
 
 /// The ticks of one group per heartbeat interval.
 const TICKS_PER_HEARTBEAT: u32 = 2;
-/// The number of slots in a tick period, over which the groups are spread.
-const SLOTS: u32 = 10;
 /// Timers up to this length are not aligned.
 const NEAR: Duration = Duration::from_millis(1);
 /// Timers up to this length fire immediately, because Tokio would round them up to a millisecond.
@@ -45,13 +42,21 @@ pub(crate) fn align_ticks(heartbeat_ms: u64) {
     FIRST.get_or_init(Instant::now);
 }
 
+/// Returns the instant from which the ticks of all groups count. A periodic timer that counts from it
+/// shares its wake-ups with them (decision 153).
+///
+/// Before a node has started, and in a simulation, it is the present instant.
+#[must_use]
+pub fn tick_origin() -> Instant {
+    FIRST.get().copied().unwrap_or_else(Instant::now)
+}
+
 /// Tokio's runtime with an aligned `sleep_until`.
 #[derive(Debug)]
 pub(crate) struct Runtime(Tokio);
 
-/// Returns the first tick of `slot` at or after `due`.
-fn aligned_tick(period: Duration, slot: u32, first: Instant, due: Instant) -> Option<Instant> {
-    let first = first + period / SLOTS * (slot % SLOTS);
+/// Returns the first tick at or after `due`.
+fn aligned_tick(period: Duration, first: Instant, due: Instant) -> Option<Instant> {
     let periods = due.saturating_duration_since(first).as_nanos().div_ceil(period.as_nanos().max(1));
     Some(first + period.checked_mul(u32::try_from(periods).ok()?)?)
 }
@@ -66,15 +71,8 @@ fn adjusted(first: Option<Instant>, now: Instant, ahead: Duration) -> Option<Ins
     } else if ahead <= NEAR {
         None
     } else {
-        aligned_tick(Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed)), slot(), first, now + ahead)
+        aligned_tick(Duration::from_millis(PERIOD_MS.load(Ordering::Relaxed)), first, now + ahead)
     }
-}
-
-/// Derives the slot from the task ID, so that a task always uses the same one.
-fn slot() -> u32 {
-    let mut hasher = DefaultHasher::new();
-    tokio::task::try_id().hash(&mut hasher);
-    u32::try_from(hasher.finish() % u64::from(SLOTS)).unwrap_or(0)
 }
 
 impl AsyncRuntime for Runtime {
@@ -152,17 +150,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tick_is_aligned_to_its_slot() {
+    fn a_tick_is_aligned_to_the_origin() {
         let first = Instant::now();
         let period = Duration::from_millis(250);
         let at = |ms| first + Duration::from_millis(ms);
-        for (slot, due, tick) in
-            [(0, 1, 250), (0, 250, 250), (0, 251, 500), (3, 1, 75), (3, 76, 325), (13, 80, 325)]
-        {
-            assert_eq!(aligned_tick(period, slot, first, at(due)), Some(at(tick)), "{due} ms at {slot}");
+        for (due, tick) in [(1, 250), (250, 250), (251, 500)] {
+            assert_eq!(aligned_tick(period, first, at(due)), Some(at(tick)), "{due} ms");
         }
         let years = 40 * 365 * 24 * 3600 * 1000;
-        assert_eq!(aligned_tick(period, 0, first, at(years)), None);
+        assert_eq!(aligned_tick(period, first, at(years)), None);
     }
 
     #[test]

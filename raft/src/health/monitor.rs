@@ -12,7 +12,7 @@ use estafette_storage::Health;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use super::assessment::{Assessor, Observation};
 use super::{Assessed, HealthReport, SUSPECT_DISK_MS, Standing, is_planted};
@@ -61,8 +61,8 @@ pub(crate) async fn run(client: Arc<PeerClient>, lease: Duration, groups: impl F
         begun: BTreeSet::new(),
         operations: FuturesUnordered::new(),
     };
-    let mut ticks = interval(ROUND_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = interval_at(crate::tick_origin(), ROUND_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         let ended = tokio::select! {
             biased;

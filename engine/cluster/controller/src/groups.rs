@@ -115,6 +115,9 @@ fn looks_removed(cluster: &ClusterController) -> bool {
     let own = cluster.peers.id();
     let leaving =
         cluster.peers.directory().read().node(own).is_some_and(|node| node.state == NodeState::Leaving);
+    if !leaving {
+        return false;
+    }
     let peers = cluster.peers.network().links();
     let refused = |peer: &estafette_mesh::PeerStatus| {
         peer.links.iter().all(|link| link.connected_for.is_none())
@@ -122,8 +125,7 @@ fn looks_removed(cluster: &ClusterController) -> bool {
                 link.last_error.as_deref().is_some_and(|words| words.contains(estafette_mesh::REMOVED))
             })
     };
-    leaving
-        && peers.keys().any(|node| *node != own)
+    peers.keys().any(|node| *node != own)
         && peers.iter().filter(|(node, _)| **node != own).all(|(_, peer)| refused(peer))
 }
 

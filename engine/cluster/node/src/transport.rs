@@ -111,6 +111,7 @@ impl MeshNetwork {
         let dispatcher = Arc::new(Dispatcher::new(raft, &self.handlers));
         let mut settings = estafette_mesh::Settings::default();
         settings.streams_max = settings.streams_max.min(self.streams_max);
+        settings.keepalive_origin = Some(estafette_raft::tick_origin());
         let started = estafette_raft::spawn(async move {
             Ok::<_, Error>(Mesh::start(credentials, Self::bind(listen).await?, settings, dispatcher).await?)
         });
@@ -190,7 +191,7 @@ impl Network for MeshNetwork {
     }
 
     fn is_connected(&self, node: NodeId) -> bool {
-        self.links().get(&node).is_some_and(|peer| peer.links.iter().any(|link| link.connected_for.is_some()))
+        self.mesh.get().is_some_and(|mesh| mesh.is_connected(NodeName(node.0)))
     }
 
     fn send(&self, to: NodeId, lane: Channel, request: Vec<Bytes>) -> Call {

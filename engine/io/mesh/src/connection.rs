@@ -24,7 +24,7 @@ use std::task::Poll;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// The maximum number of frames in one write.
 const BATCH_FRAMES_MAX: usize = 256;
@@ -46,6 +46,8 @@ pub(crate) type Stop = watch::Receiver<Option<Arc<str>>>;
 /// The settings and shared counters of a connection.
 pub(crate) struct ConnectionParams {
     pub(crate) channel: ChannelSettings,
+    /// See [`crate::Settings::keepalive_origin`].
+    pub(crate) keepalive_origin: Option<Instant>,
     pub(crate) goodbye: Duration,
     /// Whether this side is the client. A client always pings; a server pings only when no ping arrives.
     pub(crate) is_client: bool,
@@ -87,7 +89,7 @@ pub(crate) async fn run<S: AsyncRead + AsyncWrite + Send>(
         let end = tokio::select! {
             end = &mut writing => end,
             end = read(&mut reader, buffer, handler, &out, &keepalive, params) => end,
-            reason = keepalive.watch(&out, &params.channel, params.is_client) => End::silent(reason),
+            reason = keepalive.watch(&out, params) => End::silent(reason),
             reason = stopped(&mut stop) => match reason {
                 Some(reason) => End { reason, notify_peer: true },
                 None => End::silent("closed"),

@@ -3,13 +3,13 @@
 //! Only an action of the peer counts as activity: bytes arrived, or a blocked write made progress.
 //! A write that the local kernel merely buffered does not count.
 
+use crate::connection::ConnectionParams;
 use crate::frame::Kind;
 use crate::outgoing::Outgoing;
-use crate::settings::ChannelSettings;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 /// The keepalive state that the read loop and the write loop share.
 pub(crate) struct Keepalive {
@@ -65,27 +65,25 @@ impl Keepalive {
     /// Sends pings, and returns a reason once the peer has been silent for too long. The client
     /// pings at every interval, the server only while no ping arrives. On a slow link, the client's
     /// pings wait behind its large frames, and it would otherwise hear nothing.
-    pub(crate) async fn watch(
-        &self,
-        out: &mpsc::Sender<Outgoing>,
-        channel: &ChannelSettings,
-        is_client: bool,
-    ) -> String {
-        let every = Duration::from_millis(channel.keepalive_ms.max(1));
-        let silent_max = Duration::from_millis(channel.silent_max_ms);
-        let mut ticks = interval(every);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pub(crate) async fn watch(&self, out: &mpsc::Sender<Outgoing>, params: &ConnectionParams) -> String {
+        let every = Duration::from_millis(params.channel.keepalive_ms.max(1));
+        let silent_max = Duration::from_millis(params.channel.silent_max_ms);
+        let mut ticks = interval_at(params.keepalive_origin.unwrap_or(self.began), every);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let mut last_tick = Instant::now();
+        let mut resumed_at = last_tick;
         loop {
             ticks.tick().await;
             // If this process was suspended, input from the peer may be waiting unread.
-            let was_suspended = last_tick.elapsed() > every * 2;
+            if last_tick.elapsed() > every * 2 {
+                resumed_at = Instant::now();
+            }
             last_tick = Instant::now();
             let silent_for = self.since(&self.last_activity);
-            if silent_for > silent_max && !was_suspended {
+            if silent_for > silent_max && resumed_at.elapsed() >= every {
                 return format!("keepalive timeout: no activity for {} ms", silent_for.as_millis());
             }
-            if is_client || self.since(&self.last_pinged) >= every {
+            if params.is_client || self.since(&self.last_pinged) >= every {
                 // If the queue is full, the queued frames will provoke a response anyway.
                 _ = out.try_send(self.ping());
             }

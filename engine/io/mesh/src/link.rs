@@ -185,9 +185,13 @@ impl Link {
         }
     }
 
+    pub(crate) fn is_up(&self) -> bool {
+        matches!(*self.state.borrow(), State::Up(..))
+    }
+
     /// Skips the reconnect backoff, because the peer is known to be up.
     pub(crate) fn retry_now(&self) {
-        if !matches!(*self.state.borrow(), State::Up(..)) {
+        if !self.is_up() {
             self.wanted.notify_one();
         }
     }
@@ -292,6 +296,7 @@ impl LinkTask {
         let calls = Calls::new(limits, out.clone(), Arc::clone(&last_sent), Arc::clone(&progress));
         let params = ConnectionParams {
             channel,
+            keepalive_origin: self.local.settings.keepalive_origin,
             goodbye: self.local.settings.goodbye(),
             is_client: true,
             traffic: Traffic::new(self.to, self.channel),

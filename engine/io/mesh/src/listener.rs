@@ -197,6 +197,7 @@ async fn response(shared: &Shared, mut incoming: Incoming, admitted: Admitted, t
     let mut serving = Serving::new((node, channel), serve, ours.limits, response_max_bytes, out.clone());
     let params = ConnectionParams {
         channel: *settings,
+        keepalive_origin: shared.local.settings.keepalive_origin,
         goodbye: shared.local.settings.goodbye(),
         is_client: false,
         traffic: Traffic::new(node, channel),

@@ -173,6 +173,15 @@ impl Mesh {
         self.0.shared.local.streams.abort_where(to, |side| side == Side::Outbound, &reason.into())
     }
 
+    /// Returns whether this node has an outgoing connection to a peer on any channel. The call is cheap.
+    #[must_use]
+    pub fn is_connected(&self, to: NodeName) -> bool {
+        Channel::ALL
+            .into_iter()
+            .filter_map(|channel| self.0.shared.link(to, channel))
+            .any(|link| link.is_up())
+    }
+
     /// Returns the connection state of every peer.
     #[must_use]
     pub fn peers(&self) -> Vec<PeerStatus> {

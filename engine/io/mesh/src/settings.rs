@@ -3,6 +3,7 @@
 use crate::Channel;
 use crate::hello::{Limits, VERSIONS, Versions};
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// The limits of one channel. A connection uses the lower of the two sides' size and concurrency
 /// limits.
@@ -35,6 +36,9 @@ pub struct Settings {
     pub entries: ChannelSettings,
     /// The limits of [`Channel::Bulk`].
     pub bulk: ChannelSettings,
+    /// The instant from which all connections count their keepalive intervals, so that they share their
+    /// wake-ups. With `None`, each counts from its own beginning.
+    pub keepalive_origin: Option<Instant>,
     /// The longest call, however steadily its transfer advances.
     pub transfer_max_ms: u64,
     /// The timeout for establishing a connection on either side, covering DNS, TCP, TLS and the
@@ -89,6 +93,7 @@ impl Default for Settings {
             },
             entries: channel,
             bulk: ChannelSettings { requests_max: 64, call_timeout_ms: 60_000, ..channel },
+            keepalive_origin: None,
             transfer_max_ms: 600_000,
             connect_timeout_ms: 2000,
             redial_min_ms: 50,

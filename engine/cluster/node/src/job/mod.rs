@@ -10,6 +10,8 @@
 //!   must therefore be able to continue from the default state.
 //! - The scope is checked before a run, not during it, and two nodes can briefly both believe that
 //!   they lead. Safety must come from the Raft log.
+//! - All jobs wake at the same four instants of each second. A pause of 200 ms or more may therefore end up
+//!   to 125 ms early or late.
 //! - The runner uses no threads and no random numbers, so that a simulation stays deterministic.
 //!
 //! ```no_run
@@ -44,6 +46,7 @@ use runner::{NewWorker, Runner, Worker};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 /// The end of a run that did not fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +78,8 @@ pub trait Leadership: Send + Sync {
 pub struct Jobs {
     registry: Registry,
     leadership: Arc<dyn Leadership>,
+    /// The instant from which the wake-ups of all jobs count.
+    origin: Instant,
     tasks: JoinSet<()>,
     kept: Vec<Arc<dyn Send + Sync>>,
 }
@@ -102,7 +107,8 @@ fn bind<T: Clone + Send + 'static, S: Default + Send + 'static>(
 impl Jobs {
     /// Creates a runner without jobs, which reports to `registry`.
     pub fn new(registry: Registry, leadership: Arc<dyn Leadership>) -> Jobs {
-        Jobs { registry, leadership, tasks: JoinSet::new(), kept: Vec::new() }
+        let origin = estafette_raft::tick_origin();
+        Jobs { registry, leadership, origin, tasks: JoinSet::new(), kept: Vec::new() }
     }
 
     /// Starts a job. Each run gets a clone of `context`.
@@ -140,7 +146,7 @@ impl Jobs {
         let reporter = self.registry.register(&job);
         let leadership = Arc::clone(&self.leadership);
         let name = job.name;
-        let runner = Runner { job, is_per_shard, new_worker, leadership, reporter };
+        let runner = Runner { job, is_per_shard, new_worker, leadership, reporter, origin: self.origin };
         self.tasks.spawn(estafette_watchdog::watch(name, runner.run()));
     }
 

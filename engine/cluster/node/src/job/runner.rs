@@ -25,6 +25,10 @@ const CLOCK_INTERVAL: Duration = Duration::from_secs(5);
 const STANDBY_INTERVAL: Duration = Duration::from_secs(1);
 /// A continuous job has recovered from its failures when a run has lasted this long.
 const RECOVERED_AFTER: Duration = Duration::from_secs(60);
+/// The interval between the instants at which jobs wake. It divides a second, like the ticks of Raft.
+const TICK_NANOS: u32 = 250_000_000;
+/// A shorter pause is kept exactly.
+const ALIGNED_PAUSE_MIN: Duration = Duration::from_millis(200);
 /// The key of the only instance of a job that does not run per shard.
 const SINGLE: ShardId = ShardId(0);
 
@@ -54,6 +58,7 @@ pub(super) struct Runner {
     pub(super) new_worker: NewWorker,
     pub(super) leadership: Arc<dyn Leadership>,
     pub(super) reporter: Reporter,
+    pub(super) origin: Instant,
 }
 
 impl Runner {
@@ -64,9 +69,9 @@ impl Runner {
         loop {
             let is_retry = instances.values().any(|instance| instance.needs_retry);
             if instances.values().any(|instance| instance.is_postponed) {
-                sleep(STANDBY_INTERVAL).await;
+                sleep(aligned(self.origin, STANDBY_INTERVAL)).await;
             } else {
-                wait(&self.job, pause, is_retry, &mut hour).await;
+                wait(&self.job, self.origin, pause, is_retry, &mut hour).await;
             }
             let keys = self.keys_in_scope();
             instances.retain(|key, _| keys.contains(key));
@@ -151,20 +156,32 @@ impl Runner {
 }
 
 /// Waits until the next run is due. `hour` is the hour since 1970 in which the last wait ended.
-async fn wait(job: &Job, pause: Duration, is_retry: bool, hour: &mut u64) {
+async fn wait(job: &Job, origin: Instant, pause: Duration, is_retry: bool, hour: &mut u64) {
     // A timer would take a millisecond, but a job that is always ready must still let others run.
     if pause.is_zero() {
         tokio::task::coop::consume_budget().await
     } else {
-        sleep(pause).await
+        sleep(aligned(origin, pause)).await
     }
     while job.schedule == JobSchedule::Hourly && std::mem::replace(hour, now_ms() / HOUR_MS) == *hour {
-        sleep(CLOCK_INTERVAL).await;
+        sleep(aligned(origin, CLOCK_INTERVAL)).await;
     }
     // A failed run has used up its wake-up, and no other may come.
     if let Some((wakeup, longest)) = job.wakeup.as_ref().filter(|_| !is_retry) {
-        let _ = timeout(*longest, wakeup.notified()).await;
+        let _ = timeout(aligned(origin, *longest), wakeup.notified()).await;
     }
+}
+
+/// Rounds a pause that begins now, so that it ends at the nearest tick after `origin`. Waking a thread
+/// costs more than most runs do.
+fn aligned(origin: Instant, pause: Duration) -> Duration {
+    if pause < ALIGNED_PAUSE_MIN {
+        return pause;
+    }
+    let elapsed = origin.elapsed();
+    let latest = elapsed.saturating_add(pause).saturating_add(Duration::new(0, TICK_NANOS / 2));
+    let past_tick = Duration::new(0, latest.subsec_nanos() % TICK_NANOS);
+    latest.saturating_sub(past_tick).saturating_sub(elapsed)
 }
 
 fn classify(ended: std::thread::Result<JobResult>) -> Result<Outcome, Failure> {

@@ -72,6 +72,22 @@ async fn errors_back_off_until_a_run_succeeds() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn jobs_wake_together_and_keep_their_intervals() {
+    let (node, mut jobs) = Node::start();
+    let began = Instant::now();
+    for name in ["a", "b"] {
+        tokio::time::sleep(Duration::from_millis(40)).await;
+        jobs.add(Job::every(name, SECOND), &node, move |node| async move {
+            node.note(u64::try_from(began.elapsed().as_millis())?);
+            tokio::time::sleep(Duration::from_millis(30)).await;
+            Ok(Done)
+        });
+    }
+    node.after(2).await;
+    assert_eq!(*node.notes.lock(), [1000, 1000, 2000, 2000]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_postponed_job_stands_by_and_does_not_wait_for_its_interval() {
     let (node, mut jobs) = Node::start();
     jobs.add(Job::every("a", SECOND * 100), &node, |node| async move {

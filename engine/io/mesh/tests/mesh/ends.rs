@@ -125,9 +125,11 @@ async fn shutdown_notifies_peers_and_closes_all_connections() {
     let [one, two] = &nodes[..] else { panic!() };
     one.ask(two, Channel::Urgent, "echo").await.unwrap();
     two.ask(one, Channel::Urgent, "echo").await.unwrap();
+    assert!(two.mesh.is_connected(one.name));
     let began = Instant::now();
     two.mesh.shutdown().await;
     assert!(began.elapsed() < NOT_WAITED, "nobody had to be waited for");
+    soon("the end of all links", || !one.mesh.is_connected(two.name)).await;
     two.mesh.shutdown().await;
     assert!(matches!(two.ask(one, Channel::Urgent, "echo").await, Err(Error::NotSent { .. })));
     let expected = "peer reported: the node is shutting down";
