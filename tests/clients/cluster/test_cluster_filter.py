@@ -30,7 +30,7 @@ def test_copies_at_all_nodes_are_counted_and_clawed_back(three):
         send(three.nodes[number % 3], person["address"], f"offer {number}", f"Dear {person['username']}, " + PITCH)
     # The same recipient at another node is nobody new.
     send(three.nodes[2], people[0]["address"], "offer again", PITCH)
-    time.sleep(1)
+    time.sleep(2)
     assert [count(three.nodes[1], person, "Junk") for person in people[:5]] == [0] * 5
     send(three.nodes[1], people[5]["address"], "the last", PITCH)
     assert until(lambda: all(count(three.nodes[0], person, "Junk") >= 1 for person in people[:5]), 30)
@@ -58,7 +58,7 @@ def test_a_triplet_that_one_node_knows_is_known_to_all(three, tmp_path):
         to = made.nodes[0].accounts[1]["address"]
         with pytest.raises(smtplib.SMTPRecipientsRefused):
             send(made.nodes[0], to, "first", "text")
-        time.sleep(4)
+        time.sleep(5.5)
         send(made.nodes[1], to, "second", "text")
         send(made.nodes[2], to, "third", "text")
         with mail.imap(made.nodes[2], made.nodes[0].accounts[1]) as client:
@@ -97,7 +97,7 @@ def test_a_campaign_with_one_copy_at_each_of_seven_nodes_is_recognised(tmp_path)
             is_junk, said = scanned(node, latecomer, PITCH)
             assert is_junk and said["bulk"].startswith("8 recipients"), (node.number, said)
 
-        # A node proposes its events twice a second, where each of three nodes would do so ten times.
+        # A node proposes its events at most twice a second, where each of three nodes may do so ten times.
         def batches():
             return metrics(made.nodes[0])['estafette_raft_commands_applied_total{group="shared-state"}']
 
@@ -105,6 +105,22 @@ def test_a_campaign_with_one_copy_at_each_of_seven_nodes_is_recognised(tmp_path)
         while time.monotonic() < start + 4:
             send(made.nodes[0], latecomer["address"], "more", PITCH)
         assert 0 < batches() - before <= 4 * (time.monotonic() - start)
+    finally:
+        made.stop()
+
+
+def test_ordinary_mail_is_proposed_to_the_shared_state_once_a_second(tmp_path):
+    made = Cluster(tmp_path, nodes=3, accounts=2, config=CONFIG.replace("recipients = 5", "recipients = 1000")).start()
+    try:
+        def batches():
+            return metrics(made.nodes[0]).get('estafette_raft_commands_applied_total{group="shared-state"}', 0)
+
+        start, before = time.monotonic(), batches()
+        for number in range(60):
+            send(made.nodes[0], made.accounts[1]["address"], "letter", f"Letter number {number}")
+            time.sleep(0.05)
+        assert until(lambda: batches() > before)
+        assert batches() - before <= 2 + 1.5 * (time.monotonic() - start)
     finally:
         made.stop()
 

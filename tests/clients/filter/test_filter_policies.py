@@ -207,7 +207,7 @@ def test_local_copies_and_forwards_are_clawed_back_too(node):
             "Rollers, brushes and foil come along in the same box, and whoever sends back the empty tins gets the next ones cheaper."
     for number, person in enumerate([one, ruled, *people[:2]]):
         send(node, person["address"], f"paint {number}", f"Dear {person['username']}, {pitch}", sender="shop@paint.test")
-    time.sleep(1)
+    time.sleep(2)
     everybody = [one, copied, ruled, sent_on, *people[:2]]
     assert [count(node, person, "INBOX") for person in everybody] == [1] * 6, "four people got it, not six"
     for number, person in enumerate(people[2:]):

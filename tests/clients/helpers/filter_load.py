@@ -135,7 +135,7 @@ def pass_greylist(node):
             client.ehlo("load.test")
             client.mail("sender0@load.test")
             assert client.rcpt(account["address"])[0] == 451, "the greylist does not work"
-    time.sleep(2)
+    time.sleep(3)
 
 
 @contextlib.contextmanager

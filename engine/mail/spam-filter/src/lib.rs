@@ -112,6 +112,8 @@ pub struct SpamFilter {
     state: StateView,
     journal: Journal,
     pool: WorkerPool,
+    /// Decides when the journal is flushed.
+    urgency: replicate::Urgency,
     /// Held while events are proposed.
     sharing: tokio::sync::Mutex<()>,
     /// Since when the oldest journal segment has been waiting for its commit.
@@ -164,6 +166,7 @@ impl SpamFilter {
             shared_state,
             state,
             pool: WorkerPool::start(threads, &Handle::current())?,
+            urgency: replicate::Urgency::default(),
             sharing: tokio::sync::Mutex::default(),
             pending_since: Mutex::default(),
             spamtrap_hits: Cache::new(spamtrap::HITS_MAX),
@@ -249,7 +252,11 @@ impl SpamFilter {
 
     /// Queues several events for replication, as one journal record.
     pub fn publish_all(&self, events: Vec<Event>) {
+        let is_urgent = events.iter().any(replicate::is_urgent);
         self.journal.write(events);
+        if is_urgent {
+            self.urgency.request_flush();
+        }
     }
 
     /// Queues an event about a rejected client, unless the journal is backlogged.

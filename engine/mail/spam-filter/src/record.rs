@@ -1,6 +1,5 @@
 //! Records a delivered message in the shared state: its campaign and its sender's reputation.
 
-use crate::scan::CampaignRefs;
 use crate::stats::{count_result, count_verdict};
 use crate::{Caller, ScanResult, SpamFilter};
 use estafette_spam_checks::stages::{self, Prospect};
@@ -43,6 +42,7 @@ impl SpamFilter {
         }
         if !events.is_empty() {
             self.publish_all(events);
+            self.urgency.count_message(accounts.len(), &scan.campaign_refs.counts);
         }
     }
 
@@ -56,7 +56,8 @@ impl SpamFilter {
         accounts: &[u64],
         in_inbox: BTreeSet<u64>,
     ) -> Vec<Event> {
-        let CampaignRefs { content, picture } = std::mem::take(&mut scan.campaign_refs);
+        let content = std::mem::take(&mut scan.campaign_refs.content);
+        let picture = scan.campaign_refs.picture.take();
         let policy_of = |account| Some((account, self.clawback_policy(scan, sender, AccountId(account))?));
         let policies: Vec<_> = in_inbox.into_iter().filter_map(policy_of).collect();
         let default = EffectivePolicy { off: stages::off_by_default(), ..EffectivePolicy::default() };

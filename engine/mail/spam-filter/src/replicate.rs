@@ -1,34 +1,91 @@
 //! Replicates the journal: proposes its segments to the shared-state group in order, and retries
 //! each one until it is committed.
+//!
+//! Each proposal costs all nodes an fsync, so the events of ordinary mail gather for a second. The journal
+//! is flushed earlier for an event that somebody waits for, and while a campaign may be close to the
+//! threshold of bulk mail (decision 153).
 
 use super::journal::Segment;
 use super::stats::count_lost;
 use crate::SpamFilter;
 use crate::state::encode_command;
 use estafette_directory::Owner;
-use estafette_node::job::{Job, Jobs, Pause};
+use estafette_node::job::{Done, Job, Jobs, Pause};
 use estafette_raft::{Error, Proposal};
+use estafette_spam_checks::evidence::Bulk;
 use estafette_spam_checks::state::{Audience, Batch, CampaignCopy, CampaignRef, Event};
 use estafette_storage::now_ms;
 use estafette_types::AccountId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 
-/// The interval over which events are batched into one proposal, with up to three nodes.
-const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+/// The pause after a flush, with up to three nodes.
+const FLUSH_PAUSE: Duration = Duration::from_millis(100);
+/// How long events gather after that pause, unless a flush is requested.
+const GATHER_TIME: Duration = Duration::from_secs(1);
 /// The age at which a segment's new campaigns are looked up again. Other nodes may have created
 /// them by then, outside the window in which the state machine merges duplicates.
 const LATE: Duration = Duration::from_millis(200);
 /// The replication delay at which the group counts as unavailable. It exceeds an election.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Starts flushing the journal periodically.
+/// Ends the gathering of events early.
+#[derive(Default)]
+pub(crate) struct Urgency {
+    wakeup: Arc<Notify>,
+    /// The number of recipients of the messages in the journal, which no scan counts yet.
+    recipients: AtomicUsize,
+}
+
+impl Urgency {
+    /// Has the journal flushed as soon as the pause after the last flush has ended.
+    pub(crate) fn request_flush(&self) {
+        self.wakeup.notify_one();
+    }
+
+    /// Records that the journal has got a message with so many `recipients`. `campaigns` are the counts
+    /// that its scan has found, which include them.
+    ///
+    /// Any message in the journal may belong to these campaigns. A flush is requested if one of them would
+    /// then have half of its threshold, and is not yet bulk mail. The other half may wait on other nodes.
+    pub(crate) fn count_message(&self, recipients: usize, campaigns: &[Bulk]) {
+        let earlier = self.recipients.fetch_add(recipients, Ordering::Relaxed);
+        let may_become_bulk = |campaign: &Bulk| {
+            campaign.recipients.saturating_sub(recipients) < campaign.threshold
+                && campaign.recipients.saturating_add(earlier) >= campaign.threshold / 2
+        };
+        if campaigns.iter().any(may_become_bulk) {
+            self.request_flush();
+        }
+    }
+}
+
+/// Returns whether an event requests a flush. Those that ordinary mail causes do not.
+pub(crate) fn is_urgent(event: &Event) -> bool {
+    !matches!(
+        event,
+        Event::Tried(_)
+            | Event::Passed(_)
+            | Event::MailSent(_)
+            | Event::Domain(_)
+            | Event::Counted(_)
+            | Event::ImplicitHam(_)
+    )
+}
+
+/// Starts flushing the journal.
 pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
-    jobs.add(Job::every("filter-event-flush", FLUSH_INTERVAL), spam_filter, |spam_filter| async move {
+    let job = Job::every("filter-event-flush", Duration::ZERO)
+        .woken_by(&spam_filter.urgency.wakeup, GATHER_TIME)
+        .backoff(FLUSH_PAUSE, FLUSH_PAUSE);
+    jobs.add(job, spam_filter, |spam_filter| async move {
+        let has_events = spam_filter.journal.waiting() > 0;
         spam_filter.flush().await?;
-        Ok(Pause(spam_filter.mail.peers().paced(FLUSH_INTERVAL)))
+        Ok(if has_events { Pause(spam_filter.mail.peers().paced(FLUSH_PAUSE)) } else { Done })
     });
 }
 
@@ -77,6 +134,7 @@ impl SpamFilter {
     pub async fn flush(&self) -> Result<(), Error> {
         let journal = &self.journal;
         let _turn = self.sharing.lock().await;
+        let recipients = self.urgency.recipients.load(Ordering::Relaxed);
         for _ in 0..journal.waiting() {
             let Some(mut segment) = journal.take() else { break };
             self.pending_since.lock().get_or_insert_with(Instant::now);
@@ -87,6 +145,7 @@ impl SpamFilter {
             *self.pending_since.lock() = None;
             let _ = spawn_blocking(journal.removal(segment)).await;
         }
+        self.urgency.recipients.fetch_sub(recipients, Ordering::Relaxed);
         // A flush that panicked or was cancelled has left its time behind.
         *self.pending_since.lock() = None;
         Ok(())
@@ -125,5 +184,30 @@ impl SpamFilter {
                 *of = CampaignRef::Known(campaign);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    /// Returns which copy first requests a flush, if the state knows `known` recipients of their campaign.
+    fn first_urgent_copy(known: usize) -> Option<usize> {
+        let urgency = Urgency::default();
+        (1..100).find(|_| {
+            urgency.count_message(1, &[Bulk { recipients: known + 1, threshold: 30, ..Bulk::default() }]);
+            urgency.wakeup.notified().now_or_never().is_some()
+        })
+    }
+
+    #[test]
+    fn a_copy_that_may_reach_half_of_the_threshold_requests_a_flush() {
+        assert_eq!([0, 10, 29].map(first_urgent_copy), [Some(15), Some(5), Some(1)]);
+    }
+
+    #[test]
+    fn the_copies_of_known_bulk_mail_can_wait() {
+        assert_eq!(first_urgent_copy(30), None);
     }
 }

@@ -119,6 +119,8 @@ pub(crate) struct CampaignRefs {
     pub(crate) content: Vec<CampaignRef>,
     /// The campaign of an image that accompanies text. It is weaker evidence.
     pub(crate) picture: Option<CampaignRef>,
+    /// The counts of all these campaigns, including the recipients of the message.
+    pub(crate) counts: Vec<Bulk>,
 }
 
 /// What the campaigns of a message need to know for a later clawback.
@@ -372,14 +374,17 @@ impl SpamFilter {
         let first =
             Bulk { recipients: input.accounts.len(), threshold: self.bulk_threshold(), ..Bulk::default() };
         let found = find(checksums);
-        let mut campaign_refs = CampaignRefs { content: vec![first_of(checksums, found)], picture: None };
+        let counts_of = |found: Option<(u64, Bulk)>| found.map_or(first, |(_, bulk)| bulk);
+        let content = vec![first_of(checksums, found)];
+        let mut campaign_refs = CampaignRefs { content, picture: None, counts: vec![counts_of(found)] };
         let mut bulk_picture = None;
         let mut bulk_file: Option<(String, Bulk)> = None;
         for (file, checksums) in counted {
             let found = find(&checksums);
+            campaign_refs.counts.push(counts_of(found));
             if file.is_image() {
                 campaign_refs.picture = Some(first_of(&checksums, found));
-                bulk_picture = Some((name_of(file), found.map_or(first, |(_, bulk)| bulk)));
+                bulk_picture = Some((name_of(file), counts_of(found)));
                 continue;
             }
             campaign_refs.content.push(first_of(&checksums, found));
@@ -390,12 +395,7 @@ impl SpamFilter {
         }
         stats::count_lookup(found.is_some());
         (
-            History {
-                bulk: Some(found.map_or(first, |(_, bulk)| bulk)),
-                bulk_file,
-                bulk_picture,
-                ..History::default()
-            },
+            History { bulk: Some(counts_of(found)), bulk_file, bulk_picture, ..History::default() },
             campaign_refs,
         )
     }
