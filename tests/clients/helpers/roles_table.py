@@ -420,6 +420,7 @@ TABLE = [
     ("POST /cold-tier/take-over", "operator"),
     ("GET /search-index", "operator"),
     ("POST /search-index/rebuild", "operator"),
+    ("POST /search-index/update", "operator"),
     ("POST /store/compact", "operator"),
     ("GET /erasures", "operator"),
     ("POST /erasures", "operator", {"account": "nobody"}),

@@ -35,6 +35,7 @@ def test_the_node_works_although_the_first_run_of_every_job_panics(tmp_path):
             send(node, ["far@elsewhere.test", node.accounts[1]["address"]])
             wait_for(lambda: relay.messages and queued(node) == [], "the delivery by the restarted sender")
             assert len(relay.messages) == 1
+            node.command("search-index", "update")
             node.process.send_signal(signal.SIGHUP)
             wait_for(lambda: "settings and certificates reloaded" in node.whole_log(), "the reload")
 

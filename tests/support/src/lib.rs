@@ -10,7 +10,7 @@ use estafette_directory::{
     Reply, Role,
 };
 use estafette_mailstore::{FeedbackObserver, MailStore};
-use estafette_node::{MeshNetwork, Peers};
+use estafette_node::{MeshNetwork, Network, Peers};
 use estafette_raft::{
     Error, Fault, FaultInjector, Group, GroupClient, GroupId, Machine, Node, NodeId, Timeouts,
 };
@@ -28,6 +28,10 @@ use tempfile::TempDir;
 pub struct Options {
     /// The settings of its store.
     pub storage: estafette_storage::Settings,
+    /// The settings of its mail store.
+    pub mail: estafette_mailstore::Settings,
+    /// Whether its Raft groups can have members on other nodes. Its folder must then hold an identity.
+    pub has_raft_peers: bool,
     /// Its directory, which may have an observer.
     pub directory: DirectoryMachine,
     /// Faults between the services and the control group.
@@ -38,7 +42,7 @@ pub struct Options {
     pub feedback: Option<Arc<dyn FeedbackObserver>>,
 }
 
-/// A store and its Raft groups, each with this node as the only member. It has no shard at first.
+/// A store and its Raft groups, which begin with this node as the only member. It has no shard at first.
 pub struct TestNode {
     /// Its mailboxes.
     pub mail: Arc<MailStore>,
@@ -56,7 +60,15 @@ impl TestNode {
         let folder = options.folder.unwrap_or_else(|| tempfile::tempdir().unwrap());
         let store = Store::open(&folder.path().join("store"), options.storage).unwrap();
         let settings = estafette_raft::Settings::new(folder.path().join("snapshots"));
-        let raft = Arc::new(Node::start(store.clone(), NodeId(1), settings).unwrap());
+        let network = Arc::new(
+            MeshNetwork::new(folder.path(), Default::default(), Endpoint::loopback(0), usize::MAX).unwrap(),
+        );
+        let raft = if options.has_raft_peers {
+            Node::connected(store.clone(), network.local_node().unwrap(), Arc::clone(&network) as _, settings)
+        } else {
+            Node::start(store.clone(), NodeId(1), settings)
+        };
+        let raft = Arc::new(raft.unwrap());
         let directory = options.directory.view();
         let control = raft.open(GroupId::CONTROL, Box::new(options.directory)).await.unwrap();
         control.ready().await.unwrap();
@@ -64,9 +76,6 @@ impl TestNode {
             Some(faults) => faulty_client(control, faults),
             None => GroupClient::new(control, Timeouts::default()),
         };
-        let network = Arc::new(
-            MeshNetwork::new(folder.path(), Default::default(), Endpoint::loopback(0), usize::MAX).unwrap(),
-        );
         network.connect(&raft).await.unwrap();
         let peers = Peers::new(
             &estafette_node::Settings::default(),
@@ -75,7 +84,7 @@ impl TestNode {
             control,
             directory,
         );
-        let settings = estafette_mailstore::Settings::default();
+        let settings = options.mail;
         let mail =
             MailStore::new(&settings, store, Arc::clone(&peers), Timeouts::default(), options.feedback, None);
         TestNode { mail, peers, network, folder }

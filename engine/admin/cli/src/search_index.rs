@@ -1,4 +1,4 @@
-//! `estafette search-index`: shows and rebuilds the search index of one node.
+//! `estafette search-index`: shows, updates and rebuilds the search index of one node.
 
 use crate::output::{Column, bytes, yes_no};
 use crate::{CliError, Context};
@@ -12,6 +12,8 @@ pub enum SearchIndexCommand {
     Status(Selection),
     /// Build the index again from the messages, in the background
     Rebuild(Selection),
+    /// Index the messages that wait for a full batch, in the background
+    Update(Selection),
 }
 
 #[derive(Args, Debug)]
@@ -42,6 +44,10 @@ impl SearchIndexCommand {
             SearchIndexCommand::Rebuild(selection) => {
                 let rebuild = api.query(&op::RebuildSearchIndex {}, &query(selection))?;
                 context.output.done(&rebuild, &format!("accounts queued for a rebuild: {}", rebuild.accounts))
+            }
+            SearchIndexCommand::Update(selection) => {
+                let update = api.query(&op::UpdateSearchIndex {}, &query(selection))?;
+                context.output.done(&update, &format!("accounts queued for an update: {}", update.accounts))
             }
         }
     }

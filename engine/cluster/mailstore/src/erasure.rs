@@ -144,12 +144,12 @@ impl MailStore {
         for group in self.peers.raft().groups() {
             group.read_barrier().await?;
         }
-        // A step of the indexer that has read the deleted rows must not write after the removal.
-        self.peers.jobs().wait_for_run("search-index").await;
-        self.peers.jobs().wait_for_run("search-index-cold").await;
+        let indexer = Arc::clone(&self.indexer);
         let store = self.store.clone();
         let directory = self.directory().clone();
         blocking(move || {
+            // A step of the indexer that has read the deleted rows must not write after the removal.
+            indexer.wait_for_steps();
             let mut after = None;
             while let Some(at) = estafette_search_index::next_indexed(&store, after)? {
                 after = Some(at);

@@ -1,5 +1,6 @@
 //! Reads the search index of an account, and tells the indexer what the reader found wanting.
 
+use crate::indexer::Request;
 use crate::{Error, MailStore};
 use estafette_mailbox::{AccountRef, AccountView};
 use estafette_search_index::{EmailFilter, EmailSearch, Need, Reader, Review, SortFields, SortKeys, Source};
@@ -49,8 +50,13 @@ impl MailStore {
     pub(crate) fn read_index<T>(&self, view: &AccountView, read: impl FnOnce(&mut Reader<'_>) -> T) -> T {
         let mut index = Reader::open(view);
         let result = read(&mut index);
-        if let Some(need) = index.need() {
-            self.indexer.request(view.at(), (need == Need::Repair).then_some(Review::Verify));
+        match index.need() {
+            Some(Need::Update) => self.indexer.request(view.at(), Request::default()),
+            Some(Need::Repair) => {
+                let request = Request { review: Some(Review::Verify), may_lag: true, ..Request::default() };
+                self.indexer.request(view.at(), request);
+            }
+            None => {}
         }
         result
     }

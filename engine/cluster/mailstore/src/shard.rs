@@ -634,10 +634,10 @@ mod tests {
         let store = Store::open(&folder.path().join("store"), Default::default()).unwrap();
         let watchers = Arc::new(Watchers::default());
         let count = Arc::new(Count(0.into()));
-        let _watches = [(Topic::Account(AccountId(1)), 1), (Topic::AllAccounts, 10)]
+        let _watches = [(Topic::Account(AccountId(1)), 1), (Topic::AllAccounts, 10), (Topic::AllEmails, 100)]
             .map(|(topic, token)| watchers.watch(topic, count.clone(), token));
         ShardMachine::new(SHARD, watchers, Arc::default()).load(&store.view()).unwrap();
-        assert_eq!(count.0.load(std::sync::atomic::Ordering::Relaxed), 1);
+        assert_eq!(count.0.load(std::sync::atomic::Ordering::Relaxed), 101);
     }
 
     /// Takes the shard off the node during a proposal, whose response is lost.

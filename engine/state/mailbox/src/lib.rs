@@ -123,4 +123,4 @@ pub use structure::{STRUCTURES_BYTES, Structures};
 pub use transfer::{Batch, Transfer};
 pub use uid_maps::{UID_MAPS_BYTES, UidMaps};
 pub use view::{AccountView, ChangeSet, Email, Mailbox};
-pub use watch::{Listener, Notification, Topic, Watch, Watchers};
+pub use watch::{EMAIL_BATCH, Listener, Notification, Topic, Watch, Watchers};

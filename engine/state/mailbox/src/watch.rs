@@ -13,6 +13,8 @@ use std::sync::Arc;
 
 /// The number of lock stripes in the registry.
 const STRIPES: usize = 64;
+/// [`Topic::Emails`] reports each new email whose ID is a multiple of this number.
+pub const EMAIL_BATCH: u64 = 64;
 
 /// The subject of a watch. It remains valid when the account moves to another shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -29,6 +31,12 @@ pub enum Topic {
     Documents(AccountId),
     /// The notifications of [`Topic::Documents`] for all accounts.
     AllDocuments,
+    /// The rare changes of an account that a search index must follow: another [`EMAIL_BATCH`] emails,
+    /// new cold emails, its deletion, and its arrival in another shard.
+    Emails(AccountId),
+    /// The notifications of [`Topic::Emails`] for all accounts. A notification with this topic itself
+    /// says that a snapshot has replaced the rows of a shard.
+    AllEmails,
 }
 
 impl Topic {
@@ -37,8 +45,9 @@ impl Topic {
             Topic::Mailbox(account, _)
             | Topic::Mailboxes(account)
             | Topic::Account(account)
-            | Topic::Documents(account) => Some(*account),
-            Topic::AllAccounts | Topic::AllDocuments => None,
+            | Topic::Documents(account)
+            | Topic::Emails(account) => Some(*account),
+            Topic::AllAccounts | Topic::AllDocuments | Topic::AllEmails => None,
         }
     }
 }
@@ -49,7 +58,7 @@ pub struct Notification {
     /// The subject that changed.
     pub topic: Topic,
     /// The mailbox's new HIGHESTMODSEQ, the number of the account's latest change, or
-    /// [`Notification::GONE`]. Unused for [`Topic::Mailboxes`] and [`Topic::Documents`].
+    /// [`Notification::GONE`]. Unused for the topics of names, documents and emails.
     pub modseq: ModSeq,
     /// The shard that applied the change.
     pub shard: ShardId,
@@ -69,6 +78,10 @@ impl Notification {
 
     pub(crate) fn of_documents(at: AccountRef) -> Notification {
         Notification { topic: Topic::Documents(at.account), modseq: ModSeq(0), shard: at.shard }
+    }
+
+    pub(crate) fn of_emails(at: AccountRef) -> Notification {
+        Notification { topic: Topic::Emails(at.account), modseq: ModSeq(0), shard: at.shard }
     }
 
     pub(crate) fn of_names(at: AccountRef) -> Notification {
@@ -138,6 +151,7 @@ impl Watchers {
             match notification.topic {
                 Topic::Account(_) => self.deliver(Topic::AllAccounts, notification),
                 Topic::Documents(_) => self.deliver(Topic::AllDocuments, notification),
+                Topic::Emails(_) => self.deliver(Topic::AllEmails, notification),
                 _ => {}
             }
         }
@@ -150,9 +164,10 @@ impl Watchers {
         }
     }
 
-    /// Wakes every watch of [`Topic::Account`] with the change number 0, after a snapshot has replaced
-    /// the rows of `shard`. This scans the whole registry.
+    /// Wakes every watch of [`Topic::Account`] and [`Topic::AllEmails`] with the change number 0, after a
+    /// snapshot has replaced the rows of `shard`. This scans the whole registry.
     pub fn wake_accounts(&self, shard: ShardId) {
+        self.deliver(Topic::AllEmails, Notification { topic: Topic::AllEmails, modseq: ModSeq(0), shard });
         for stripe in &self.stripes {
             for (topic, entries) in
                 stripe.0.lock().iter().filter(|(topic, _)| matches!(topic, Topic::Account(_)))

@@ -9,7 +9,13 @@ pub const METRICS: &[Metric] = &[
         Sessions,
         "estafette_search_indexed_messages_total",
         &[],
-        "Messages that were added to the search index.",
+        "Messages that this node has read and added to its search index.",
+    ),
+    counter(
+        Sessions,
+        "estafette_search_received_messages_total",
+        &[],
+        "Messages that entered the search index in segments from other nodes.",
     ),
     counter(
         Sessions,

@@ -1,9 +1,10 @@
-//! The search index and the sort keys, which each node derives from its own mailbox rows.
+//! The search index and the sort keys, which are derived from the mailbox rows.
 //!
 //! The index of an account is a manifest and a list of segments. A segment covers a range of email
 //! IDs, and holds the folded words of those emails with their postings, and their sort keys. A
 //! [`Reader`] turns a [`Filter`] into [`Candidates`], and the caller confirms the unproven ones on
-//! their [`Content`]. The [`Writer`] follows the account's emails. Every call here may block.
+//! their [`Content`]. The [`Writer`] follows the account's emails. It indexes them, or installs the
+//! segment that another replica has built. Every call here may block.
 //!
 //! Invariants:
 //! - The candidates include every match. An email that no intact segment covers is a candidate.
@@ -26,6 +27,7 @@ mod html;
 mod manifest;
 mod opaque;
 mod outline;
+mod parcel;
 mod reader;
 mod rows;
 mod snippet;
@@ -44,8 +46,9 @@ pub use email::{EmailFilter, EmailSearch, TERMS_MAX, TextField};
 pub use error::Error;
 pub use filter::Filter;
 pub use outline::Outlines;
+pub use parcel::{Format, Offer};
 pub use reader::{Candidates, Need, Reader, Status, Verdict};
-pub use rows::{key_range, next_indexed, remove, seal};
+pub use rows::{next_indexed, remove, seal};
 pub use snippet::Snippet;
 pub use sort::{SortAddress, SortFields, SortKeys};
-pub use writer::{Limits, Review, Writer};
+pub use writer::{Limits, Review, Step, Writer};

@@ -3,11 +3,11 @@
 //! The ranges of the segments ascend and do not overlap. Emails between and after them are not
 //! indexed.
 
-use crate::error::Damaged;
+use crate::error::{Damaged, Error};
 use crate::rows::{self, Cursor, Part};
 use crate::words::Fields;
 use bytes::Bytes;
-use estafette_mailbox::AccountView;
+use estafette_mailbox::{AccountView, EmailRow};
 use estafette_mime::FOLD_TABLES;
 use estafette_record::{Decode, Encode};
 use estafette_storage::{Batch, Family};
@@ -91,6 +91,23 @@ impl Manifest {
         batch.put(Family::Search, &key, rows::seal(&key, &payload));
     }
 
+    /// Returns the number for a new segment.
+    pub(crate) fn take_number(&mut self) -> u64 {
+        self.last_number = self.last_number.saturating_add(1);
+        self.last_number
+    }
+
+    /// Adds a segment that overlaps no other.
+    pub(crate) fn insert(&mut self, segment: Segment) {
+        self.segments.insert(self.overlapping(&segment.range).start, segment);
+    }
+
+    /// The positions of the segments that cover a part of a range of IDs.
+    pub(crate) fn overlapping(&self, range: &Range<u64>) -> Range<usize> {
+        let first = self.segments.partition_point(|segment| segment.range.end <= range.start);
+        first..self.segments.partition_point(|segment| segment.range.start < range.end).max(first)
+    }
+
     /// The position of the segment that covers an email.
     pub(crate) fn position_of(&self, email: EmailId) -> Option<usize> {
         let at = self.segments.partition_point(|segment| segment.range.end <= email.0);
@@ -105,21 +122,54 @@ impl Manifest {
     }
 }
 
-/// A segment in a snapshot.
+/// Iterates over the emails that the account has in a range of IDs, ascending.
+pub(crate) fn emails_in<'a>(
+    view: &'a AccountView,
+    range: &Range<u64>,
+) -> Result<impl Iterator<Item = Result<(EmailId, EmailRow), estafette_mailbox::Error>> + use<'a>, Error> {
+    let emails = view.emails_after(EmailId(range.start.saturating_sub(1)))?;
+    let end = range.end;
+    Ok(emails.take_while(move |email| !matches!(email, Ok((id, _)) if id.0 >= end)))
+}
+
+/// A segment with its rows.
 #[derive(Clone, Copy)]
 pub(crate) struct SegmentRows<'a> {
-    pub(crate) view: &'a AccountView,
+    origin: Origin<'a>,
     pub(crate) segment: &'a Segment,
 }
 
-impl SegmentRows<'_> {
+#[derive(Clone, Copy)]
+enum Origin<'a> {
+    Snapshot(&'a AccountView),
+    /// The payloads of the rows, in the order of [`Part::all`].
+    Memory(&'a [Bytes]),
+}
+
+impl<'a> SegmentRows<'a> {
+    pub(crate) fn stored(view: &'a AccountView, segment: &'a Segment) -> SegmentRows<'a> {
+        SegmentRows { origin: Origin::Snapshot(view), segment }
+    }
+
+    /// `payloads` are in the order of [`Part::all`].
+    pub(crate) fn in_memory(payloads: &'a [Bytes], segment: &'a Segment) -> SegmentRows<'a> {
+        SegmentRows { origin: Origin::Memory(payloads), segment }
+    }
+
     /// The number of its emails.
     pub(crate) fn len(self) -> usize {
         self.segment.emails.into()
     }
 
     pub(crate) fn read(self, part: Part) -> Result<Bytes, Damaged> {
-        rows::read(self.view.rows(), &part.key(self.view.at(), self.segment.number))?.ok_or(Damaged)
+        let payload = match self.origin {
+            Origin::Snapshot(view) => rows::read(view.rows(), &part.key(view.at(), self.segment.number))?,
+            Origin::Memory(payloads) => {
+                let mut all = Part::all(self.segment.fields).zip(payloads);
+                all.find(|(one, _)| *one == part).map(|(_, payload)| payload.clone())
+            }
+        };
+        payload.ok_or(Damaged)
     }
 
     /// Its emails, by ordinal. The row holds the differences between their IDs.

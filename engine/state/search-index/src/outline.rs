@@ -85,6 +85,21 @@ impl<'a> Outlines<'a> {
     }
 }
 
+/// Joins the records of ascending emails. It ends with the page that reaches `bytes_max`.
+pub(crate) fn export(view: &AccountView, emails: &[(EmailId, BlobHash)], bytes_max: usize) -> Vec<u8> {
+    let page_of = |(email, _): &(EmailId, BlobHash)| email.0 / PAGE_EMAILS;
+    let mut joined = Vec::new();
+    for neighbours in emails.chunk_by(|one, next| page_of(one) == page_of(next)) {
+        let page = read_page(view.rows(), view.at(), neighbours.first().map_or(0, page_of));
+        let is_wanted = |record: &Record<'_>| neighbours.iter().any(|(email, _)| *email == record.email);
+        records(&page).filter(is_wanted).for_each(|record| record.write(&mut joined));
+        if joined.len() >= bytes_max {
+            break;
+        }
+    }
+    joined
+}
+
 /// The records of the emails that one step indexes, by page.
 #[derive(Default)]
 pub(crate) struct NewOutlines(BTreeMap<u64, Vec<u8>>);
@@ -98,6 +113,21 @@ impl NewOutlines {
         }
     }
 
+    /// Takes the records of ascending `emails` from the result of [`export`]. It fails if one of them
+    /// was made from another blob.
+    pub(crate) fn import(joined: &[u8], emails: &[(EmailId, BlobHash)]) -> Result<NewOutlines, Damaged> {
+        let mut new = NewOutlines::default();
+        for record in records(joined) {
+            let found = emails.binary_search_by_key(&record.email, |(email, _)| *email);
+            let Some((_, blob)) = found.ok().and_then(|at| emails.get(at)) else { continue };
+            if !blob.0.starts_with(record.hash) {
+                return Err(Damaged);
+            }
+            record.write(new.0.entry(record.email.0 / PAGE_EMAILS).or_default());
+        }
+        Ok(new)
+    }
+
     /// Replaces the outlines in a range of email IDs.
     pub(crate) fn replace(
         self,
@@ -108,8 +138,9 @@ impl NewOutlines {
         self.write(view, range, |_| false, batch)
     }
 
-    /// Writes the pages that change. They are read from `view`, so one batch must not change a page twice.
-    fn write(
+    /// Adds these outlines, and removes the old ones in `range` unless `keeps` accepts them. The pages are
+    /// read from `view`, so one batch must not change a page twice.
+    pub(crate) fn write(
         mut self,
         view: &AccountView,
         range: &Range<u64>,

@@ -5,6 +5,7 @@ use crate::content::{Content, Source};
 use crate::error::{Damaged, Error};
 use crate::filter::{Filter, Selection};
 use crate::manifest::{Manifest, SegmentRows};
+use crate::parcel::{Offer, Parcel};
 use crate::rows::Part;
 use crate::sort::{self, Column, SortFields, SortKeys};
 use crate::writer::Limits;
@@ -129,7 +130,7 @@ impl<'a> Reader<'a> {
         }
         let mut found = Candidates { listed: Vec::new(), unindexed: self.manifest.gaps(self.view).collect() };
         for segment in &self.manifest.segments {
-            let rows = SegmentRows { view: self.view, segment };
+            let rows = SegmentRows::stored(self.view, segment);
             let selected = filter.select(rows).and_then(|Selection { proven, possible }| {
                 if !possible.is_empty() {
                     let verdict = |at| if proven.contains(at) { Verdict::Proven } else { Verdict::Possible };
@@ -146,6 +147,26 @@ impl<'a> Reader<'a> {
         }
         found.unindexed.sort_unstable_by_key(|range| (range.start, range.end));
         found
+    }
+
+    /// Packs the segment that covers the ID `from`, for a replica whose index lacks the emails from there on.
+    ///
+    /// # Errors
+    /// [`Error::Mailbox`].
+    pub fn offer(&mut self, from: EmailId) -> Result<Offer, Error> {
+        let Some(segment) = self.manifest.position_of(from).and_then(|at| self.manifest.segments.get(at))
+        else {
+            return Ok(Offer::NotIndexed);
+        };
+        if !Parcel::can_hold(segment) {
+            return Ok(Offer::Unfit);
+        }
+        let rows = SegmentRows::stored(self.view, segment);
+        let Ok(payloads) = Part::all(segment.fields).map(|part| rows.read(part)).collect() else {
+            self.is_damaged = true;
+            return Ok(Offer::Unfit);
+        };
+        Ok(Offer::Parcel(Parcel::new(self.view, segment, payloads, from)?.seal(self.view.at().account)))
     }
 
     /// Lists the indexed emails that are not [fully indexable](crate::is_fully_indexable), ascending.
@@ -179,7 +200,7 @@ impl<'a> Reader<'a> {
             let Range { start, end } = segment.range;
             let [start, end] = [start, end].map(|bound| order.partition_point(|(id, _)| id.0 < bound));
             let Some(covered @ [_, ..]) = order.get(start..end) else { continue };
-            let rows = SegmentRows { view: self.view, segment };
+            let rows = SegmentRows::stored(self.view, segment);
             let read = indexed_keys(rows, &columns, covered, &mut |at, keys| {
                 if let (Some(result), Some(item)) = (results.get_mut(at), items.get(at)) {
                     *result = Some(map(item, keys));

@@ -14,11 +14,11 @@ use estafette_types::{AccountId, ShardId};
 
 /// The version of the format, and of the words that a message yields. An index of another version
 /// is rebuilt.
-const VERSION: u8 = 3;
+pub(crate) const VERSION: u8 = 3;
 const CHECKSUM_BYTES: usize = 4;
 
 /// One row of a segment.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
     /// The email IDs, ascending. The position of an ID is the email's ordinal in the other rows.
     Emails,
@@ -59,7 +59,7 @@ fn end_key(at: AccountRef) -> Vec<u8> {
 }
 
 /// The keys of the index of an account. The first is that of its manifest.
-pub fn key_range(at: AccountRef) -> std::ops::Range<Vec<u8>> {
+fn key_range(at: AccountRef) -> std::ops::Range<Vec<u8>> {
     manifest_key(at)..end_key(at)
 }
 
@@ -77,13 +77,17 @@ pub fn seal(key: &[u8], payload: &[u8]) -> Vec<u8> {
 /// search can do without the index.
 pub(crate) fn read(rows: &impl Read, key: &[u8]) -> Result<Option<Bytes>, Damaged> {
     let Some(value) = rows.read(Family::Search, key).map_err(|_| Damaged)? else { return Ok(None) };
-    let value = value.into_bytes();
+    unseal(key, &value.into_bytes()).map(Some)
+}
+
+/// Verifies what [`seal`] has returned, and returns the payload.
+pub(crate) fn unseal(key: &[u8], value: &Bytes) -> Result<Bytes, Damaged> {
     let (covered, checksum) = value.split_last_chunk::<CHECKSUM_BYTES>().ok_or(Damaged)?;
     let expected = crc32c::crc32c_append(crc32c::crc32c(key), covered);
     if covered.first() != Some(&VERSION) || u32::from_be_bytes(*checksum) != expected {
         return Err(Damaged);
     }
-    Ok(Some(value.slice(1..covered.len())))
+    Ok(value.slice(1..covered.len()))
 }
 
 /// Returns the next account after `after` that has rows in the index.

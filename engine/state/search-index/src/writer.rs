@@ -4,15 +4,17 @@
 //! segments, indexes the first gap, or turns a stale segment into a gap. The manifest is the only
 //! state, so a crash loses at most the latest steps, and those are repeated.
 
+mod install;
+
 use crate::builder::Builder;
 use crate::content::{Content, Source};
 use crate::draft::{DamagedAt, Draft};
 use crate::error::{Damaged, Error};
-use crate::manifest::{Manifest, Segment, SegmentRows};
+use crate::manifest::{Manifest, Segment, SegmentRows, emails_in};
 use crate::outline::{self, NewOutlines};
 use crate::rows::{self, Part};
 use estafette_mailbox::cold::{self, ColdEmail};
-use estafette_mailbox::{AccountView, Change, EmailRow, read};
+use estafette_mailbox::{AccountView, Change, EMAIL_BATCH, read};
 use estafette_storage::{Batch, Family};
 use estafette_types::EmailId;
 use std::ops::Range;
@@ -37,7 +39,7 @@ pub(crate) const DROPPED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 /// The sizes of segments, in emails.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// New mail is indexed once there is this much. Scanning fewer emails is cheap.
+    /// New mail is indexed when an ID reaches a multiple of this number. Scanning fewer emails is cheap.
     pub batch_emails: u64,
     /// The most that one step indexes.
     pub step_emails: u16,
@@ -49,7 +51,7 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Limits {
-        Limits { batch_emails: 64, step_emails: 1024, segment_emails: 4096, merge_ratio: 7 }
+        Limits { batch_emails: EMAIL_BATCH, step_emails: 1024, segment_emails: 4096, merge_ratio: 7 }
     }
 }
 
@@ -73,8 +75,22 @@ pub struct Writer<'a> {
     batch: Batch,
     /// The highest ID of a cold email.
     last_cold: Option<EmailId>,
+    /// The emails with lower IDs are indexed however few they are.
+    due_below: u64,
 }
 
+/// What [`Writer::step`] does next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// It reads the messages from this ID on. [`Writer::install`] can take its place.
+    Index(EmailId),
+    /// It drops a segment that ends before this ID, so that its messages are read again.
+    Rebuild(EmailId),
+    /// It reads no message, or does nothing.
+    Other,
+}
+
+#[derive(PartialEq, Eq)]
 enum Work {
     /// Replaces the segments at these positions with one.
     Merge(Range<usize>),
@@ -104,12 +120,26 @@ impl<'a> Writer<'a> {
             manifest,
             batch: Batch::new(),
             last_cold: cold::last_email(view.rows(), view.at())?,
+            due_below: 0,
         })
     }
 
-    /// Whether the account has cold emails, and nothing has been indexed yet.
-    pub fn starts_cold(&self) -> bool {
-        self.last_cold.is_some() && self.manifest.last_number == 0
+    /// Makes the emails with IDs below `id` due, even if they do not complete a batch.
+    #[must_use]
+    pub fn due_below(self, id: u64) -> Writer<'a> {
+        Writer { due_below: id, ..self }
+    }
+
+    /// Says what [`Writer::step`] would do with the same arguments.
+    pub fn next_step(&self, limits: Limits, now_ms: u64) -> Step {
+        match self.plan(limits, now_ms) {
+            Some(Work::Build(gap)) => Step::Index(EmailId(gap.start)),
+            Some(Work::Drop(position)) => {
+                let segment = self.manifest.segments.get(position);
+                segment.map_or(Step::Other, |segment| Step::Rebuild(EmailId(segment.range.end)))
+            }
+            Some(Work::Merge(_)) | None => Step::Other,
+        }
     }
 
     /// Lists the cold emails that the next step reads, as far as the store cannot read them now.
@@ -122,7 +152,7 @@ impl<'a> Writer<'a> {
         if let Some(Work::Build(gap)) = self.last_cold.and_then(|_| self.plan(limits, now_ms))
             && self.has_cold(&gap)
         {
-            for email in self.emails(&gap)?.take(limits.step_emails.into()) {
+            for email in emails_in(self.view, &gap)?.take(limits.step_emails.into()) {
                 let (id, row) = email?;
                 if !self.source.store.can_read(&row.blob) {
                     lacking.extend(cold::email(self.view.rows(), self.view.at(), id)?);
@@ -147,16 +177,15 @@ impl<'a> Writer<'a> {
     /// [`Error`] if the store fails or the mailbox rows cannot be read. The index is then unchanged.
     pub fn step(mut self, limits: Limits, now_ms: u64) -> Result<bool, Error> {
         let unread = self.view.row().log.last - self.manifest.position;
-        if unread <= UNREAD_CHANGES_MAX && self.plan(limits, now_ms).is_none() {
+        let work = self.plan(limits, now_ms);
+        if unread <= UNREAD_CHANGES_MAX && work.is_none() {
             return Ok(false);
         }
-        if self.manifest.last_number == 0 {
-            // Segments outlive a manifest that was lost.
-            rows::remove(self.source.store, self.view.at())?;
-        }
-        // A new segment must not be ahead of the position in the log.
-        if self.read_log()? {
-            match self.plan(limits, now_ms) {
+        self.remove_orphans()?;
+        // A new segment must not be ahead of the position in the log. If the log changes the plan, the
+        // caller gets to see the new one first.
+        if self.read_log()? && self.plan(limits, now_ms) == work {
+            match work {
                 Some(Work::Merge(positions)) => self.merge(positions)?,
                 Some(Work::Build(gap)) => self.build(gap, limits)?,
                 Some(Work::Drop(position)) => self.discard(position)?,
@@ -174,7 +203,7 @@ impl<'a> Writer<'a> {
         let before = self.manifest.clone();
         self.read_log()?;
         for (position, segment) in before.segments.iter().enumerate().rev() {
-            let rows = SegmentRows { view: self.view, segment };
+            let rows = SegmentRows::stored(self.view, segment);
             if review >= Review::Verify && Part::all(segment.fields).any(|part| rows.read(part).is_err()) {
                 count_damage();
                 self.discard(position)?;
@@ -198,6 +227,11 @@ impl<'a> Writer<'a> {
             );
         }
         Ok(self.source.store.blob(&row.blob).ok().flatten().is_some_and(|blob| blob.verify().is_ok()))
+    }
+
+    /// Removes the segments that have outlived a lost manifest, before the first one is written.
+    fn remove_orphans(&self) -> Result<(), Error> {
+        if self.manifest.last_number == 0 { rows::remove(self.source.store, self.view.at()) } else { Ok(()) }
     }
 
     fn commit(mut self) -> Result<(), Error> {
@@ -241,9 +275,12 @@ impl<'a> Writer<'a> {
     fn plan(&self, limits: Limits, now_ms: u64) -> Option<Work> {
         let segments = &self.manifest.segments;
         let end = self.view.row().next_email.0;
+        let ends_batch = |gap: &Range<u64>| {
+            gap.start.checked_next_multiple_of(limits.batch_emails).is_some_and(|id| id < gap.end)
+        };
         // A search must not have to scan cold emails, however few they are.
         let is_due = |gap: &Range<u64>| {
-            gap.end < end || gap.end - gap.start >= limits.batch_emails || self.has_cold(gap)
+            gap.end < end || ends_batch(gap) || gap.start < self.due_below || self.has_cold(gap)
         };
         let merge = |at: usize| Some(at..at + merge_length(segments.get(at..)?, limits, now_ms)?);
         (0..segments.len())
@@ -253,22 +290,12 @@ impl<'a> Writer<'a> {
             .or_else(|| segments.iter().position(|segment| segment.is_stale).map(Work::Drop))
     }
 
-    fn emails(
-        &self,
-        range: &Range<u64>,
-    ) -> Result<impl Iterator<Item = Result<(EmailId, EmailRow), estafette_mailbox::Error>> + use<'a>, Error>
-    {
-        let emails = self.view.emails_after(EmailId(range.start.saturating_sub(1)))?;
-        let end = range.end;
-        Ok(emails.take_while(move |email| !matches!(email, Ok((id, _)) if id.0 >= end)))
-    }
-
     fn build(&mut self, mut range: Range<u64>, limits: Limits) -> Result<(), Error> {
         let mut builder = Builder::default();
         let mut mail_bytes = 0_u64;
         let mut outlines = NewOutlines::default();
         let mail_bytes_max = if self.has_cold(&range) { STEP_COLD_BYTES } else { STEP_MAIL_BYTES };
-        for email in self.emails(&range)? {
+        for email in emails_in(self.view, &range)? {
             let (id, row) = email?;
             mail_bytes = mail_bytes.saturating_add(row.size);
             if let Some(structure) = builder.add(id, row.size, Content::new(self.source, row.blob)) {
@@ -296,10 +323,12 @@ impl<'a> Writer<'a> {
         let has_dropped = segments.iter().any(|segment| segment.dropped > 0);
         let mut existing = Vec::new();
         if has_dropped {
-            existing = self.emails(&range)?.map(|email| email.map(|(id, _)| id)).collect::<Result<_, _>>()?;
+            existing = emails_in(self.view, &range)?
+                .map(|email| email.map(|(id, _)| id))
+                .collect::<Result<_, _>>()?;
         }
         let exists = |email: EmailId| !has_dropped || existing.binary_search(&email).is_ok();
-        let rows: Vec<_> = segments.iter().map(|segment| SegmentRows { view: self.view, segment }).collect();
+        let rows: Vec<_> = segments.iter().map(|segment| SegmentRows::stored(self.view, segment)).collect();
         let draft = match Draft::merge(&rows, exists) {
             Ok(draft) => draft,
             Err(DamagedAt(at)) => {
@@ -324,11 +353,8 @@ impl<'a> Writer<'a> {
     }
 
     fn insert(&mut self, draft: Draft, range: Range<u64>) {
-        let manifest = &mut self.manifest;
-        let position = manifest.segments.partition_point(|segment| segment.range.end <= range.start);
-        manifest.last_number = manifest.last_number.saturating_add(1);
-        let segment = draft.write(self.view.at(), manifest.last_number, range, &mut self.batch);
-        manifest.segments.insert(position, segment);
+        let segment = draft.write(self.view.at(), self.manifest.take_number(), range, &mut self.batch);
+        self.manifest.insert(segment);
     }
 
     fn drop_segments(&mut self, positions: Range<usize>) {

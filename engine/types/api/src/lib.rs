@@ -184,7 +184,7 @@ pub use search::{
     AccountQuery, AddressSuggestion, AddressSuggestionQuery, DomainOverview, DomainQuery, DomainUsage,
     SearchQuery, SearchResults,
 };
-pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild};
+pub use search_index::{SearchIndex, SearchIndexQuery, SearchIndexRebuild, SearchIndexUpdate};
 pub use send_as::SendAsGrant;
 pub use sending::{
     CustomerSending, CustomerSendingUpdate, DomainSending, DomainSendingUpdate, LimitValue,

@@ -35,3 +35,10 @@ pub struct SearchIndexRebuild {
     /// The number of accounts that were queued. It is 0 if the index is disabled.
     pub accounts: usize,
 }
+
+/// An update of the search index, which runs in the background.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct SearchIndexUpdate {
+    /// The number of accounts that were queued. It is 0 if the index is disabled.
+    pub accounts: usize,
+}

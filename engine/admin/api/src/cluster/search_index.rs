@@ -1,4 +1,4 @@
-//! Handlers for `/search-index`. Each node derives its own index, so they concern only this node.
+//! Handlers for `/search-index`. Each node has its own index, so they concern only this node.
 
 use crate::http::caller::Caller;
 use crate::http::extract::QueryParams;
@@ -15,6 +15,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes![
         op::GetSearchIndex => show,
         op::RebuildSearchIndex => rebuild,
+        op::UpdateSearchIndex => update,
     ]
 }
 
@@ -64,4 +65,14 @@ async fn rebuild(
     let by = caller.name(&api.directory());
     tracing::info!(by, accounts, "rebuild of the search index requested");
     Ok(Json(wire::SearchIndexRebuild { accounts }))
+}
+
+/// Handles [`op::UpdateSearchIndex`].
+async fn update(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::SearchIndexQuery>,
+) -> Result<Json<wire::SearchIndexUpdate>, ApiError> {
+    let accounts = api.mail.update_index(selected(&api, caller, &params)?).await?;
+    Ok(Json(wire::SearchIndexUpdate { accounts }))
 }

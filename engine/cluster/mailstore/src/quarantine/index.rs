@@ -36,7 +36,8 @@ impl Index {
         let mut shards = self.shards.lock();
         let Some(Entries { known, stale, is_settled }) = shards.get_mut(&shard) else { return };
         stale.extend(notifications.iter().filter_map(|notification| match notification.topic {
-            Topic::Account(_) | Topic::AllAccounts | Topic::Documents(_) | Topic::AllDocuments => None,
+            Topic::Account(_) | Topic::Documents(_) | Topic::Emails(_) => None,
+            Topic::AllAccounts | Topic::AllDocuments | Topic::AllEmails => None,
             Topic::Mailboxes(account) => Some(account),
             Topic::Mailbox(account, mailbox) => {
                 let is_quarantine = known.get(&account).is_some_and(|(id, _)| *id == mailbox);

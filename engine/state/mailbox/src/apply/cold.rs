@@ -9,6 +9,7 @@ use crate::email::EmailContent;
 use crate::key::Kind;
 use crate::read;
 use crate::rows::MessageState;
+use crate::watch::Notification;
 use estafette_storage::BlobHash;
 use estafette_types::EmailId;
 use std::collections::BTreeMap;
@@ -28,6 +29,7 @@ impl Applier<'_> {
                 }
                 state.fence_ms = times.fold(state.fence_ms, u64::max);
                 emails.iter().try_for_each(|one| self.place_in_pack(one))?;
+                self.notify(Notification::of_emails(self.at));
             }
             ColdAction::Recall(emails) if emails.len() <= COMMAND_MESSAGES_MAX => {
                 emails.iter().try_for_each(|(id, blob)| self.recall(*id, blob))?;

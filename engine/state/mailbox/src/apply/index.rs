@@ -18,6 +18,7 @@ use crate::messages::Placed;
 use crate::pages::Pages;
 use crate::read;
 use crate::rows::{MessageState, NameRow};
+use crate::watch::{EMAIL_BATCH, Notification};
 use estafette_types::{EmailId, MailboxId, MailboxName, ThreadId, Uid};
 use smallvec::smallvec;
 use std::collections::btree_map::Entry;
@@ -104,6 +105,9 @@ impl Applier<'_> {
         self.put(self.at.indexed(Kind::Email, email.0), content.encode());
         if content.cold.is_none() {
             self.tx.add_blob_ref(content.blob, self.at.shard.0, 1);
+        }
+        if email.0.is_multiple_of(EMAIL_BATCH) || content.cold.is_some() {
+            self.notify(Notification::of_emails(self.at));
         }
         self.changes.push(Change::Stored { email, thread, links: content.links });
         Ok(MessageState::new(email, thread, content.size, content.received_ms))

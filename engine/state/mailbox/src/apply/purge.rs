@@ -84,7 +84,7 @@ pub(super) fn delete_account(
                 tx.delete(Family::Row, mailbox.key(Kind::Mailbox, &[]));
                 notifications.push(Notification::of_mailbox(mailbox, Notification::GONE));
             }
-            notifications.push(Notification::of_names(at));
+            notifications.extend([Notification::of_names(at), Notification::of_emails(at)]);
             notifications.push(Notification::of_account(at, Notification::GONE.0));
             remove(at, AccountState::Purging, row, tx)
         }

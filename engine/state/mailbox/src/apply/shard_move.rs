@@ -180,7 +180,7 @@ pub(super) fn adopt(
                 }
             }
             notifications.extend([Notification::of_names(at), Notification::of_documents(at)]);
-            notifications.push(Notification::of_account(at, row.log.last));
+            notifications.extend([Notification::of_account(at, row.log.last), Notification::of_emails(at)]);
             put(at, AccountRow { state: AccountState::Live, installed: 0, ..row }, tx)
         }
         AccountState::Live => Ok(Response::Done),

@@ -4,7 +4,7 @@ use estafette_mailbox::{CHANGE_RETENTION_MS, Email};
 
 const EAGER: Limits = Limits { batch_emails: 1, ..SMALL };
 
-fn numbered(numbers: std::ops::RangeInclusive<u64>) -> Vec<String> {
+pub(super) fn numbered(numbers: std::ops::RangeInclusive<u64>) -> Vec<String> {
     numbers.map(|number| format!("Subject: letter {number}\r\n\r\nword{number}x common\r\n")).collect()
 }
 
@@ -184,14 +184,34 @@ fn new_mail_is_a_candidate_until_it_is_indexed_and_segments_merge() {
     fixture.add(&numbered(1..=1));
     assert!(!fixture.step(SMALL, NOW_MS) && fixture.index_rows().is_empty());
     assert_eq!(fixture.candidates(&body("absent")), [1]);
-    fixture.add(&numbered(2..=28));
-    fixture.settle(SMALL, NOW_MS);
+    fixture.add(&numbered(2..=27));
+    fixture.settle(Limits { batch_emails: 27, ..SMALL }, NOW_MS);
+    fixture.add(&numbered(28..=28));
     assert_eq!(fixture.segments(), [12, 12, 3]);
     // The manifest, the segments with three fields each, and a page of outlines.
     assert_eq!(fixture.index_rows().len(), 1 + 3 * 11 + 1);
     assert_eq!(fixture.candidates(&body("word17x")), [17, 28]);
     let status = Reader::open(&fixture.view()).status();
     assert_eq!((status.indexed, status.unindexed, status.stale), (27, 1, 0));
+}
+
+#[test]
+fn mail_is_due_at_the_end_of_a_batch_or_on_request() {
+    let fixture = Fixture::new();
+    let limits = Limits { batch_emails: 4, ..SMALL };
+    let next = |due_below| {
+        let view = fixture.view();
+        Writer::open(fixture.source(), &view).unwrap().due_below(due_below).next_step(limits, NOW_MS)
+    };
+    fixture.add(&numbered(1..=3));
+    assert_eq!([next(0), next(1), next(2)], [Step::Other, Step::Other, Step::Index(EmailId(1))]);
+    fixture.settle(EAGER, NOW_MS);
+    // The indexer is woken only by the end of a batch, so it must not wait for four more emails.
+    fixture.add(&numbered(4..=4));
+    assert_eq!(next(0), Step::Index(EmailId(4)));
+    fixture.settle(limits, NOW_MS);
+    fixture.review(Review::Rebuild);
+    assert_eq!(next(0), Step::Rebuild(EmailId(4)));
 }
 
 #[test]

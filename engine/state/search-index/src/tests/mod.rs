@@ -2,6 +2,7 @@
 
 mod examples;
 mod outlines;
+mod parcels;
 mod property;
 
 use crate::manifest::Manifest;

@@ -428,6 +428,22 @@ operations! {
         served: Locally,
     }
 
+    /// Starts indexing the messages that wait on this node for a full batch of their account.
+    UpdateSearchIndex() {
+        route: POST "/search-index/update",
+        query: SearchIndexQuery,
+        request: none,
+        response: 200 json(SearchIndexUpdate),
+        subject: None,
+        who: Operator,
+        token: Area(Cluster),
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Changes("search-index"),
+        duration: Long,
+        served: Locally,
+    }
+
     /// Lists the background jobs of this node, each with its last run and its last error.
     ListJobs() {
         route: GET "/status/jobs",
