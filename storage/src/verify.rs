@@ -280,7 +280,8 @@ impl Check<'_> {
         match name {
             Some(BlobRows { known: BlobState::Stored(stored), referrers }) => {
                 self.report.blobs += 1;
-                self.report.bytes += stored.len;
+                // The length of an undecodable row is the largest number.
+                self.report.bytes = self.report.bytes.saturating_add(stored.len);
                 self.report.holds += referrers.holds as u64;
                 if let Err(reason) = chunks.and_then(|()| self.check_location(&hash, &stored)) {
                     self.problem(Problem::Damaged { hash, reason });
