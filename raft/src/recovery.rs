@@ -105,10 +105,13 @@ pub fn replace(
     held_blobs(store, group, |holder, blobs| batch.release_blobs(blobs, holder))?;
     ranges().for_each(|(family, range)| batch.delete_range(family, range));
     batch.delete_range(Family::RaftMeta, keys::metas(group));
+    // After an interruption, the next start removes the counts. A replica without rows must have none.
+    let erasing = keys::meta(group, Meta::Erasing);
+    if let Some(references) = &references {
+        batch.put(Family::RaftMeta, erasing, references.scope.to_be_bytes());
+    }
     commit(store, std::mem::take(&mut batch), vec![Mark { group: group.0, ..Mark::default() }])?;
-    let Some(from) = from else {
-        return crate::snapshot::replace_references(store, group, FormerCounts::Any, references);
-    };
+    let Some(from) = from else { return crate::erase::finish(store, group) };
     for (family, range) in ranges() {
         for row in from.scan(family, range, Direction::Forward)? {
             let row = row?;
@@ -120,6 +123,7 @@ pub fn replace(
     }
     store.apply_batch(std::mem::take(&mut batch))?;
     crate::snapshot::replace_references(store, group, FormerCounts::Any, references)?;
+    batch.delete(Family::RaftMeta, erasing);
     held_blobs(from, group, |holder, blobs| {
         blobs.iter().for_each(|hash| batch.add_blob(NewBlob::absent(*hash, None)));
         batch.hold_blobs(blobs, holder);

@@ -264,16 +264,18 @@ impl Store {
         self.renew_manifest(stop)
     }
 
-    /// Rewrites the SST files that hold keys of `ranges`, as far as there is space and no `stop`.
-    pub(crate) fn rewrite(&self, family: Family, ranges: &[Range<Vec<u8>>], stop: &AtomicBool) {
+    /// Rewrites the SST files that hold keys of `ranges`. Returns false if it has left some of them, for
+    /// lack of space or because of `stop`.
+    pub(crate) fn rewrite(&self, family: Family, ranges: &[Range<Vec<u8>>], stop: &AtomicBool) -> bool {
         let database = self.database();
         let needed_bytes = database.table_bytes(family).min(TABLES_AT_ONCE_BYTES);
         for range in ranges {
             if stop.load(Ordering::Relaxed) || self.space().spare_bytes() <= needed_bytes {
-                return;
+                return false;
             }
             database.compact(family, range, true);
         }
+        true
     }
 
     /// Returns the size in bytes of the content files and the database, including the write-ahead log.

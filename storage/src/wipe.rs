@@ -109,7 +109,9 @@ impl Store {
         for family in &families {
             for ranges in accounts {
                 // RocksDB skips a range of which no file has a key.
-                self.rewrite(*family, ranges, stop);
+                if !self.rewrite(*family, ranges, stop) {
+                    return Err(Error::NotWiped { reason: IN_USE });
+                }
                 for range in ranges {
                     // A compaction reports no failure, so its effect is checked.
                     if self.has_covered_row(*family, range)? {

@@ -10,6 +10,7 @@
 //! - A row is deleted only once its holes are durable. A pass can be repeated.
 //! - A punch changes no byte outside its extents. It may include neighbouring bytes that are zero.
 
+use std::collections::HashSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
@@ -24,7 +25,7 @@ use rocksdb::WriteBatch;
 use rustix::fs::{FallocateFlags, SeekFrom};
 use rustix::io::Errno;
 
-use super::tail::{FILE_STEP, Stream, Tail};
+use super::tail::{Stream, Tail};
 use super::{EXTENT_BYTES, Extent};
 use crate::batch::Batch;
 use crate::blob;
@@ -32,7 +33,7 @@ use crate::committer::Shared;
 use crate::database::Database;
 use crate::error::Error;
 use crate::gc::within;
-use crate::key::prefix_range;
+use crate::key::{prefix_range, successor};
 
 const FREED: u8 = 0x09;
 /// A pass takes no further row once it has this many extents.
@@ -61,67 +62,95 @@ pub(crate) fn list(database: &Database, out: &mut WriteBatch, extents: &[Extent]
 /// Frees the extents that are listed by now. This call blocks.
 ///
 /// # Errors
-/// [`Error::Closed`] once `stop` is set, [`Error::Io`] if a file cannot be changed, or an error of `commit`.
+/// [`Error::Closed`] once `stop` is set, or an error of `commit`. [`Error::Io`] if a file cannot be
+/// changed, and [`Error::Damaged`] if a list cannot be decoded. All other extents are then freed.
 pub(crate) fn reclaim(shared: &Shared, commit: Commit<'_>, stop: &AtomicBool) -> Result<(), Error> {
     let _only_pass = shared.reclaiming.lock();
+    let mut unread = prefix_range(&[FREED]);
+    let mut failure = None;
     for _ in 0..PASSES_MAX {
-        if pass(shared, commit, stop)? < PASS_EXTENTS {
+        let lists = read_lists(&shared.database, &mut unread, &mut failure)?;
+        if lists.is_empty() {
+            break;
+        }
+        pass(shared, &lists, commit, stop, &mut failure)?;
+        if lists.iter().map(|list| list.extents.len()).sum::<usize>() < PASS_EXTENTS {
             break;
         }
     }
-    Ok(())
+    failure.map_or(Ok(()), Err)
 }
 
-/// Returns the number of extents that were freed.
-fn pass(shared: &Shared, commit: Commit<'_>, stop: &AtomicBool) -> Result<usize, Error> {
+/// Frees the extents of some lists. A file that cannot be changed sets `failure`, and its lists stay.
+fn pass(
+    shared: &Shared,
+    lists: &[List],
+    commit: Commit<'_>,
+    stop: &AtomicBool,
+    failure: &mut Option<Error>,
+) -> Result<(), Error> {
     let database = &shared.database;
-    let Listed { keys, mut extents } = Listed::read(database)?;
-    if keys.is_empty() {
-        return Ok(0);
-    }
     commit(Batch::checkpoint())?;
     let tails = [Tail::read(database, Stream::Committed)?, Tail::read(database, Stream::Spooled)?];
     // A file that these rows show as complete may be removed, so a crash must not undo them.
     commit(Batch::new())?;
+    let mut extents: Vec<Extent> = lists.iter().flat_map(|list| &list.extents).copied().collect();
     extents.sort_unstable();
+    let mut failed_files = HashSet::new();
     for of_file in extents.chunk_by(|one, other| one.file == other.file) {
         if stop.load(Ordering::Relaxed) {
             return Err(Error::Closed);
         }
         let file = of_file.first().map_or(0, |extent| extent.file);
-        let tail = tails.iter().flatten().find(|tail| tail.file % FILE_STEP == file % FILE_STEP);
-        let growing_at = tail.filter(|tail| tail.file == file).map(|tail| tail.end);
+        let growing_at = tails.iter().flatten().find(|tail| tail.file == file).map(|tail| tail.end);
         let path = database.content().path(file);
-        free(&path, &merged(of_file), growing_at).map_err(|error| Error::io(&path, error))?;
+        if let Err(error) = free(&path, &merged(of_file), growing_at) {
+            failure.get_or_insert(Error::io(&path, error));
+            failed_files.insert(file);
+        }
     }
     let mut out = WriteBatch::default();
-    keys.iter().for_each(|key| out.delete_cf(database.internal(), key));
-    shared.write_unsynced(out)?;
-    Ok(extents.len())
+    for list in lists {
+        if !list.extents.iter().any(|extent| failed_files.contains(&extent.file)) {
+            out.delete_cf(database.internal(), &list.key);
+        }
+    }
+    shared.write_unsynced(out)
 }
 
-/// The first rows that list extents.
-#[derive(Default)]
-struct Listed {
-    keys: Vec<Vec<u8>>,
+/// A row that lists freed extents.
+struct List {
+    key: Vec<u8>,
     extents: Vec<Extent>,
 }
 
-impl Listed {
-    fn read(database: &Database) -> Result<Listed, Error> {
-        let mut listed = Listed::default();
-        let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(prefix_range(&[FREED])));
-        rows.seek_to_first();
-        while let Some((key, value)) = rows.item().filter(|_| listed.extents.len() < PASS_EXTENTS) {
-            let extents = value.chunks(EXTENT_BYTES).map(Extent::decode).collect::<Option<Vec<_>>>();
-            let invalid = || Error::damaged(format!("row {key:02x?}"), "invalid list of freed extents");
-            listed.extents.extend(extents.ok_or_else(invalid)?);
-            listed.keys.push(key.to_vec());
-            rows.next();
+/// Reads the lists of one pass from the start of `unread`, which is advanced. A row that cannot be decoded
+/// sets `failure`, and is skipped.
+fn read_lists(
+    database: &Database,
+    unread: &mut Range<Vec<u8>>,
+    failure: &mut Option<Error>,
+) -> Result<Vec<List>, Error> {
+    let mut lists = Vec::new();
+    let mut count = 0;
+    let mut rows = database.db().raw_iterator_cf_opt(database.internal(), within(unread.clone()));
+    rows.seek_to_first();
+    while let Some((key, value)) = rows.item().filter(|_| count < PASS_EXTENTS) {
+        match value.chunks(EXTENT_BYTES).map(Extent::decode).collect::<Option<Vec<_>>>() {
+            Some(extents) => {
+                count += extents.len();
+                lists.push(List { key: key.to_vec(), extents });
+            }
+            None => {
+                let location = format!("row {key:02x?}");
+                failure.get_or_insert(Error::damaged(location, "invalid list of freed extents"));
+            }
         }
-        rows.status()?;
-        Ok(listed)
+        unread.start = successor(key);
+        rows.next();
     }
+    rows.status()?;
+    Ok(lists)
 }
 
 /// Joins the adjacent ones among sorted extents.

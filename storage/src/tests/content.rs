@@ -186,6 +186,28 @@ fn deleted_messages_free_their_blocks_and_then_their_files() {
     assert_consistent(&store);
 }
 
+#[test]
+fn a_file_that_cannot_be_changed_does_not_hold_up_the_others() {
+    let dir = tempfile::tempdir().unwrap();
+    let manual = Settings { content_file_bytes: 1000, commit_mode: CommitMode::Manual, ..settings() };
+    let store = open_with(dir.path(), manual);
+    let hashes = [0, 1, 2].map(|seed| put(&store, seed, SMALL));
+    let [first, second, _] = content_files(dir.path()).try_into().unwrap();
+    let aside = dir.path().join("aside");
+    fs::rename(&first, &aside).unwrap();
+    fs::create_dir(&first).unwrap();
+    for hash in &hashes[..2] {
+        release(&store, *hash, b"log");
+        assert!(matches!(store.collect_garbage(10), Err(Error::Io { .. })));
+    }
+    assert!(!second.exists());
+    assert!(store.wipe(&[], Duration::ZERO, &AtomicBool::new(false)).is_err());
+    fs::remove_dir(&first).unwrap();
+    fs::rename(&aside, &first).unwrap();
+    delete(&store, &[]);
+    assert!(!first.exists());
+}
+
 /// A message of zeros looks like a hole to the search for free blocks and for empty files.
 #[test]
 fn a_message_of_zeros_keeps_its_file() {

@@ -387,7 +387,8 @@ fn abandoned_blobs_are_reclaimed_without_rewriting_live_ones() {
     });
     store.flush().unwrap();
     assert!(blob_files(&store).len() > kept.len());
-    drop(given_up);
+    // The committer drops them in a callback, so no job can begin when only some of them are deleted.
+    store.commit(Batch::new(), Vec::new(), move |_| drop(given_up));
     settle(&store);
     let end = Instant::now() + Duration::from_secs(120);
     while blob_files(&store) != kept {

@@ -139,7 +139,11 @@ impl MailStore {
                     }
                 }
                 // A rebuild must read the messages, because the copy of another node may have the same fault.
-                Step::Rebuild(end) => task.own_below = task.own_below.max(end.0),
+                // They were indexed, so they are due even if they do not complete a batch.
+                Step::Rebuild(end) => {
+                    task.own_below = task.own_below.max(end.0);
+                    task.request.due_below = task.request.due_below.max(end.0);
+                }
                 Step::Other => {}
             }
             Ok(writer.step(limits, now_ms)?.then_some(Lane::Local))
