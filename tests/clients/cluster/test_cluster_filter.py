@@ -1,6 +1,8 @@
 """Tests the filter in clusters: shared counters and state, and cluster-wide retroactive junking.
 """
 
+import contextlib
+import pathlib
 import smtplib
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -157,6 +159,15 @@ def test_a_clawback_survives_the_loss_of_the_leader(three):
         dead.start()
 
 
+def is_journal_written(node):
+    """Whether the thread that writes the journal has done all its work. A kill before that may lose events."""
+    for thread in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+        with contextlib.suppress(OSError):
+            if "(filter-journal) S " in (thread / "stat").read_text():
+                return True
+    return False
+
+
 def test_unreplicated_events_of_a_killed_leader_are_recovered(tmp_path):
     """Meanwhile, the other nodes start the campaign with near-duplicate copies."""
     made = Cluster(tmp_path, nodes=3, accounts=6, config=CONFIG).start()
@@ -164,6 +175,7 @@ def test_unreplicated_events_of_a_killed_leader_are_recovered(tmp_path):
         dead, early, late = leader(strict(made), "shared-state"), made.accounts[1:4], made.accounts[4:6]
         for person in early:
             send(dead, person["address"], "early-offer", "Good morning, neighbour. " + PITCH)
+        mail.wait_for(lambda: is_journal_written(dead), "the write of the journal")
         dead.kill()
         for person in late:
             attempts(made, person, f"late-{person['username']}", PITCH + " Kindest regards.")

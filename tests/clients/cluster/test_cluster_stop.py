@@ -246,6 +246,8 @@ class Uploads:
         assert json.loads(self.http.getresponse().read())["size"] == len(self.MESSAGE)
 
 
+# Beside other tests, the first uploads would wait for their data for longer than a client may pause.
+@pytest.mark.tier("full", "cluster", "serial")
 @pytest.mark.parametrize("stopped", ["entry", "backend"])
 def test_transactions_finish_on_both_ends_of_a_proxy(cluster, stopped):
     """Each of the accounts is served by the entry node itself, or by any of three backends."""
