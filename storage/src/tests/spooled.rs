@@ -259,11 +259,14 @@ fn crash_while_spooling(open: fn(&Path) -> Store) {
     batch.add_blob(first);
     commit(&store, batch, vec![mark(1)]).unwrap();
     let acknowledged = log_len(store.dir());
+    let content_before = store.database().content().disk_bytes();
     let mut aborted = store.spool().unwrap();
     aborted.push(&text(2)).unwrap();
     let _finished = spooled(&store, 3, LEN);
     let end = log_len(store.dir());
+    let appended = store.database().content().disk_bytes() - content_before;
     assert!(end > acknowledged);
+    assert!(end + appended > acknowledged + 6 * CHUNK_BYTES as u64);
     let cuts = (0..=12).map(|step| acknowledged + (end - acknowledged) * step / 12);
     for (number, len) in cuts.enumerate() {
         let crashed = dir.path().join(number.to_string());
