@@ -246,7 +246,7 @@ class Uploads:
         assert json.loads(self.http.getresponse().read())["size"] == len(self.MESSAGE)
 
 
-# Beside other tests, the first uploads would wait for their data for longer than a client may pause.
+# Beside other tests, the first uploads wait for their data for most of a minute, and have been closed meanwhile.
 @pytest.mark.tier("full", "cluster", "serial")
 @pytest.mark.parametrize("stopped", ["entry", "backend"])
 def test_transactions_finish_on_both_ends_of_a_proxy(cluster, stopped):
