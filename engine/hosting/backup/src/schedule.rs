@@ -21,8 +21,11 @@ use tokio::time::Instant;
 const TICK: Duration = Duration::from_secs(5);
 /// The interval between listings of the repository.
 const LISTING_INTERVAL: Duration = Duration::from_secs(600);
-/// The interval between attempts at the same night's backup.
-const RETRY_INTERVAL: Duration = Duration::from_secs(3600);
+/// The interval between the first two attempts at a night's backup, if the first has failed. It doubles
+/// with each further attempt.
+const RETRY_INTERVAL_MIN: Duration = Duration::from_secs(15);
+/// The longest interval between attempts at the same night's backup.
+const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(3600);
 
 /// The first scheduled time after `now_ms`.
 pub(crate) fn next_ms(settings: &Settings, now_ms: u64) -> Option<u64> {
@@ -76,11 +79,32 @@ pub(crate) fn require_own(run: &mut Run, live: &Live) -> Result<(), Error> {
     )))
 }
 
-/// The last listing and the last attempt, each with the scheduled time that followed it.
+/// The latest attempt of this node at a nightly backup.
+struct Attempt {
+    /// The scheduled time that follows it.
+    next_ms: Option<u64>,
+    job: String,
+    began: Instant,
+    /// The number of earlier attempts for the same night.
+    earlier: u32,
+}
+
+impl Attempt {
+    /// The time from its start until the next attempt. The cause of a failure often passes quickly, as
+    /// when a node restarts.
+    fn retry_interval(&self, has_failed: bool) -> Duration {
+        if !has_failed {
+            return RETRY_INTERVAL_MAX;
+        }
+        RETRY_INTERVAL_MIN.saturating_mul(2_u32.saturating_pow(self.earlier)).min(RETRY_INTERVAL_MAX)
+    }
+}
+
 #[derive(Default)]
 struct State {
-    listing: Due<Option<u64>>,
-    attempted: Option<(Option<u64>, Instant)>,
+    /// The last listing, with the scheduled time that followed it and whether a retry was due.
+    listing: Due<(Option<u64>, bool)>,
+    attempt: Option<Attempt>,
     /// The time of the last look at the clock, in ms since 1970.
     looked_ms: u64,
 }
@@ -99,23 +123,26 @@ async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
     }
     crate::continuous::withdraw_future_time(&backups, now_ms);
     let next = next_ms(&backups.environment.settings, now_ms);
+    let previous = state.attempt.as_ref().filter(|attempt| attempt.next_ms == next);
+    let earlier = previous.map_or(0, |attempt| attempt.earlier.saturating_add(1));
+    let may_attempt = previous.is_none_or(|attempt| {
+        attempt.began.elapsed() >= attempt.retry_interval(backups.has_failed(&attempt.job))
+    });
     // A member that has lost its disk must not make an empty server the cluster's newest backup.
-    if peers.awaits_cluster() || !state.listing.begin(next, LISTING_INTERVAL) {
+    if peers.awaits_cluster() || !state.listing.begin((next, may_attempt), LISTING_INTERVAL) {
         return Ok(NotDue);
     }
     // If the repository cannot be listed, the backup fails too, and shows the reason.
     let listed = observe(&backups).await;
     let is_done = next.is_none_or(|next| listed.as_ref().is_ok_and(|items| has_backup(items, next)));
-    let was_attempted =
-        state.attempted.is_some_and(|(night, at)| night == next && at.elapsed() < RETRY_INTERVAL);
-    if !is_done && !was_attempted {
+    if !is_done && may_attempt {
         // An election at the scheduled time must not postpone the backup until the next listing.
         peers.directory_barrier().await.inspect_err(|_| state.listing = Due::default())?;
         let by = Requester { actor: Actor::System, origin: Origin::Internal, only: None };
         if backups.node_for(&wire::BackupLocation::default()).await == peers.id()
-            && backups.submit_here(Task::Scheduled, by).is_ok()
+            && let Ok(job) = backups.submit_here(Task::Scheduled, by)
         {
-            state.attempted = Some((next, Instant::now()));
+            state.attempt = Some(Attempt { next_ms: next, job: job.id, began: Instant::now(), earlier });
         }
     }
     listed.map_err(|error| format!("cannot list the backups: {error}"))?;
@@ -136,6 +163,16 @@ mod tests {
         assert_eq!(at("02:00", DAY_MS + two - 1), Some(DAY_MS + two));
         assert_eq!(at("02:00", DAY_MS + two), Some(2 * DAY_MS + two));
         assert_eq!([at("", 0), at("24:00", 0), at("2", 0)], [None; 3]);
+    }
+
+    #[test]
+    fn only_a_failed_attempt_is_repeated_soon() {
+        let seconds = |earlier, has_failed| {
+            let attempt = Attempt { next_ms: None, job: String::new(), began: Instant::now(), earlier };
+            attempt.retry_interval(has_failed).as_secs()
+        };
+        assert_eq!([0, 1, 7, 8, 99].map(|earlier| seconds(earlier, true)), [15, 30, 1920, 3600, 3600]);
+        assert_eq!(seconds(0, false), 3600);
     }
 
     #[test]

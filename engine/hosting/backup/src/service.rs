@@ -362,6 +362,14 @@ impl Backups {
         });
     }
 
+    /// Whether a job of this node has failed. A job that has been forgotten has not.
+    pub(crate) fn has_failed(&self, id: &str) -> bool {
+        self.jobs.lock().iter().any(|job| {
+            let status = job.status.lock();
+            status.id == id && matches!(status.state, State::Failed)
+        })
+    }
+
     /// The jobs that a reader may see, newest first.
     fn visible(&self, reader: Option<AccountId>) -> Vec<Arc<Job>> {
         self.jobs
