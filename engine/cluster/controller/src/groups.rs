@@ -10,7 +10,7 @@
 
 use crate::{ClusterController, Error};
 use estafette_directory::{NodeState, ShardMove};
-use estafette_node::job::{Done, Job, JobResult, Jobs};
+use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +20,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// The interval between passes over all shards while the replicas are as wanted and nothing changes.
+const QUIET_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The shards of which this node should have a replica.
 fn wanted(cluster: &ClusterController, placements: &BTreeMap<ShardId, Vec<NodeId>>) -> BTreeSet<ShardId> {
@@ -134,25 +136,40 @@ pub(crate) fn start(cluster: &Arc<ClusterController>, jobs: &mut Jobs) {
     jobs.add_with_state(job, cluster, |cluster, state| Box::pin(follow(cluster, state)));
 }
 
+/// What the job remembers between its runs.
+#[derive(Default)]
+struct State {
+    /// Since when the other nodes have rejected this one.
+    removed_since: Option<Instant>,
+    placement: Placement,
+    /// The last pass that left no work, with the revision of the directory and the shards with moves.
+    pass: Due<(u64, BTreeSet<ShardId>)>,
+}
+
 /// Keeps the local replicas and the mesh's node list in step with the directory.
-async fn follow(
-    cluster: Arc<ClusterController>,
-    (removed_since, before): &mut (Option<Instant>, Placement),
-) -> JobResult {
-    match *removed_since {
-        _ if !cluster.peers.is_joined() || !looks_removed(&cluster) => *removed_since = None,
-        None => *removed_since = Some(Instant::now()),
+async fn follow(cluster: Arc<ClusterController>, state: &mut State) -> JobResult {
+    match state.removed_since {
+        _ if !cluster.peers.is_joined() || !looks_removed(&cluster) => state.removed_since = None,
+        None => state.removed_since = Some(Instant::now()),
         Some(since) if since.elapsed() > REMOVED_FOR => {
             cluster.removed.store(true, Ordering::Relaxed);
         }
         Some(_) => {}
     }
+    // A pass takes time in proportion to the nodes and shards of the whole cluster.
+    let inputs = (cluster.peers.directory().revision(), cluster.shards_with_moves());
+    if !state.pass.begin(inputs, QUIET_INTERVAL) {
+        return Ok(NotDue);
+    }
     cluster.peers.sync_nodes();
     let synced = sync_replicas(&cluster).await;
-    let now = placement_state(&cluster);
-    if now != *before {
+    if !matches!(synced, Ok(true)) {
+        state.pass = Due::default();
+    }
+    let placement = placement_state(&cluster);
+    if placement != state.placement {
         cluster.mail.notify_remote_watchers();
-        *before = now;
+        state.placement = placement;
     }
     synced.map_err(|error| format!("cannot open or close a shard replica: {error}"))?;
     Ok(Done)
@@ -167,7 +184,8 @@ fn placement_state(cluster: &ClusterController) -> Placement {
     (cluster.mail.shards().all(), directory.shard_moves().copied().collect(), directory.last_shard_move())
 }
 
-async fn sync_replicas(cluster: &ClusterController) -> Result<(), Error> {
+/// Opens and closes replicas. Returns whether they were all as wanted, so that no work is left.
+async fn sync_replicas(cluster: &ClusterController) -> Result<bool, Error> {
     // After a rollback, only the current directory names all shards in which this node votes.
     let raft = cluster.peers.raft();
     let may_end_rebuild = raft.rollback().is_some() && cluster.peers.directory_barrier().await.is_ok();
@@ -178,10 +196,12 @@ async fn sync_replicas(cluster: &ClusterController) -> Result<(), Error> {
     }
     let placements = cluster.peers.directory().read().placements();
     let wanted = wanted(cluster, &placements);
+    let mut is_settled = raft.rollback().is_none() && cluster.mail.shards().learned().is_empty();
     for (shard, replicas) in placements.iter().filter(|(shard, _)| !wanted.contains(shard)) {
         if cluster.mail.shards().is_open(*shard) {
+            is_settled = false;
             leave(cluster, *shard, replicas).await?;
         }
     }
-    Ok(())
+    Ok(is_settled)
 }
