@@ -49,7 +49,7 @@ pub enum Error {
     /// The store has lost acknowledged commits. This error is fatal for a standalone node.
     #[error(
         "the store in {dir} ends at commit {found}, but commit {expected} was acknowledged: {reason}. Nothing \
-         was changed. Restore a backup, or let the node catch up from its cluster"
+         was changed. Restore a backup, or replace the node if it belongs to a cluster"
     )]
     Behind {
         /// The data directory.

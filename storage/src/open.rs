@@ -52,6 +52,11 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
     let db_dir = dir.join("db");
     let watermark_path = dir.join("watermark");
     let exists = has_database(dir);
+    if !exists && has_content(dir) {
+        // A new database names no content, so the recovery would remove all files.
+        let reason = "the database is missing, although content files exist";
+        return Err(Error::damaged(db_dir.display().to_string(), reason));
+    }
     prepare(dir, &watermark_path, exists)?;
     // This comes first, because opening the database may need the reserved space.
     let space = Space::of(dir, settings.min_free_bytes)?;
@@ -85,6 +90,12 @@ pub(crate) fn open(dir: &Path, settings: &Settings) -> Result<Opened, Error> {
 
 pub(crate) fn has_database(dir: &Path) -> bool {
     dir.join("db/CURRENT").exists()
+}
+
+fn has_content(dir: &Path) -> bool {
+    let files = fs::read_dir(dir.join("content")).into_iter().flatten().flatten();
+    // The folder may be the root of a file system, with `lost+found` in it.
+    files.map(|file| file.path()).any(|path| path.extension().is_some_and(|suffix| suffix == "content"))
 }
 
 fn lock(dir: &Path) -> Result<FolderLock, Error> {
@@ -131,7 +142,7 @@ fn prepare(dir: &Path, watermark: &Path, exists: bool) -> Result<(), Error> {
             return Err(Error::damaged(
                 watermark.display().to_string(),
                 "the watermark is missing, so lost writes cannot be detected; restore a backup, \
-                 or let the node catch up from its cluster",
+                 or replace the node if it belongs to a cluster",
             ));
         }
         WatermarkFile::create(watermark)?;

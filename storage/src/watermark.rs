@@ -108,7 +108,7 @@ impl WatermarkFile {
             Error::damaged(
                 path.display().to_string(),
                 "both slots of the watermark are damaged, so lost writes cannot be detected; \
-                 restore a backup, or let the node catch up from its cluster",
+                 restore a backup, or replace the node if it belongs to a cluster",
             )
         })?;
         if broken > 0 {

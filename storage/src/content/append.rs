@@ -8,11 +8,12 @@
 //!   log suffices. The next sync of the file deletes all redo rows.
 //! - A spool syncs the file on its own thread, before it yields a blob that can be committed.
 //!
-//! A failed sync fails the store, because the kernel reports it only once.
+//! A failed sync fails the store, because the kernel reports it only once. So does the removal of a file
+//! that is being appended to, because nobody could read its further chunks.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -68,6 +69,7 @@ pub(crate) struct OpenFile {
     number: u32,
     path: PathBuf,
     file: File,
+    inode: u64,
     /// The length up to which rows name the bytes.
     written: AtomicU64,
     /// The length that is durable. The lock is held during a sync, so that no other thread can find the
@@ -80,8 +82,17 @@ impl OpenFile {
     fn open(content: &ContentFiles, tail: &Tail) -> io::Result<OpenFile> {
         let path = content.path(tail.file);
         let file = if tail.end == 0 { create(&path)? } else { OpenOptions::new().write(true).open(&path)? };
+        let inode = file.metadata()?.ino();
         let written = AtomicU64::new(tail.end);
-        Ok(OpenFile { number: tail.file, path, file, written, synced: Mutex::new(tail.synced) })
+        Ok(OpenFile { number: tail.file, path, file, inode, written, synced: Mutex::new(tail.synced) })
+    }
+
+    /// Fails unless the path, by which readers open the file, still leads to it.
+    fn check_path(&self) -> io::Result<()> {
+        if fs::metadata(&self.path)?.ino() == self.inode {
+            return Ok(());
+        }
+        Err(io::Error::other("the file has been replaced"))
     }
 
     /// Makes the first `end` bytes durable, unless another call has done so. This call blocks.
@@ -250,6 +261,7 @@ impl Appender {
             None => Arc::new(OpenFile::open(content, &self.tail).map_err(failed)?),
         };
         self.file = Some(Arc::clone(&file));
+        file.check_path().map_err(failed)?;
         if let Err(error) = file.file.write_all_at(&append.bytes, append.offset) {
             self.discard_unnamed(&file);
             return Err(failed(error));

@@ -88,8 +88,8 @@ fn remove_from(content: &ContentFiles, first: u32) -> Result<(), Error> {
 fn lost(path: &Path, len: Option<u64>, synced: u64) -> Error {
     let found = len.map_or("the file is missing".to_owned(), |len| format!("the file ends at byte {len}"));
     let reason = format!(
-        "{found}, but {synced} bytes were acknowledged; restore a backup, or let the node catch up from \
-         its cluster"
+        "{found}, but {synced} bytes were acknowledged; to give up only the messages in the lost part, \
+         extend the file with `truncate --size {synced}`"
     );
     Error::damaged(path.display().to_string(), reason)
 }

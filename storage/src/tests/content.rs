@@ -161,6 +161,38 @@ fn a_start_detects_that_synced_content_is_lost() {
 }
 
 #[test]
+fn nothing_is_acknowledged_into_a_file_that_has_been_removed_or_replaced() {
+    for is_replaced in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(dir.path());
+        put(&store, 0, SMALL);
+        let [file] = content_files(dir.path()).try_into().unwrap();
+        let bytes = fs::read(&file).unwrap();
+        fs::remove_file(&file).unwrap();
+        if is_replaced {
+            fs::write(&file, bytes).unwrap();
+        }
+        let mut batch = Batch::new();
+        batch.add_blob(NewBlob::of(vec![noise(1, SMALL).into()]));
+        assert!(matches!(store.commit_and_wait(batch), Err(Error::Failed { .. })));
+    }
+}
+
+#[test]
+fn content_files_without_a_database_are_left_alone() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(&dir.path().join("store"));
+    put(&store, 0, SMALL);
+    drop(store);
+    let moved = dir.path().join("moved");
+    fs::create_dir(&moved).unwrap();
+    fs::rename(dir.path().join("store/content"), moved.join("content")).unwrap();
+    let error = Store::open(&moved, settings()).unwrap_err();
+    assert!(error.to_string().contains("the database is missing"), "{error}");
+    assert_eq!(content_files(&moved).len(), 1);
+}
+
+#[test]
 fn deleted_messages_free_their_blocks_and_then_their_files() {
     const COUNT: u64 = 400;
     let dir = tempfile::tempdir().unwrap();

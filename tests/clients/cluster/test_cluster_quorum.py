@@ -15,6 +15,7 @@ import urllib.request
 
 import pytest
 
+import backups
 import mail
 from api import metrics
 from clustered import CONFIG, configure, deliver, equal, found, group_of, leader, text
@@ -313,6 +314,10 @@ def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
     own_cluster.start()
     first, second, survivor = own_cluster.nodes
     accounts = own_cluster.accounts[1:]
+    # This message is spooled.
+    large = backups.message("large", 3 << 19)
+    owner = own_cluster.accounts[0]
+    deliver(first, owner, large)
     for account in accounts:
         deliver(first, account, text("kept"))
     equal(own_cluster)
@@ -360,6 +365,9 @@ def test_a_survivor_recovers_and_founds_a_new_cluster(own_cluster):
     equal(own_cluster)
     for node in own_cluster.nodes:
         assert found(node, accounts[0]) == [text("kept"), text("afterwards")]
+        assert found(node, owner) == [large]
+    own_cluster.stop()
+    survivor.command("check")
 
 
 def test_a_recovery_can_be_forced_beside_nodes_that_hang(own_cluster):

@@ -6,6 +6,7 @@ from api import metrics
 from clustered import CONFIG, deliver, group_of, leader, text
 from mail import imap, wait_for
 from nodes import Cluster
+from test_cluster_move import move, other_shard
 from test_search_index import BATCH, search, status
 
 pytestmark = pytest.mark.tier("full", "cluster")
@@ -90,3 +91,15 @@ def test_an_update_indexes_the_rest_once(three_nodes):
     wait_indexed(cluster.nodes, account, 5)
     assert sum(count(node, "indexed") for node in cluster.nodes) == 5
     assert [read_by_search(node, account, 2) for node in cluster.nodes] == [0, 0, 0]
+
+
+def test_an_account_that_has_migrated_is_indexed_once_more(three_nodes):
+    cluster = three_nodes
+    account = cluster.accounts[1]
+    deliver(cluster.any(), account, *letters(1, BATCH))
+    wait_indexed(cluster.nodes, account, BATCH)
+    before = sum(count(node, "indexed") for node in cluster.nodes)
+    move(cluster, account, other_shard(cluster, account))
+    wait_indexed(cluster.nodes, account, BATCH)
+    assert sum(count(node, "indexed") for node in cluster.nodes) - before == BATCH
+    assert [read_by_search(node, account, 7) for node in cluster.nodes] == [0, 0, 0]
