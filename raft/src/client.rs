@@ -86,9 +86,10 @@ impl Deadline {
         self.began.elapsed() >= self.leader
     }
 
-    /// Returns whether the extra time for trying other groups has passed as well.
-    pub fn fallback_expired(self) -> bool {
-        self.began.elapsed() >= self.leader + FALLBACK_TIME
+    /// Returns whether the extra time for trying other groups has passed as well. The caller has been trying
+    /// them `since` then. It gets that time even if the operation has long waited for an outcome before.
+    pub fn fallback_expired(self, since: Instant) -> bool {
+        Instant::now() >= since.max(self.began + self.leader) + FALLBACK_TIME
     }
 
     /// Returns when `timeout` expires if it last started at `since`, or else with the operation.
@@ -330,6 +331,19 @@ mod tests {
             ..Timeouts::default()
         };
         timeouts.from_now()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn other_groups_are_tried_even_after_a_long_wait_for_an_outcome() {
+        let deadline = wait();
+        let at_once = Instant::now();
+        sleep(FALLBACK_TIME).await;
+        assert!(!deadline.fallback_expired(at_once), "the wait for a leader comes first");
+        sleep(Duration::from_secs(60)).await;
+        let late = Instant::now();
+        assert!(deadline.fallback_expired(at_once) && !deadline.fallback_expired(late));
+        sleep(FALLBACK_TIME).await;
+        assert!(deadline.fallback_expired(late));
     }
 
     /// Runs scripted attempts. Returns the outcome, the number of attempts and the elapsed

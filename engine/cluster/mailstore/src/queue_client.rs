@@ -255,6 +255,7 @@ impl QueueClient {
         blobs: &[NewBlob],
         deadline: Deadline,
     ) -> Result<ShardId, Error> {
+        let since = tokio::time::Instant::now();
         let mut problem = Error::NoQueue;
         for one in [deadline.without_leader_wait(), deadline] {
             for shard in shards {
@@ -268,7 +269,7 @@ impl QueueClient {
                     }
                     // Trying another shard could duplicate the entry.
                     Err(error) if error.is_uncertain() || !error.is_shard_unavailable() => return Err(error),
-                    Err(error) if deadline.fallback_expired() => return Err(error),
+                    Err(error) if deadline.fallback_expired(since) => return Err(error),
                     Err(error) => problem = error,
                 }
             }
