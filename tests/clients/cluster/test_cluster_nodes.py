@@ -100,7 +100,9 @@ def test_a_node_that_no_leader_reaches_is_not_ready(three):
     configure(lost, f'advertise = "{new_address(lost)}"', f'listen = "{new_address(lost)}"')
     changed = change_password(first, account)
     lost.start()
-    assert "a leader to reach it" in waits_for(lost)
+    # After three seconds, the probes have also shown that the link is broken.
+    reason = waits_for(lost)
+    assert "a leader to reach it" in reason or "which leads a group, is broken" in reason, reason
     assert "UNAVAILABLE" in refusal(lost, account)
     for node in first, lost:
         report = json.loads(node.command("cluster", "status", "--json").stdout)
