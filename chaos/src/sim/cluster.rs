@@ -177,6 +177,7 @@ impl Cluster {
         let crashed = disks.freeze(&live.folder).and_then(|()| {
             // A pending commit has usually been written. Its fsync comes after the freeze, and is ignored.
             let is_written = live.store.has_queued_commits() && !random.one_in(8) && live.store.commit_step();
+            disks.accept_content_syncs(&live.folder)?;
             disks.losses.all += u64::from(loss == Loss::Power);
             disks.losses.before_sync += u64::from(loss == Loss::Power && is_written);
             disks.crash(&live.folder, &self.folder(id, life), loss, random)

@@ -154,6 +154,22 @@ impl Disks {
         Ok(())
     }
 
+    /// Counts the syncs of content files since [`Disks::freeze`], and no others. A commit syncs its content
+    /// before it writes to the write-ahead log, so a crash that leaves this write has also left the content.
+    pub(super) fn accept_content_syncs(&mut self, folder: &Path) -> Result<(), ChaosError> {
+        let synced_at_crash = self.synced.clone();
+        let contents_at_crash = self.contents.clone();
+        self.look()?;
+        self.contents = contents_at_crash;
+        let synced_now = std::mem::replace(&mut self.synced, synced_at_crash);
+        for path in files(folder)?.iter().filter(|path| path.extension().is_some_and(|end| end == "content"))
+        {
+            let inode = fs::metadata(path).map_err(ChaosError::file(path))?.ino();
+            self.synced.extend(synced_now.get(&inode).map(|len| (inode, *len)));
+        }
+        Ok(())
+    }
+
     /// Copies a directory in its state after the crash. Call [`Disks::freeze`] first.
     pub(super) fn crash(
         &mut self,
