@@ -177,12 +177,12 @@ impl Estimate {
                 self.witness(now).map_or(self.trusted.origin_ms, |witness| witness.origin_ms)
             }
             ClockState::Disputed { .. } if self.is_vouched => self.trusted.origin_ms,
-            // A log's time cannot go back, so the earliest clock does the least harm, unless the log
-            // itself proves it wrong.
+            // A log's time cannot go back, so the clock that is nearest to it does the least harm. If that
+            // one is behind the log, a clock that is far ahead is no better.
             ClockState::Disputed { .. } => {
                 let floor_ms = log_ms.saturating_sub(now.monotonic_ms).saturating_sub_unsigned(TOLERANCE_MS);
                 let origins = self.samples(now).map(|peer| peer.origin_ms).chain([own_ms]);
-                origins.filter(|origin_ms| *origin_ms >= floor_ms).min().unwrap_or(floor_ms)
+                origins.min_by_key(|origin_ms| origin_ms.abs_diff(floor_ms)).unwrap_or(floor_ms).max(floor_ms)
             }
             ClockState::Jumped { .. } if self.holds_back(now) => self.trusted.origin_ms,
             // What is stamped too early would expire early, once the clock has been corrected.

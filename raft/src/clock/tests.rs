@@ -159,6 +159,13 @@ fn a_dispute_lasts_and_ignores_a_clock_that_is_behind_the_log() {
 }
 
 #[test]
+fn a_peer_that_is_a_little_behind_the_log_does_not_make_a_wrong_clock_right() {
+    let mut node = Node::new(5, 30 * DAY);
+    assert_eq!(node.probe(&[-HOUR]), Disputed { offset_ms: 30 * DAY + HOUR });
+    assert!((-HOUR..=0).contains(&node.stamp_error()), "{}", node.stamp_error());
+}
+
+#[test]
 fn an_operator_cannot_overrule_a_majority() {
     let mut node = Node::settled(3);
     node.set_error(DAY);
