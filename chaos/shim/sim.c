@@ -7,16 +7,12 @@
                   native byte order)
 
    Time does not advance while the thread runs. When the thread would block in epoll_wait or a
-   sleep, time jumps to the end of the wait, unless a helper thread is doing blocking work for it.
-   Helpers are tokio's threads, recognised by name, and unnamed threads. Other threads (RocksDB's)
-   run in real time. */
+   sleep, time jumps to the end of the wait. Other threads (RocksDB's) run in real time. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdarg.h>
-#include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,84 +153,6 @@ int open64(const char *path, int flags, ...)
     return fd;
 }
 
-#define HELPERS_MAX 256
-/* What a helper's status says of it: number, (name) and state. */
-#define HELPER "(tokio"
-
-/* How many threads have not begun yet, and the status files of those that may be helpers; 0: none. */
-static _Atomic int unborn, statuses[HELPERS_MAX];
-
-/* Whether the thread behind a status file does blocking work; forgets those that never will. */
-static int helps(_Atomic int *status)
-{
-    char text[64];
-    int fd = atomic_load(status);
-    ssize_t length = fd <= 0 ? 0 : pread(fd, text, sizeof text - 1, 0);
-    if (fd <= 0)
-        return 0;
-    text[length > 0 ? length : 0] = '\0';
-    const char *end = strrchr(text, ')');
-    if (end != NULL && (strstr(text, HELPER) != NULL || strstr(text, program_invocation_short_name) != NULL))
-        return end[1] == ' ' && end[2] != 'S';
-    /* It has ended, or has another name than it was born with. */
-    atomic_store(status, 0);
-    close(fd);
-    return 0;
-}
-
-static int is_helped(void)
-{
-    int found = atomic_load(&unborn);
-    for (int place = 0; place < HELPERS_MAX; place++)
-        found += helps(&statuses[place]);
-    return found > 0;
-}
-
-struct start {
-    void *(*run)(void *);
-    void *with;
-};
-
-/* Finds a free place. */
-static int enrol(int fd)
-{
-    for (int place = 0, none = 0; place < HELPERS_MAX; place++, none = 0)
-        if (atomic_compare_exchange_strong(&statuses[place], &none, fd))
-            return 1;
-    return 0;
-}
-
-static void *born(void *given)
-{
-    struct start start = *(struct start *)given;
-    char path[64];
-    free(given);
-    snprintf(path, sizeof path, "/proc/self/task/%ld/stat", syscall(SYS_gettid));
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd <= 0 || !(enrol(fd) || (is_helped(), enrol(fd))))
-        abort();
-    atomic_fetch_sub(&unborn, 1);
-    return start.run(start.with);
-}
-
-int pthread_create(pthread_t *thread, const pthread_attr_t *how, void *(*run)(void *), void *with)
-{
-    static int (*real)(pthread_t *, const pthread_attr_t *, void *(*)(void *), void *);
-    if (real == NULL)
-        *(void **)&real = dlsym(RTLD_NEXT, "pthread_create");
-    struct start *start = malloc(sizeof *start);
-    if (start == NULL)
-        return EAGAIN;
-    *start = (struct start){run, with};
-    atomic_fetch_add(&unborn, 1);
-    int failed = real(thread, how, born, start);
-    if (failed) {
-        atomic_fetch_sub(&unborn, 1);
-        free(start);
-    }
-    return failed;
-}
-
 int epoll_wait(int fd, struct epoll_event *events, int count, int timeout_ms)
 {
     static int (*real)(int, struct epoll_event *, int, int);
@@ -243,11 +161,6 @@ int epoll_wait(int fd, struct epoll_event *events, int count, int timeout_ms)
     if (timeout_ms <= 0 || !is_inside())
         return real(fd, events, count, timeout_ms);
     int found = real(fd, events, count, 0);
-    /* Twice, because one that waits for a lock for a moment looks idle. */
-    for (int idle = 0; found == 0 && idle < 2;) {
-        idle = is_helped() ? 0 : idle + 1;
-        found = real(fd, events, count, idle == 0 ? 1 : 0);
-    }
     if (found == 0)
         passed_ns += timeout_ms * 1000000LL;
     return found;

@@ -16,6 +16,7 @@ use clap::Args;
 use estafette_types::AccountId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -70,10 +71,12 @@ impl Seed {
         }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
-            // Poll wake-ups from other threads only when idle, so that their timing cannot affect
-            // the run.
-            .global_queue_interval(u32::MAX)
-            .max_blocking_threads(1)
+            // A blocking thread races with the simulation, so the seed could not be reproduced.
+            .on_thread_start(|| {
+                let advice = "the simulation started a blocking thread; use estafette_raft::blocking";
+                let _ = writeln!(std::io::stderr(), "{advice}");
+                std::process::abort();
+            })
             .build()
             .map_err(ChaosError::system("runtime"))?;
         let outcome = runtime.block_on(self.simulate())?;

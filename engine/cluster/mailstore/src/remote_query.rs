@@ -403,7 +403,7 @@ impl MailStore {
             })
         };
         // The task fails only by a panic, which has been logged.
-        match tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::NoShard(shard)))? {
+        match estafette_raft::blocking(&self.store, work).await.unwrap_or(Err(Error::NoShard(shard)))? {
             Response::Quarantine(answer) => self.complete_quarantine(answer).await.map(Response::Quarantine),
             response => Ok(response),
         }

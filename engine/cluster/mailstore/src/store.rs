@@ -149,7 +149,7 @@ impl MailStore {
             })
         };
         // The task fails only by a panic, which has been logged.
-        tokio::task::spawn_blocking(scan).await.unwrap_or_default()
+        estafette_raft::blocking(&self.store, scan).await.unwrap_or_default()
     }
 
     /// The Raft groups of all shards.
