@@ -1,7 +1,7 @@
 # A demo cluster of three containers:
 #
 #   docker compose -f deploy/compose.yaml up --build
-#   docker compose -f deploy/compose.yaml exec node1 estafette cluster status --data /var/lib/estafette
+#   docker compose -f deploy/compose.yaml exec node1 estafette cluster status
 #
 # The passwords are in the log of node1. Node N is published on 127.0.0.N, with 10000 added to each
 # port (25 becomes 10025). The mesh port, 7400, is not published.
@@ -23,7 +23,8 @@ x-admit: &admit
   command:
     - |
       umask 022
-      [ ! -e /var/lib/estafette/node/cluster/identity.json ] || exit 0
+      cd /var/lib/estafette
+      if [ -e cluster/identity.json ] || [ -e node/cluster/identity.json ]; then exit 0; fi
       if [ -e /node1/cluster/identity.json ]; then what=token; else what=init; fi
       cd /tokens
       until estafette cluster $$what --data /node1 >part; do sleep 1; done
@@ -37,15 +38,20 @@ x-member: &member
   command:
     - |
       cd /var/lib/estafette
-      if [ ! -e node/cluster/identity.json ]; then
-        estafette cluster join "$$(cat /tokens/$$NAME)" --data node --config /etc/estafette.toml
+      # Version 0.1.0 of this file kept the data in a subdirectory.
+      if [ -d node ]; then
+        find node -mindepth 1 -maxdepth 1 -exec mv -t . {} +
+        rmdir node
       fi
-      exec estafette serve --data node --config /etc/estafette.toml
+      if [ ! -e cluster/identity.json ]; then
+        estafette cluster join "$$(cat /tokens/$$NAME)" --config /etc/estafette.toml
+      fi
+      exec estafette serve --config /etc/estafette.toml
 
 services:
   node1:
     <<: *node
-    command: ["serve", "--data", "/var/lib/estafette", "--config", "/etc/estafette.toml", "--demo"]
+    command: ["serve", "--config", "/etc/estafette.toml", "--demo"]
     hostname: node1
     configs: [{ source: node1, target: /etc/estafette.toml }]
     volumes: ["node1:/var/lib/estafette"]
@@ -64,7 +70,6 @@ services:
     environment: { NAME: node2 }
     configs: [{ source: node2, target: /etc/estafette.toml }]
     volumes: ["node2:/var/lib/estafette", "tokens:/tokens:ro"]
-    healthcheck: { test: ["CMD", "estafette", "status", "--data", "/var/lib/estafette/node"], start_period: 30s }
     ports: ["127.0.0.2:10025:25", "127.0.0.2:10587:587", "127.0.0.2:10465:465", "127.0.0.2:10143:143", "127.0.0.2:10993:993", "127.0.0.2:10110:110", "127.0.0.2:10995:995", "127.0.0.2:14190:4190", "127.0.0.2:10443:443"]
 
   # Creating a token needs a quorum, so this retries until node1 and node2 are both up.
@@ -81,7 +86,6 @@ services:
     environment: { NAME: node3 }
     configs: [{ source: node3, target: /etc/estafette.toml }]
     volumes: ["node3:/var/lib/estafette", "tokens:/tokens:ro"]
-    healthcheck: { test: ["CMD", "estafette", "status", "--data", "/var/lib/estafette/node"], start_period: 30s }
     ports: ["127.0.0.3:10025:25", "127.0.0.3:10587:587", "127.0.0.3:10465:465", "127.0.0.3:10143:143", "127.0.0.3:10993:993", "127.0.0.3:10110:110", "127.0.0.3:10995:995", "127.0.0.3:14190:4190", "127.0.0.3:10443:443"]
 
 configs:

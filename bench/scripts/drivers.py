@@ -16,6 +16,7 @@ from nodes import PROGRAM  # noqa: E402
 BENCH = os.environ.get("ESTAFETTE_BENCH") or pathlib.Path(shutil.which(PROGRAM) or PROGRAM).with_name("estafette-bench")
 COMMAND_SECONDS_MAX = 900
 THREADS_MAX = 64
+QUIET_SECONDS, QUIET_SECONDS_MAX = 2, 120
 MIB = 2**20
 STARTED = time.monotonic()
 
@@ -49,6 +50,21 @@ def cli(node, *arguments):
 def post(node, path, body=None):
     status, answer = local(node, "POST", "/api/v1" + path, body)
     assert status < 300, answer
+
+
+def log_indexes(node):
+    """Returns the last index in the Raft log of each group."""
+    return {one["name"]: one["last"] for one in local(node, "GET", "/api/v1/status")[1]["groups"]}
+
+
+def wait_for_quiet_logs(node):
+    def is_quiet():
+        before = log_indexes(node)
+        time.sleep(QUIET_SECONDS)
+        return log_indexes(node) == before
+
+    if wait_until(is_quiet, QUIET_SECONDS_MAX) is None:
+        sys.exit("the Raft logs grow without a request")
 
 
 def in_parallel(function, items, threads=THREADS_MAX):

@@ -130,7 +130,7 @@ impl Store {
     /// [`Error::Full`] or [`Error::Failed`] if the deletions cannot be written, or
     /// [`Error::Damaged`] if the metadata cannot be read.
     pub fn collect_garbage(&self, limit: usize) -> Result<Collected, Error> {
-        let grace_ms = u64::try_from(self.settings().gc_grace.as_millis()).unwrap_or(u64::MAX);
+        let grace_ms = u64::try_from(self.gc_grace().as_millis()).unwrap_or(u64::MAX);
         self.collect_until(now_ms().saturating_sub(grace_ms), limit)
     }
 

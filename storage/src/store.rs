@@ -120,6 +120,8 @@ struct Inner {
     shared: Arc<Shared>,
     dir: PathBuf,
     settings: Settings,
+    /// The present value of [`Settings::gc_grace`].
+    gc_grace: Mutex<Duration>,
     behind: Option<Behind>,
     /// The committer thread, in [`CommitMode::Thread`].
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -173,7 +175,9 @@ impl Store {
         let thread = Mutex::new(thread);
         let committer = Mutex::new(manual);
         let dir = dir.to_owned();
-        Ok(Store(Arc::new(Inner { shared, dir, settings, behind: opened.behind, thread, committer })))
+        let gc_grace = Mutex::new(settings.gc_grace);
+        let behind = opened.behind;
+        Ok(Store(Arc::new(Inner { shared, dir, settings, gc_grace, behind, thread, committer })))
     }
 
     /// Makes the store keep new blobs in content files instead of RocksDB (decision 151). Version 0.1.0
@@ -423,6 +427,17 @@ impl Store {
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.0.settings
+    }
+
+    /// Returns the grace period of garbage collection, which begins as [`Settings::gc_grace`].
+    #[must_use]
+    pub fn gc_grace(&self) -> Duration {
+        *self.0.gc_grace.lock()
+    }
+
+    /// Changes the grace period of garbage collection.
+    pub fn set_gc_grace(&self, grace: Duration) {
+        *self.0.gc_grace.lock() = grace;
     }
 
     /// Simulates a failed write.

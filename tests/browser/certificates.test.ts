@@ -1,4 +1,4 @@
-// The key rollover on the page of the certificates, with Pebble as the CA.
+// The set-up of ACME and the key rollover, with Pebble as the CA.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -58,7 +58,7 @@ await waitFor('Pebble', () => output.includes('Listening on'));
 const directory = `https://${listenAddress}/dir`;
 const site = useSite({
   settings: {
-    acme: { enabled: true, directory, names: [HOST], domains: false },
+    acme: { domains: false },
     dns: { resolvers: [`127.0.0.1:${dns.address().port}`] },
     egress: { ca: certificate, allow_networks: ['127.0.0.0/8'] },
   },
@@ -74,7 +74,27 @@ async function servedKey() {
   return String(issuer.CN).includes('Pebble') ? pubkey?.toString('hex') : undefined;
 }
 
+test('ACME is set up from the checklist, and needs no restart', async () => {
+  const page = await site.signIn('operator', '/operator');
+  const step = page.getByRole('listitem').filter({ hasText: 'Install a certificate' });
+  await step.getByRole('link', { name: 'Set up' }).click();
+  await page.getByLabel('Order certificates automatically').check();
+  await page.getByLabel('Host names').fill(HOST);
+  await page.getByLabel('ACME directory').fill(directory);
+  await page.getByRole('button', { name: 'Test', exact: true }).click();
+  await page.getByText('The test has passed on node 1').waitFor();
+  await page.getByText('Automatic certificates are switched off').waitFor();
+  await axe(page);
+  await screenshot(page, 'configuration-acme');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByText('Automatic certificates are switched on').waitFor();
+  await waitFor('the certificate', servedKey);
+});
+
 test('the key is replaced, unless the TLSA records lack the next one', async () => {
+  await site.api('PATCH', '/settings', {
+    values: { 'acme.enabled': true, 'acme.directory': directory, 'acme.names': [HOST] },
+  });
   const first = await waitFor('the certificate', servedKey);
   const page = await site.signIn('operator', '/operator/certificates');
   const ask = async () => {

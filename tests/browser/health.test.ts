@@ -36,9 +36,9 @@ test('a new server shows a checklist, and each finding leads to its remedy', asy
   await axe(page);
   await screenshot(page, 'health-dashboard');
   for (const [finding, remedy] of [
-    ['has only a self-signed certificate', '/operator/certificates'],
-    ['No backups are taken', '/operator/backups'],
-    ['No virus scanner is set up', '/operator/filter'],
+    ['has only a self-signed certificate', '/operator/configuration/acme'],
+    ['No backups are taken', '/operator/configuration/backup'],
+    ['No virus scanner is set up', '/operator/configuration/antivirus'],
     ['lacks a correct MX', `/domains/${site.domain}/dns`],
   ]) {
     const step = page.getByRole('listitem').filter({ hasText: finding });

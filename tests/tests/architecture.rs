@@ -48,7 +48,8 @@ const EDGES: &[(&str, &str)] = &[
     ("egress", "metrics types"),
     ("mesh", "metrics watchdog"),
     ("reactor", "machine metrics proxy types watchdog"),
-    ("s3", "egress"),
+    ("dns-update", "egress types"),
+    ("s3", "egress types"),
     // engine/state
     ("directory", "model raft record sieve storage types"),
     ("directory-index", "directory model types"),
@@ -68,8 +69,9 @@ const EDGES: &[(&str, &str)] = &[
         "controller",
         "api-types directory mailbox mailstore mesh metrics node raft reactor record storage types",
     ),
+    ("settings", "api-types directory node types"),
     // engine/hosting
-    ("acme", "api-types directory egress metrics node reactor types"),
+    ("acme", "api-types directory dns-update egress metrics node reactor types"),
     ("auth", "directory egress mailbox mailstore metrics model node raft reactor record sasl storage types"),
     (
         "backup",
@@ -86,7 +88,7 @@ const EDGES: &[(&str, &str)] = &[
     ("listings", "directory directory-index mailbox mailstore node types"),
     ("webhooks", "directory egress metrics node storage"),
     // engine/mail
-    ("spam-checks", "message mime model record"),
+    ("spam-checks", "message mime model record types"),
     (
         "delivery",
         "directory machine mailbox mailstore message message-log metrics mime model node queue raft sieve \
@@ -139,25 +141,28 @@ const EDGES: &[(&str, &str)] = &[
     (
         "health",
         "acme api-types auth backup cold-tier controller delivery directory domain-setup egress listings \
-        mailstore metrics model node outbound queue raft spam-filter storage tickets types watchdog",
+        mailstore metrics model node outbound queue raft settings spam-filter storage tickets types \
+        watchdog",
     ),
+    ("dns-publisher", "api-types directory dns-update domain-setup health node outbound record types"),
     ("monitoring", "api-types health metrics node queue raft record spam-filter storage"),
     (
         "api",
         "acme api-types auth backup cold-tier controller dav-server delivery directory directory-index \
-        dmarc-tlsrpt domain-setup egress erasure health http-proxy import-export jmap-server listings \
-        mailbox mailfile mailstore message-log metrics mime model monitoring node outbound proxy queue \
-        raft reactor record sending-limits sieve smtp spam-checks spam-filter storage tickets types watchdog \
-        web webhooks",
+        dmarc-tlsrpt dns-publisher dns-update domain-setup egress erasure health http-proxy import-export \
+        jmap-server listings mailbox mailfile mailstore message-log metrics mime model monitoring node \
+        outbound proxy queue raft reactor record sending-limits settings sieve smtp spam-checks spam-filter \
+        storage tickets types watchdog web webhooks",
     ),
     ("cli", "api-types mailfile sieve types"),
     // engine/main
     (
         "main",
-        "acme api api-types auth backup cli cold-tier controller dav-server delivery directory \
-        dmarc-tlsrpt domain-setup egress erasure health imap-pop3 import-export jmap-server listings \
-        mailbox mailstore mesh message-log metrics monitoring node outbound queue raft reactor search-index \
-        sending-limits smtp-server spam-checks spam-filter storage types watchdog webhooks",
+        "acme api api-types auth backup cli cold-tier controller dav-server delivery directory dmarc-tlsrpt \
+        dns-publisher dns-update domain-setup egress erasure health imap-pop3 import-export jmap-server \
+        listings mailbox mailstore mesh message-log metrics monitoring node outbound queue raft reactor \
+        search-index sending-limits settings smtp-server spam-checks spam-filter storage types watchdog \
+        webhooks",
     ),
 ];
 

@@ -35,6 +35,7 @@ pub(crate) fn start(services: &Arc<Services>, config: &Config, jobs: &mut Jobs) 
     cluster.start(jobs);
     membership.start(jobs);
     services.keyring.start(jobs);
+    services.publisher.start(jobs);
     let logins = Arc::clone(auth);
     services.notifier.start(Arc::new(move || logins.announces_changes()), jobs);
     services.eraser().start(jobs);

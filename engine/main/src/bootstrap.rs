@@ -62,6 +62,7 @@ pub(crate) async fn initialize(
         services.peers.system_change(Change::SetShards { shards }).await?;
     }
     estafette_controller::activate_format(&services.peers).await?;
+    services.settings.await_comparison().await;
     let mut settings = services.peers.directory().read().settings().clone();
     let separator = config.smtp.recipient_delimiter.chars().next();
     if settings.detail_separator != separator {

@@ -8,6 +8,7 @@
 use crate::bootstrap;
 use crate::config::{Config, ConfigError};
 use crate::listeners::{self, Bound, Protocols};
+use crate::logging::LogHandle;
 use crate::ready::Ready;
 use crate::reload::{Reloader, Source};
 use crate::services::Services;
@@ -39,8 +40,12 @@ const SHUTDOWN_SKEW: Duration = Duration::from_secs(2);
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The command-line options that affect startup.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct StartOptions {
+    /// The settings file, and the options that override it.
+    pub(crate) source: Source,
+    /// Changes the filter of the log.
+    pub(crate) log: LogHandle,
     /// The data directory.
     pub(crate) data: PathBuf,
     /// The number of demo accounts, or `None` for no demo domain.
@@ -139,12 +144,10 @@ pub(crate) struct Node {
     network: Arc<MeshNetwork>,
     shutdown: Arc<Shutdown>,
     data: PathBuf,
-    stop_delay: Duration,
-    drain_timeout: Duration,
     bound: Bound,
     stop: watch::Sender<bool>,
     jobs: Jobs,
-    reloader: Option<Reloader>,
+    reloader: Arc<Reloader>,
 }
 
 impl Node {
@@ -197,7 +200,9 @@ impl Node {
             crate::systemd::notify(&format!("STATUS=Waiting for {}", phase.describe()));
             startup.enter(phase);
         };
-        let services = Arc::new(services::open(&config, data, store, &network, enter).await?);
+        let (services, config) =
+            services::open(&config, &options.source, data, store, &network, enter).await?;
+        let services = Arc::new(services);
         let peers = &services.peers;
         let unattended = options.ready_file.is_some() || options.demo_accounts.is_some();
         // A cluster member receives the directory by replication.
@@ -220,6 +225,8 @@ impl Node {
         services.auth.sessions().set_shares(session_settings.login_shares());
         let sessions = session_settings.share(threads, stopping.clone());
         ConnectionCounts::start(Arc::clone(peers), sessions.limiter.clone(), &mut jobs);
+        let connections = sessions.limiter.clone();
+        let session_limits = sessions.limits.clone();
         let protocols = Protocols::new(&services, &config);
         startup.end().await;
         let bound = listeners::start(&services, &config, &protocols, sessions, data, &mut jobs)?;
@@ -230,23 +237,19 @@ impl Node {
         let shutdown = Shutdown::new(Arc::clone(peers));
         let mut ready = Ready::new(io, &bound, first_operator.as_ref(), demo, services.authority.clone());
         ready.setup_link = estafette_api::first_setup_link(protocols.api.services()).await;
-        let stop_delay = config.sessions.stop_delay.get();
-        let drain_timeout = config.sessions.drain_timeout.get();
-        let data = data.clone();
-        let reloader =
-            Some(Reloader { config, data: data.clone(), services: Arc::clone(&services), protocols, queue });
-        let node = Node {
-            services,
-            network,
-            shutdown,
-            data,
-            stop_delay,
-            drain_timeout,
-            bound,
-            stop,
-            jobs,
-            reloader,
-        };
+        let reloader = Arc::new(Reloader {
+            config: config.into(),
+            source: options.source.clone(),
+            log: options.log.clone(),
+            data: data.clone(),
+            services: Arc::clone(&services),
+            protocols,
+            queue,
+            connections,
+            session_limits,
+        });
+        services.settings.start(&(Arc::clone(&reloader) as _), &mut jobs);
+        let node = Node { services, network, shutdown, data: data.clone(), bound, stop, jobs, reloader };
         Ok((node, ready))
     }
 
@@ -258,9 +261,9 @@ impl Node {
 
     /// Runs until a signal arrives, the node is removed from the cluster, a listener fails, or its store
     /// fails while other nodes can take over. Then shuts down.
-    pub(crate) async fn run(mut self, mut signals: Signals, source: Source) -> Result<(), StartError> {
-        if let Some((reloader, hangup)) = self.reloader.take().zip(signals.hangup.take()) {
-            reloader.start(source, hangup, &mut self.jobs);
+    pub(crate) async fn run(mut self, mut signals: Signals) -> Result<(), StartError> {
+        if let Some(hangup) = signals.hangup.take() {
+            self.reloader.follow_signal(hangup, &mut self.jobs);
         }
         let reason = self.wait_for_stop(&mut signals).await;
         let began = Instant::now();
@@ -268,7 +271,7 @@ impl Node {
         self.shutdown.begin();
         self.withdraw(&reason, &mut signals).await;
         // Other nodes that stop at the same time may wait for their balancer when this one has not.
-        let delay_left = self.stop_delay.saturating_sub(began.elapsed());
+        let delay_left = self.stop_delay().saturating_sub(began.elapsed());
         self.drain().await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.auth.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.sign_ins.flush()).await;
@@ -278,7 +281,7 @@ impl Node {
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.spam_filter.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.reports.flush()).await;
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.services.mail.shards().flush_log()).await;
-        self.shutdown.wait_for_others(delay_left + self.drain_timeout + SHUTDOWN_SKEW).await;
+        self.shutdown.wait_for_others(delay_left + self.drain_timeout() + SHUTDOWN_SKEW).await;
         self.jobs.shutdown().await;
         self.services.peers.raft().transfer_leadership(TRANSFER_TIMEOUT).await;
         self.network.shutdown().await;
@@ -287,6 +290,14 @@ impl Node {
             StopReason::Terminated | StopReason::Immediate => Ok(()),
             StopReason::Failed(error) => Err(error),
         }
+    }
+
+    fn stop_delay(&self) -> Duration {
+        self.reloader.config.get().sessions.stop_delay.get()
+    }
+
+    fn drain_timeout(&self) -> Duration {
+        self.reloader.config.get().sessions.drain_timeout.get()
     }
 
     /// Makes the node unready and hands over its leaderships, while it keeps serving. Another signal ends
@@ -298,7 +309,7 @@ impl Node {
             return;
         }
         tracing::info!("shutting down; this node is no longer ready, and hands over its leaderships");
-        let delay = if matches!(reason, StopReason::Terminated) { self.stop_delay } else { Duration::ZERO };
+        let delay = if matches!(reason, StopReason::Terminated) { self.stop_delay() } else { Duration::ZERO };
         let balancer = async {
             tokio::select! {
                 () = peers.stop().wait_for_balancer(delay) => {}
@@ -311,7 +322,7 @@ impl Node {
     /// Closes the mail listeners, and lets transactions and HTTP requests finish.
     async fn drain(&mut self) {
         tracing::info!("shutting down; draining sessions");
-        let deadline = Instant::now() + self.drain_timeout;
+        let deadline = Instant::now() + self.drain_timeout();
         let _ = self.stop.send(true);
         self.bound.drained().await;
         if tokio::time::timeout_at(deadline, self.services.peers.stop().wait_for_requests()).await.is_err() {

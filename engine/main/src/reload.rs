@@ -1,130 +1,155 @@
-//! Reloads the settings and the certificates on SIGHUP.
+//! Hands new settings to the running services, after a change in the cluster or a SIGHUP.
 //!
 //! An invalid settings file changes nothing. Sessions and deliveries in progress are never
 //! interrupted, and every changed setting that needs a restart is named in the log.
 
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, Overrides};
 use crate::listeners::Protocols;
 use crate::logging::{self, LogHandle};
 use crate::node::{StartError, certificates};
-use crate::services::Services;
-use estafette_auth::Settings;
+use crate::services::{self, Services};
+use estafette_api_types::TestedService;
 use estafette_node::job::{Done, Job, Jobs};
-use estafette_outbound::SenderHandle;
-use std::path::PathBuf;
+use estafette_outbound::{Router, SenderHandle};
+use estafette_reactor::{ConnectionLimiter, Limits};
+use estafette_settings::{Program, Rejection, Values};
+use estafette_types::Current;
+use futures_util::future::BoxFuture;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::signal::unix::Signal;
 
-/// The parts of a reload that exist before the node starts.
+/// Where the settings of this node come from.
+#[derive(Clone)]
 pub(crate) struct Source {
-    /// Reads the settings file, and applies the command-line options.
-    pub(crate) read: Box<dyn Fn() -> Result<Config, ConfigError> + Send>,
-    pub(crate) log: LogHandle,
+    /// The settings file, if there is one.
+    pub(crate) path: Option<PathBuf>,
+    /// Its keys at the start.
+    pub(crate) file: Values,
+    pub(crate) overrides: Overrides,
+}
+
+/// Reads the keys of the settings file, and checks them as if they were all that is set.
+pub(crate) fn read_file(path: Option<&Path>) -> Result<Values, ConfigError> {
+    let values = path.map(|path| Config::catalogue().read(path)).transpose()?.unwrap_or_default();
+    Config::from_values(&values)?;
+    Ok(values)
 }
 
 /// The parts of a node that accept new settings.
 pub(crate) struct Reloader {
     /// The settings in effect.
-    pub(crate) config: Config,
+    pub(crate) config: Current<Config>,
+    pub(crate) source: Source,
+    pub(crate) log: LogHandle,
     pub(crate) data: PathBuf,
     pub(crate) services: Arc<Services>,
     pub(crate) protocols: Protocols,
     pub(crate) queue: SenderHandle,
+    pub(crate) connections: ConnectionLimiter,
+    pub(crate) session_limits: Current<Limits>,
 }
 
 impl Reloader {
-    /// Starts reloading after each signal.
-    pub(crate) fn start(self, source: Source, hangup: Signal, jobs: &mut Jobs) {
-        // The settings in effect and the signal must outlive a panic, so they are not the job's state.
-        let shared = Arc::new(tokio::sync::Mutex::new((self, source, hangup)));
+    /// Starts reloading the file after each signal.
+    pub(crate) fn follow_signal(self: &Arc<Self>, hangup: Signal, jobs: &mut Jobs) {
+        // The signal must outlive a panic, so it is not the job's state.
+        let context = (Arc::clone(self), Arc::new(tokio::sync::Mutex::new(hangup)));
         metrics::gauge!("estafette_config_last_reload_successful").set(1);
-        jobs.add(Job::continuous("settings-reload"), &shared, |shared| async move {
-            let (reloader, source, hangup) = &mut *shared.lock().await;
+        jobs.add(Job::continuous("settings-reload"), &context, |(reloader, hangup)| async move {
+            let mut hangup = hangup.lock().await;
             while hangup.recv().await.is_some() {
-                reloader.reload_and_report(source);
+                let result = reloader.reload().await;
+                metrics::gauge!("estafette_config_last_reload_successful").set(u8::from(result.is_ok()));
+                match result {
+                    Ok(()) => tracing::info!("settings and certificates reloaded"),
+                    Err(error) => tracing::error!(%error, "cannot reload the settings; keeping the old ones"),
+                }
             }
             Ok(Done)
         });
     }
 
-    fn reload_and_report(&mut self, source: &Source) {
-        let result = estafette_watchdog::block_in_place(|| self.reload(source));
-        metrics::gauge!("estafette_config_last_reload_successful").set(u8::from(result.is_ok()));
-        match result {
-            Ok(()) => tracing::info!("settings and certificates reloaded"),
-            Err(error) => tracing::error!(%error, "cannot reload the settings; keeping the old ones"),
-        }
-    }
-
-    fn reload(&mut self, source: &Source) -> Result<(), StartError> {
-        // A renewal must not be held back by an error in the settings file.
-        let served = self.services.certificates.for_listeners();
-        served.reload();
-        let wanted = (source.read)()?;
-        let new = reloadable(&self.config, &wanted);
-        new.validate().map_err(ConfigError::from)?;
-        new.relay.check()?;
-        new.shaping.check()?;
-        let filter = logging::filter(&new.log.filter)?;
-        let hostname = &self.services.hostname;
-        served.replace(certificates(&new, hostname, &self.services.peers, &self.data)?.0)?;
-        self.services.shaper.reload(&new.shaping)?;
-        let router = self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
-        self.services.router.set(router);
-        self.services.auth.reload(new.login.clone());
-        self.services.limiter.reload(new.limits.clone());
-        self.services.spam_filter.reload(new.filter.clone());
-        self.services.reports.reload(new.reports.clone());
-        self.services.mail.shards().recorder().reload(new.message_log.clone());
-        self.protocols.reload(&self.services, &new);
-        // This fails only if the subscriber was dropped, and the global one never is.
-        let _ = source.log.reload(filter);
-        let pending = differences(&new, &wanted);
+    async fn reload(self: &Arc<Self>) -> Result<(), StartError> {
+        let read = || {
+            // A renewal must not be held back by an error in the settings file.
+            self.services.certificates.for_listeners().reload();
+            let file = read_file(self.source.path.as_deref())?;
+            let certificates = Config::from_values(&file)?.tls.files();
+            certificates.iter().try_for_each(estafette_reactor::tls::CertificateFiles::check)?;
+            Ok::<_, StartError>(file)
+        };
+        let file = estafette_watchdog::block_in_place(read)?;
+        let pending = Arc::clone(&self.services.settings).reload(file, Arc::clone(self) as _).await;
+        let pending = pending.map_err(ConfigError::from)?;
         if !pending.is_empty() {
             tracing::warn!(
                 settings = pending.join(", "),
                 "changed settings take effect only after a restart"
             );
         }
-        self.config = new;
         Ok(())
+    }
+
+    fn apply_config(&self, new: Config) -> Result<(), StartError> {
+        let services = &*self.services;
+        let hostname = &services.hostname;
+        if new.tls.certificates != self.config.get().tls.certificates {
+            let (files, _) = certificates(&new, hostname, &services.peers, &self.data)?;
+            services.certificates.for_listeners().replace(files)?;
+        }
+        let router = self.queue.reload(new.relay.routing(hostname, &new.delivery)?, new.queue.schedule())?;
+        services.router.set(router);
+        services.reload(&new)?;
+        self.protocols.reload(services, &new);
+        self.connections.set_sessions_per_address(new.sessions.max_per_address);
+        self.session_limits.set(new.sessions.limits());
+        let mut sessions = new.sessions.clone();
+        sessions.max = self.connections.limits().sessions;
+        services.auth.sessions().set_shares(sessions.login_shares());
+        // This fails only if the subscriber was dropped, and the global one never is.
+        let _ = self.log.reload(logging::filter(&new.log.filter)?);
+        self.config.set(new);
+        Ok(())
+    }
+
+    async fn test_service(&self, service: TestedService, config: Config) -> Result<String, String> {
+        let Services { net, hostname, certificates, backups, publisher, peers, .. } = &*self.services;
+        match service {
+            TestedService::Acme => {
+                let directory = peers.directory().clone();
+                let public =
+                    estafette_domain_setup::autoconfig::Public::new(&config.public, hostname, directory);
+                certificates.test(services::certificate_setup(&config, &public)).await
+            }
+            TestedService::Antivirus => estafette_spam_filter::test_scanner(&config.filter).await,
+            TestedService::Backup => backups.test(config.backup).await.map_err(|error| error.to_string()),
+            TestedService::DnsUpdate => {
+                publisher.test(&config.dns_update).await.map_err(|error| error.to_string())
+            }
+            TestedService::Relay => {
+                let routing =
+                    config.relay.routing(hostname, &config.delivery).map_err(|error| error.to_string())?;
+                Router::test_relay(net.clone(), routing).await
+            }
+        }
     }
 }
 
-/// Returns `running` with those settings of `wanted` that can change without a restart.
-fn reloadable(running: &Config, wanted: &Config) -> Config {
-    let Config { smtp, imap, pop3, relay, delivery, queue, filter, login, tls, log, .. } = wanted.clone();
-    let mut new = Config { smtp, imap, pop3, relay, delivery, queue, filter, ..running.clone() };
-    new.tls.certificates = tls.certificates;
-    new.log.filter = log.filter;
-    new.shaping.clone_from(&wanted.shaping);
-    new.managesieve.clone_from(&wanted.managesieve);
-    new.limits.clone_from(&wanted.limits);
-    new.message_log = wanted.message_log.clone();
-    new.filter.keep_fixed(&running.filter);
-    new.filter.default_dns.clone_from(&running.dns.resolvers);
-    new.reports = wanted.reports.clone();
-    let Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, .. } =
-        running.login;
-    new.login =
-        Settings { max_concurrent_hashes, cache_ttl, cache_entries, argon2_memory, argon2_passes, ..login };
-    new.login.cache_retention = running.login.cache_retention;
-    new
-}
+impl Program for Reloader {
+    fn apply(&self, values: &Values) -> Result<(), Rejection> {
+        let config = self.source.overrides.config(values)?;
+        self.apply_config(config).map_err(|error| Rejection { key: None, message: error.to_string() })
+    }
 
-/// Returns the keys whose values differ, such as `listen.smtp`.
-fn differences(one: &Config, other: &Config) -> Vec<String> {
-    let values = |config| {
-        let mut values = std::collections::BTreeMap::new();
-        for (section, table) in toml::Table::try_from(config).unwrap_or_default() {
-            for (key, value) in table.as_table().into_iter().flatten() {
-                values.insert(format!("{section}.{key}"), value.clone());
-            }
-        }
-        values
-    };
-    let one = values(one);
-    let other = values(other);
-    let keys: std::collections::BTreeSet<&String> = one.keys().chain(other.keys()).collect();
-    keys.into_iter().filter(|key| one.get(*key) != other.get(*key)).cloned().collect()
+    fn test(
+        self: Arc<Self>,
+        service: TestedService,
+        values: Values,
+    ) -> BoxFuture<'static, Result<String, String>> {
+        Box::pin(async move {
+            let config = self.source.overrides.config(&values).map_err(|error| error.to_string())?;
+            self.test_service(service, config).await
+        })
+    }
 }

@@ -3,8 +3,9 @@
 //! Invariant: a service gets everything that it uses as an argument of its constructor. Where a lower layer
 //! has news for a higher one, a queue is created first and given to both.
 
-use crate::config::Config;
+use crate::config::{Config, ConfigError};
 use crate::node::StartError;
+use crate::reload::Source;
 use crate::shared_state::{SharedStateMachine, SharedViews};
 use estafette_acme::CertificateService;
 use estafette_api::Phase;
@@ -16,6 +17,7 @@ use estafette_delivery::Acceptor;
 use estafette_delivery::notices::{Notifier, QuotaChecks};
 use estafette_directory::DirectoryMachine;
 use estafette_dmarc_tlsrpt::Reports;
+use estafette_dns_publisher::Publisher;
 use estafette_domain_setup::autoconfig::Public;
 use estafette_egress::Net;
 use estafette_erasure::Eraser;
@@ -28,11 +30,12 @@ use estafette_node::{FIRST_NODE, MeshNetwork, Network, Peers};
 use estafette_outbound::signing::Keyring;
 use estafette_outbound::{Callouts, CurrentRouter, Router};
 use estafette_raft::{Group, GroupClient, GroupId, Machine, Node as RaftNode};
-use estafette_reactor::Current;
 use estafette_sending_limits::Limiter;
+use estafette_settings::ClusterSettings;
 use estafette_smtp_server::{GeneratedMailFilter, Inbound, Retries};
 use estafette_spam_filter::{FeedbackQueue, SpamFilter};
 use estafette_storage::Store;
+use estafette_types::Current;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,6 +51,7 @@ const ATTEMPT_TIMEOUT_MS: u64 = 250;
 /// The services of a node.
 pub(crate) struct Services {
     pub(crate) peers: Arc<Peers>,
+    pub(crate) settings: Arc<ClusterSettings>,
     pub(crate) mail: Arc<MailStore>,
     pub(crate) net: Net,
     pub(crate) shaper: Arc<estafette_outbound::Shaper>,
@@ -74,6 +78,10 @@ pub(crate) struct Services {
     pub(crate) membership: Arc<Membership>,
     pub(crate) public: Arc<Public>,
     pub(crate) certificates: Arc<CertificateService>,
+    pub(crate) records: Arc<DomainRecords>,
+    pub(crate) publisher: Arc<Publisher>,
+    /// The setting `smtp.max_message_size` in bytes, which also limits imports.
+    message_max_bytes: Current<u64>,
     /// The certificate of the CA, if the listeners use a self-signed certificate.
     pub(crate) authority: Option<PathBuf>,
     pub(crate) shared_state: Group,
@@ -94,17 +102,34 @@ impl Services {
         })
     }
 
+    /// Hands new settings to the services. The caller does so for the listeners and the queue sender.
+    pub(crate) fn reload(&self, config: &Config) -> Result<(), StartError> {
+        self.shaper.reload(&config.shaping)?;
+        self.cold_tier.reload(&config.cold_tier, config.storage.gc_grace.get(), &self.net)?;
+        self.peers.reload(&config.cluster);
+        self.net.reload(&config.dns, &config.egress);
+        self.public.reload(&config.public);
+        self.certificates.reload(certificate_setup(config, &self.public));
+        self.notifier.reload(&self.public.hostname(), self.public.ports().https);
+        self.mail.locator().reload(&config.storage);
+        self.mail.shards().recorder().reload(config.message_log.clone());
+        self.auth.reload(config.login.clone());
+        self.limiter.reload(config.limits.clone());
+        self.spam_filter.reload(config.filter.clone());
+        self.reports.reload(config.reports.clone());
+        self.dav.reload(config.dav.clone());
+        self.backups.reload(&config.backup);
+        self.keyring.reload(config.dkim.clone(), config.dns_update.delegation().is_some());
+        self.publisher.reload(&config.dns_update);
+        self.cluster.reload(cluster_settings(config));
+        self.message_max_bytes.set(config.smtp.max_message_size.bytes());
+        let inbound = self.inbound.get();
+        inbound.acceptor.set_public_name(&self.public.hostname());
+        self.inbound.set(Inbound { settings: config.smtp.clone(), ..Inbound::clone(&inbound) });
+        Ok(())
+    }
+
     fn health(&self, config: &Config) -> Arc<Health> {
-        let records = DomainRecords {
-            directory: self.peers.directory().clone(),
-            net: self.net.clone(),
-            router: self.router.clone(),
-            hostname: Arc::clone(&self.hostname),
-            public: Arc::clone(&self.public),
-            keyring: Arc::clone(&self.keyring),
-            certificates: Arc::clone(&self.certificates),
-            shaper: Arc::clone(&self.shaper),
-        };
         Health::new(estafette_health::Services {
             peers: Arc::clone(&self.peers),
             mail: Arc::clone(&self.mail),
@@ -115,7 +140,8 @@ impl Services {
             spam_filter: Arc::clone(&self.spam_filter),
             lists: Arc::clone(&self.lists),
             shared_state: self.shared_state.clone(),
-            records: Arc::new(records),
+            records: Arc::clone(&self.records),
+            settings: Arc::clone(&self.settings),
             min_free_bytes: config.storage.min_free_space.bytes(),
         })
     }
@@ -136,12 +162,13 @@ impl Services {
                 lists: Arc::clone(&self.lists),
                 monitoring: Monitoring::new(Arc::clone(&health), Arc::clone(&self.hostname)),
                 health,
-                message_max_bytes: config.smtp.max_message_size.bytes(),
+                message_max_bytes: self.message_max_bytes.clone(),
             },
             estafette_api::DomainServices {
                 net: self.net.clone(),
                 keyring: Arc::clone(&self.keyring),
                 certificates: Arc::clone(&self.certificates),
+                publisher: Arc::clone(&self.publisher),
                 reports: Arc::clone(&self.reports),
             },
             estafette_api::MailServices {
@@ -153,6 +180,7 @@ impl Services {
             estafette_api::ClusterServices {
                 cluster: Arc::clone(&self.cluster),
                 membership: Arc::clone(&self.membership),
+                settings: Arc::clone(&self.settings),
                 backups: Arc::clone(&self.backups),
                 cold_tier: Arc::clone(&self.cold_tier),
                 spam_filter: Arc::clone(&self.spam_filter),
@@ -166,6 +194,7 @@ pub(crate) struct Foundation {
     pub(crate) store: Store,
     pub(crate) peers: Arc<Peers>,
     pub(crate) membership: Arc<Membership>,
+    pub(crate) settings: Arc<ClusterSettings>,
     /// It observes the directory.
     pub(crate) credentials: Arc<CredentialCache>,
     pub(crate) shared_state: Group,
@@ -173,13 +202,16 @@ pub(crate) struct Foundation {
 }
 
 /// Connects to the cluster and constructs the services. No shard is open and no task runs yet.
+///
+/// `config` has only this node's file. The settings that are returned have the shared ones too.
 pub(crate) async fn open(
     config: &Config,
+    source: &Source,
     data: &Path,
     store: Store,
     network: &Arc<MeshNetwork>,
     enter: impl Fn(Phase),
-) -> Result<Services, StartError> {
+) -> Result<(Services, Config), StartError> {
     let id = network.local_node().unwrap_or(FIRST_NODE);
     let joined = network.local_node().is_some();
     let raft = RaftNode::connected(store.clone(), id, Arc::clone(network) as _, raft_settings(config, data))?;
@@ -195,6 +227,7 @@ pub(crate) async fn open(
     let timeouts = config.cluster.timeouts();
     let control = GroupClient::new(control, timeouts);
     let peers = Peers::new(&config.cluster, Arc::clone(network) as _, Arc::new(raft), control, directory);
+    let settings = shared_settings(config, source, &peers)?;
     let membership = Membership::new(Arc::clone(&peers), Arc::clone(network), config.cluster.clone());
     membership.connect().await?;
     enter(Phase::Quorum(Arc::clone(&peers)));
@@ -202,10 +235,28 @@ pub(crate) async fn open(
     peers.announcing(wait_for_leader(&shared_state, joined.then_some(GROUP_TIMEOUT))).await?;
 
     enter(Phase::Shards(Arc::clone(&peers)));
-    let foundation = Foundation { store, peers, membership, credentials: cache, shared_state, views };
-    let config = config.clone();
+    let values = peers.announcing(Arc::clone(&settings).initial()).await.map_err(ConfigError::from)?;
+    let config = source.overrides.config(&values)?;
+    let foundation =
+        Foundation { store, peers, membership, settings, credentials: cache, shared_state, views };
     let data = data.to_owned();
-    spawn_blocking(move || construct(&config, &data, foundation)).await?
+    spawn_blocking(move || Ok((construct(&config, &data, foundation)?, config))).await?
+}
+
+/// Creates the service that combines this node's file with the shared settings.
+fn shared_settings(
+    config: &Config,
+    source: &Source,
+    peers: &Arc<Peers>,
+) -> Result<Arc<ClusterSettings>, StartError> {
+    let overrides = source.overrides;
+    let net = Net::new(&config.dns, &config.egress)?;
+    let check = move |values: &estafette_settings::Values| {
+        let config = overrides.config(values)?;
+        config.check_services(&net)?;
+        Ok(config.values()?)
+    };
+    Ok(ClusterSettings::new(Config::catalogue(), source.file.clone(), Box::new(check), peers))
 }
 
 /// Constructs the services. This blocks, and needs a tokio runtime.
@@ -214,7 +265,7 @@ pub(crate) fn construct(
     data: &Path,
     foundation: Foundation,
 ) -> Result<Services, StartError> {
-    let Foundation { store, peers, membership, credentials, shared_state, views } = foundation;
+    let Foundation { store, peers, membership, settings, credentials, shared_state, views } = foundation;
     let hostname: Arc<str> = hostname(config).into();
     let net = Net::new(&config.dns, &config.egress)?;
     let public = Public::new(&config.public, &hostname, peers.directory().clone());
@@ -222,16 +273,7 @@ pub(crate) fn construct(
     let (certificates, authority) = certificate_service(config, data, &hostname, &public, &peers, &net)?;
 
     let feedback = Arc::<FeedbackQueue>::default();
-    let cold_reader =
-        estafette_cold_tier::Reader::new(&config.cold_tier, store.clone(), Arc::clone(&peers), &net)?;
-    let mail = MailStore::new(
-        &config.storage,
-        store,
-        Arc::clone(&peers),
-        config.cluster.timeouts(),
-        Some(Arc::clone(&feedback) as _),
-        Some(Arc::clone(&cold_reader) as _),
-    );
+    let (mail, cold_reader) = mail_store(config, store, &peers, &feedback, &net)?;
     let auth = Authenticator::new(
         &config.login,
         credentials,
@@ -242,30 +284,19 @@ pub(crate) fn construct(
         Arc::clone(&hostname),
     )?;
 
+    let shared = || shared_state.clone();
     let threads = config.node.threads();
-    let spam_filter = SpamFilter::new(
-        &config.filter,
-        &hostname,
-        threads,
-        Arc::clone(&mail),
-        shared_state.clone(),
-        views.filter,
-    )
-    .map_err(StartError::ScanThreads)?;
-    let usage = (shared_state.clone(), views.usage);
+    let spam_filter =
+        SpamFilter::new(&config.filter, &hostname, threads, Arc::clone(&mail), shared(), views.filter)
+            .map_err(StartError::ScanThreads)?;
+    let usage = (shared(), views.usage);
     let limiter = Limiter::new(&config.limits, &hostname, &mail, &spam_filter, net.resolver(), usage);
     let router = Router::new(net.clone(), config.relay.routing(&hostname, &config.delivery)?)?;
     let router = CurrentRouter::new(router.with_policy_folder(data.join("mta-sts")));
     let callouts = Arc::new(Callouts::new(peers.directory(), router.clone()));
     let acceptor = Acceptor::of(&mail, &hostname, Arc::clone(&limiter) as _, callouts);
-    let reports = Reports::new(
-        &config.reports,
-        &hostname,
-        Arc::clone(&mail),
-        acceptor.clone(),
-        net.clone(),
-        shared_state.clone(),
-    );
+    let reports =
+        Reports::new(&config.reports, &hostname, Arc::clone(&mail), acceptor.clone(), net.clone(), shared());
 
     let quota_checks = Arc::<QuotaChecks>::default();
     let calendar_mail = CalendarMail::new(Arc::clone(&peers));
@@ -279,20 +310,33 @@ pub(crate) fn construct(
         reports: Arc::clone(&reports),
         quota_checks: Arc::clone(&quota_checks),
         limiter: Arc::clone(&limiter),
-        acceptor: acceptor.clone().with_public_name(public.hostname()),
+        acceptor: acceptor.clone().with_public_name(&public.hostname()),
         observer: Arc::clone(&calendar_mail) as _,
         retries: Retries::new(&mail),
     });
     let filter = Arc::new(GeneratedMailFilter(inbound.clone()));
     let notifier =
-        Notifier::new(&mail, acceptor.clone(), filter, quota_checks, public.hostname(), https_port);
+        Notifier::new(&mail, acceptor.clone(), filter, quota_checks, &public.hostname(), https_port);
     let dav = Dav::new(&inbound, &net, &config.dav);
-    Ok(Services {
-        importer: importer(config, data, &mail, &net, Arc::clone(&auth), Arc::clone(&dav)),
+    let records = Arc::new(DomainRecords {
+        directory: peers.directory().clone(),
+        net: net.clone(),
+        router: router.clone(),
+        hostname: Arc::clone(&hostname),
+        public: Arc::clone(&public),
+        keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
+        certificates: Arc::clone(&certificates),
+        shaper: estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?,
+        delegation: Current::default(),
+    });
+    let message_max_bytes = Current::default();
+    let services = Services {
+        importer: importer(&message_max_bytes, data, &mail, &net, Arc::clone(&auth), Arc::clone(&dav)),
+        publisher: Publisher::new(&config.dns_update, Arc::clone(&peers), Arc::clone(&records)),
         backups: estafette_backup::Backups::new(&config.backup, data, &mail, &net),
         cold_tier: ColdTier::new(&config.cold_tier, &mail, cold_reader),
-        keyring: Keyring::new(config.dkim.clone(), Arc::clone(&peers), net.resolver()),
-        shaper: estafette_outbound::Shaper::new(&config.shaping, Some(Arc::clone(&peers)))?,
+        keyring: Arc::clone(&records.keyring),
+        shaper: Arc::clone(&records.shaper),
         lists: Listings::new(Arc::clone(&mail)),
         sign_ins: estafette_auth::SignIns::new(&auth, &mail, views.web),
         cluster: ClusterController::new(cluster_settings(config), Arc::clone(&mail)),
@@ -316,7 +360,34 @@ pub(crate) fn construct(
         authority,
         shared_state,
         hostname,
-    })
+        settings,
+        records,
+        message_max_bytes,
+    };
+    // The store and the first services were made before the shared settings were known.
+    services.reload(config)?;
+    Ok(services)
+}
+
+/// Constructs the mail store, and the reader through which it gets cold mail.
+fn mail_store(
+    config: &Config,
+    store: Store,
+    peers: &Arc<Peers>,
+    feedback: &Arc<FeedbackQueue>,
+    net: &Net,
+) -> Result<(Arc<MailStore>, Arc<estafette_cold_tier::Reader>), StartError> {
+    let cold_reader =
+        estafette_cold_tier::Reader::new(&config.cold_tier, store.clone(), Arc::clone(peers), net)?;
+    let mail = MailStore::new(
+        &config.storage,
+        store,
+        Arc::clone(peers),
+        config.cluster.timeouts(),
+        Some(Arc::clone(feedback) as _),
+        Some(Arc::clone(&cold_reader) as _),
+    );
+    Ok((mail, cold_reader))
 }
 
 /// Loads the certificates. Also returns the certificate of their CA, if they are self-signed.
@@ -330,15 +401,22 @@ fn certificate_service(
 ) -> Result<(Arc<CertificateService>, Option<PathBuf>), StartError> {
     let (files, authority) = crate::node::certificates(config, hostname, peers, data)?;
     let service = CertificateService::new(
-        &config.acme,
-        public.configured_names(),
-        public.ports().https,
+        certificate_setup(config, public),
         config.listen.has_reverse_proxy(),
         files,
         Arc::clone(peers),
         net.clone(),
     )?;
     Ok((service, authority))
+}
+
+pub(crate) fn certificate_setup(config: &Config, public: &Public) -> estafette_acme::Setup {
+    estafette_acme::Setup {
+        acme: config.acme.clone(),
+        dns_update: config.dns_update.clone(),
+        names: public.configured_names(),
+        https_port: public.ports().https,
+    }
 }
 
 /// Opens the shards of this node, and waits for their leaders.
@@ -407,7 +485,7 @@ fn hostname(config: &Config) -> String {
 }
 
 fn importer(
-    config: &Config,
+    message_max_bytes: &Current<u64>,
     data: &Path,
     mail: &Arc<MailStore>,
     net: &Net,
@@ -415,6 +493,5 @@ fn importer(
     dav: Arc<Dav>,
 ) -> Arc<Importer> {
     let learn = move |account, password| Arc::clone(&auth).learn_from_move(account, password);
-    let message_max_bytes = config.smtp.max_message_size.bytes();
-    Importer::new(mail, net.clone(), data.join("import-keys"), message_max_bytes, learn, dav)
+    Importer::new(mail, net.clone(), data.join("import-keys"), message_max_bytes.clone(), learn, dav)
 }

@@ -63,8 +63,13 @@ pub enum Error {
     #[error("Error: message header size exceeds limit")]
     HeaderTooLarge,
     /// A message over the limit.
-    #[error("Message size exceeds fixed limit")]
-    MessageTooLarge,
+    #[error("Message size exceeds fixed limit of {limit} bytes: it has at least {size}")]
+    MessageTooLarge {
+        /// The bytes that were announced or have been received.
+        size: u64,
+        /// The most bytes that are allowed.
+        limit: u64,
+    },
     /// The server's reply is malformed (client only).
     #[error("Malformed reply from remote server")]
     ReplySyntax,
@@ -88,7 +93,7 @@ impl Error {
             Error::ChunkSize => (521, (5, 5, 4)),
             Error::BodyLineTooLong | Error::BodyNul => (554, (5, 6, 0)),
             Error::BodyBareNewline => (550, (5, 6, 11)),
-            Error::HeaderTooLarge | Error::MessageTooLarge => (552, (5, 3, 4)),
+            Error::HeaderTooLarge | Error::MessageTooLarge { .. } => (552, (5, 3, 4)),
             Error::ReplySyntax | Error::ReplyTooLong => (451, (4, 5, 0)),
         };
         Reply::new(code, status, self.to_string())

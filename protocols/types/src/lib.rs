@@ -19,7 +19,7 @@ mod keyword;
 mod mailbox_name;
 mod network;
 mod rights;
-mod setting;
+pub mod setting;
 mod status;
 mod uid_set;
 
@@ -34,6 +34,6 @@ pub use keyword::{KEYWORD_MAX_BYTES, Keyword, KeywordError};
 pub use mailbox_name::{LEVEL_MAX_BYTES, LEVELS_MAX, MailboxName, NAME_MAX_BYTES, NameError, SEPARATOR};
 pub use network::{Network, NetworkError, Networks, client_network};
 pub use rights::{MailRights, Rights, RightsEdit, UnknownRight};
-pub use setting::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
+pub use setting::{Current, Endpoint, OutOfRange, Secret, Size, TimeSpan, check_range};
 pub use status::{EnhancedStatus, StatusClass};
 pub use uid_set::UidSet;

@@ -2,12 +2,14 @@
 
 import contextlib
 import http.client
+import runpy
 
 import pytest
 
 import mail
 from api import local
 from nodes import Server
+from reference import ROOT
 from tenants import Tenant, console, home
 from test_filter import await_directory
 from test_sign_in import NEW_PASSWORD, Browser, add_second_factor, login
@@ -288,3 +290,30 @@ def test_an_invitation_by_token_is_announced_and_is_no_sign_in_link(server, bill
     assert Browser(server).refusal("POST", "/session/link", {"token": invitation}) == (422, "invalid-link")
     body = {"token": billing.link(tenant.ann), "password": NEW_PASSWORD}
     assert Browser(server).refusal("POST", "/single-use-links/password", body) == (422, "invalid-link")
+
+
+def test_the_reference_module_runs_a_service_by_its_external_id(server, billing):
+    module = runpy.run_path(ROOT / "deploy/billing/estafette_billing.py")
+    provider = module["Estafette"]("http://{}:{}".format(*server.address("http")), billing.secret)
+    # More than the default page, and one whose ID contains that of the service.
+    for number in range(120):
+        console(server, "POST", "/customers", {"name": f"other {number}", "plan": "large", "external_id": f"s-4711{number}"})
+    assert provider.create("s-4711", "Shop & Co", "large", "module.test")
+    assert provider.create("s-4711", "Shop & Co", "large", "module.test") is None
+    assert "#" in provider.sign_in_link("s-4711")
+
+    console(server, "PATCH", "/domains/module.test", {"state": "live"})
+    await_directory(server)
+    with mail.lmtp(server) as client:
+        client.sendmail("a@elsewhere.test", ["admin@module.test"], b"Subject: s\r\n\r\n" + b"text\r\n" * 1000)
+    mail.wait_for(lambda: provider.usage()["s-4711"]["used_bytes"] > 6000, "the stored bytes")
+    assert len(provider.usage()) == 121
+
+    provider.suspend("s-4711")
+    assert [service for service, one in provider.usage().items() if one["suspended"]] == ["s-4711"]
+    provider.resume("s-4711")
+    with pytest.raises(module["Error"], match="plan"):
+        provider.change_plan("s-4711", "none")
+    provider.terminate("s-4711")
+    provider.terminate("s-4711")
+    assert provider.usage()["s-4711"]["domains"] == 0

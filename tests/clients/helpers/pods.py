@@ -2,9 +2,10 @@
 
 Each pod is a `Machine` on a private bridge, and gets a new address at every start. Its containers
 are processes with the commands, variables, volumes and user of the manifest, but they share one
-file system. The API serves only the Secrets that the chart's Role names.
+file system. The API serves only what the chart's roles allow.
 """
 
+import contextlib
 import http.server
 import itertools
 import json
@@ -19,11 +20,31 @@ from machines import Machine
 from nodes import PROGRAM, STOP_SECONDS_MAX
 
 API_NAME, API_ADDRESS = "kubernetes.default.svc", "10.0.0.1"
+ZONE_LABEL = "topology.kubernetes.io/zone"
 TOKEN = "token-of-the-service-account"
 
 
 class Api(http.server.BaseHTTPRequestHandler):
-    """GET and JSON merge patch (RFC 7386) of Secrets."""
+    """GET and JSON merge patch (RFC 7386) of Secrets, and GET of nodes."""
+
+    def reply(self, value):
+        # The real API also indents its responses to curl.
+        body = json.dumps(value, indent=2).encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def show_node(self, name):
+        cluster = self.server.cluster
+        if not cluster.api_works:
+            return self.send_error(503)
+        allowed = any("get" in rule["verbs"] and "nodes" in rule["resources"] for rule in cluster.find("ClusterRole")["rules"])
+        if not allowed or self.headers["Authorization"] != f"Bearer {TOKEN}":
+            return self.send_error(403)
+        labels = {f"old.{ZONE_LABEL}": "wrong", ZONE_LABEL: f"zone-of-{name}", "kubernetes.io/hostname": name}
+        self.reply({"kind": "Node", "metadata": {"name": name, "annotations": {ZONE_LABEL: "wrong"}, "labels": labels}})
 
     def answer(self, verb):
         cluster, (folder, _, name) = self.server.cluster, self.path.rpartition("/")
@@ -38,15 +59,13 @@ class Api(http.server.BaseHTTPRequestHandler):
         patch = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["data"] if verb == "patch" else {}
         with cluster.lock:
             cluster.secret = data = {key: value for key, value in (cluster.secret | patch).items() if value is not None}
-        # The real API also indents its responses to curl, and repeats the keys in the metadata.
+        # The real API also repeats the keys in the metadata.
         metadata = {"name": name, "managedFields": [{"fieldsV1": {"f:data": {f"f:{key}": {} for key in data}}}]}
-        body = json.dumps({"kind": "Secret", "metadata": metadata} | ({"data": data} if data else {}), indent=2).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
+        self.reply({"kind": "Secret", "metadata": metadata} | ({"data": data} if data else {}))
 
     def do_GET(self):
+        if self.path.startswith("/api/v1/nodes/"):
+            return self.show_node(self.path.rpartition("/")[2])
         self.answer("get")
 
     def do_PATCH(self):
@@ -54,6 +73,46 @@ class Api(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class HelmApi(Api):
+    """Discovery, and GET of the objects that the templates look up."""
+
+    def do_GET(self):
+        response = self.server.responses.get(self.path.partition("?")[0])
+        return self.reply(response) if response else self.send_error(404)
+
+
+@contextlib.contextmanager
+def api_for_helm(folder, manifests, installed):
+    """Serves the objects `installed`, and the kinds of `manifests`. Yields the options of `helm template`."""
+    responses = {"/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"}, "/api": {"versions": ["v1"]}, "/apis": {"groups": []}}
+
+    def prefix(version):
+        return "/api/v1" if version == "v1" else f"/apis/{version}"
+
+    for version in {item["apiVersion"] for item in manifests}:
+        kinds = {item["kind"] for item in manifests if item["apiVersion"] == version}
+        resources = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in kinds]
+        responses[prefix(version)] = {"groupVersion": version, "resources": resources}
+        if version != "v1":
+            group, number = version.split("/")
+            responses["/apis"]["groups"].append({"name": group, "versions": [{"groupVersion": version, "version": number}]})
+    for item in installed:
+        metadata = item["metadata"]
+        responses[f"{prefix(item['apiVersion'])}/namespaces/{metadata['namespace']}/{item['kind'].lower()}s/{metadata['name']}"] = item
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), HelmApi) as server:
+        server.responses = responses
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        (folder / "kubeconfig").write_text(json.dumps({
+            "clusters": [{"name": "test", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test"}}],
+            "current-context": "test",
+        }))
+        try:
+            yield ["--kubeconfig", folder / "kubeconfig", "--dry-run=server", "--is-upgrade", "--disable-openapi-validation"]
+        finally:
+            server.shutdown()
 
 
 class Kubernetes:
@@ -100,6 +159,7 @@ class Pod:
     def __init__(self, cluster, ordinal):
         self.cluster, self.spec = cluster, cluster.stateful_set["spec"]["template"]["spec"]
         self.name = f"{cluster.stateful_set['metadata']['name']}-{ordinal}"
+        self.node = f"machine-{ordinal}"
         self.volume, self.log = cluster.folder / self.name, cluster.folder / f"{self.name}.log"
         self.machine, self.init, self.containers = None, None, []
 
@@ -145,7 +205,7 @@ class Pod:
             self.machine.run("install", "-m", "644", "/dev/stdin", f"{path}/{file}", input=text)
 
     def environment(self, container):
-        fields = {"metadata.name": self.name}
+        fields = {"metadata.name": self.name, "spec.nodeName": self.node}
         return {item["name"]: item.get("value") or fields[item["valueFrom"]["fieldRef"]["fieldPath"]] for item in container["env"]}
 
     def launch(self, container):
@@ -159,6 +219,9 @@ class Pod:
         if self.init.returncode == 0 and not self.containers:
             self.containers = [self.launch(container) for container in self.spec["containers"]]
         server = self.spec["containers"][0]
+        if "exec" in server[kind]:
+            command = server[kind]["exec"]["command"]
+            return bool(self.containers) and self.machine.run(*command, env=self.environment(server), check=False).returncode == 0
         request = server[kind]["httpGet"]
         [port] = (port["containerPort"] for port in server["ports"] if port["name"] == request["port"])
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))

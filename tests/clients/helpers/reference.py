@@ -1,7 +1,6 @@
 """Generates the reference pages for the settings, the command line and the HTTP API.
 
-- The settings come from deploy/estafette.example.toml. Tests in engine/main check that this file
-  lists every setting with its default.
+- The example file comes from the declarations of the settings in the program, and their page from that.
 - The command line and the manual page come from the program itself.
 - The API comes from the program's OpenAPI document, which is derived from the declarations of the
   operations and from their types, in engine/types.
@@ -48,10 +47,14 @@ def run(*arguments):
                           check=True, timeout=60, env=environment | {"COLUMNS": "100", "NO_COLOR": "1"}).stdout
 
 
+def example_file():
+    return run("config", "example")
+
+
 def settings():
-    introduction, body = (ROOT / "deploy/estafette.example.toml").read_text().split("\n\n", 1)
+    introduction, body = example_file().split("\n\n", 1)
     paragraphs = [" ".join(line[2:] for line in part.splitlines()) for part in introduction.split("\n#\n")]
-    blocks = ["# Settings", marker("deploy/estafette.example.toml"),
+    blocks = ["# Settings", marker("the declarations of the settings"),
               fill("`estafette serve --config FILE` reads its settings from a TOML file at startup. Every setting is "
                    "optional, and an unknown key is an error. `estafette config check FILE` validates a file. "
                    "[The example file](../../deploy/estafette.example.toml) is a starting point."),
@@ -199,6 +202,7 @@ def api():
 
 
 PAGES = {
+    "deploy/estafette.example.toml": example_file,
     "docs/reference/settings.md": settings,
     "docs/reference/cli.md": command_line,
     "docs/reference/api.md": api,

@@ -85,8 +85,8 @@ def test_a_new_server_reports_what_it_lacks_everywhere(start):
     assert tenant.name in becomes(node, "domains-dns", "failed")["names"]
 
     found, text = checks(node), scrape(node)
-    expected = {"certificate-installed": "/operator/certificates", "backup-configured": "/operator/backups",
-                "scanner-configured": "/operator/filter", "tickets": "/operator/tickets"}
+    expected = {"certificate-installed": "/operator/configuration/acme", "backup-configured": "/operator/configuration/backup",
+                "scanner-configured": "/operator/configuration/antivirus", "tickets": "/operator/tickets"}
     assert {code: found[code]["remedy"] for code in expected if found[code]["status"] == "failed"} == expected
     assert [code for code in expected if not found[code]["setup"]] == ["tickets"]
     assert found["tickets"]["message"] == f"Ticket {number} waits for your answer."

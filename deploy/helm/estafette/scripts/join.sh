@@ -1,11 +1,30 @@
 # The init container. It writes the settings file, and joins the cluster if the volume is empty.
 set -eu
+# shellcheck source-path=SCRIPTDIR source=secret.sh
 . /etc/estafette/chart/secret.sh
 
 settings=/run/estafette/estafette.toml
-sed "s/@POD@/$POD/g" /etc/estafette/chart/estafette.toml >$settings
-# A restart does not depend on the Kubernetes API.
-if [ -e "$identity" ] || [ -e "$ESTAFETTE_DATA/store" ]; then exit 0; fi
+# The zone is kept on the volume, so that a restart does not depend on the Kubernetes API.
+zone_file=/var/lib/estafette/zone
+
+has_data() { [ -e "$identity" ] || [ -e "$ESTAFETTE_DATA/store" ]; }
+
+# Copies the label ZONE_LABEL of the Kubernetes node to the volume.
+save_zone() {
+  object=$(request "nodes/$NODE") || return
+  labels=$(printf %s "$object" | tr -d ' \n' | grep -o '"labels":{[^}]*}' | head -n 1)
+  label=$(echo "$labels" | tr '{,' '\n' | grep -F "\"$ZONE_LABEL\":" | cut -d '"' -f 4)
+  [ -n "$label" ] || echo "The Kubernetes node $NODE has no label $ZONE_LABEL, so this pod has no zone."
+  echo "$label" >$zone_file.new && mv $zone_file.new $zone_file
+}
+
+zone=
+if [ -n "${ZONE_LABEL:-}" ]; then
+  until save_zone || has_data; do pause 2; done
+  if [ -e $zone_file ]; then zone=$(cat $zone_file); fi
+fi
+sed "s/@POD@/$POD/g; s/@NODE@/${NODE:-}/g; s/@ZONE@/$zone/g" /etc/estafette/chart/estafette.toml >$settings
+if has_data; then exit 0; fi
 
 echo "The volume is empty. Waiting for a join token from a member, or for all pods of a new cluster."
 # A token from an earlier attempt may have expired.

@@ -1,6 +1,7 @@
 # The pods form their cluster through one Secret, which has these keys:
 #
 #   cluster-id    set by every member; while it exists, no pod creates a cluster
+#   members       the pods whose nodes are in the cluster; Helm refuses to delete these
 #   token.POD     "wanted" from a pod with an empty volume, which a member replaces by a join token
 #
 # The Secret is read through the API, because a mounted copy may be a minute old.
@@ -14,11 +15,15 @@ wanted=d2FudGVk
 trap 'exit 143' TERM
 pause() { sleep "$1" & wait $!; }
 
-api() {
+# request PATH [OPTION...]: calls the Kubernetes API.
+request() {
+  url=https://kubernetes.default.svc/api/v1/$1
+  shift
   echo "Authorization: Bearer $(cat $account/token)" |
-    curl --silent --show-error --fail --max-time 10 --cacert $account/ca.crt --header @- "$@" \
-      "https://kubernetes.default.svc/api/v1/namespaces/$NAMESPACE/secrets/$STATEFUL_SET-join"
+    curl --silent --show-error --fail --max-time 10 --cacert $account/ca.crt --header @- "$@" "$url"
 }
+
+api() { request "namespaces/$NAMESPACE/secrets/$STATEFUL_SET-join" "$@"; }
 
 # Loads the Secret, which the functions below then examine.
 fetch() { secret=$(api) && secret=$(echo "$secret" | tr -d ' \n'); }

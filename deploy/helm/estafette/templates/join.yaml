@@ -14,6 +14,9 @@ kind: ServiceAccount
 metadata:
   name: {{ $name }}
   labels: {{- include "estafette.labels" . | nindent 4 }}
+  {{- with (.Values.serviceAccount).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

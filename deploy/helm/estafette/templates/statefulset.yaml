@@ -1,4 +1,5 @@
 {{- $name := include "estafette.name" . -}}
+{{- include "estafette.checkReplicas" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -15,8 +16,11 @@ spec:
     matchLabels: {{- include "estafette.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "estafette.labels" . | nindent 8 }}
+      labels: {{- merge (include "estafette.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         checksum/settings: {{ include "estafette.settings" . | sha256sum | quote }}
         kubectl.kubernetes.io/default-container: estafette
     spec:
@@ -24,7 +28,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       # After SIGTERM, a node serves for sessions.stop_delay and then drains, so it needs no preStop hook.
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 60 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 7400
@@ -32,21 +36,19 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+        {{- with .Values.supplementalGroups }}
+        supplementalGroups: {{ toJson . }}
+        {{- end }}
+        {{- /* Kubernetes refuses the sysctls of a network that the pod shares with its host. */}}
+        {{- if not .Values.hostNetwork }}
         sysctls:
           - { name: net.ipv4.ip_unprivileged_port_start, value: "0" }
-      {{- if .Values.antiAffinity }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "estafette.selector" . | nindent 18 }}
-      {{- end }}
-      {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
-      {{- with get $.Values $field }}
-      {{ $field }}: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- end }}
+        {{- end }}
+      # The nodes find each other by the names of the cluster's DNS.
+      dnsPolicy: {{ .Values.dnsPolicy | default (.Values.hostNetwork | default false | ternary "ClusterFirstWithHostNet" "ClusterFirst") }}
+      affinity: {{- include "estafette.affinity" . | nindent 8 }}
+      {{- $fields := list "hostNetwork" "dnsConfig" "hostAliases" "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+      {{- include "estafette.fields" (dict "from" .Values "names" $fields) | nindent 6 }}
       initContainers:
         - name: join
           command: [sh, /etc/estafette/chart/join.sh]
@@ -54,22 +56,30 @@ spec:
             {{- if .Values.sealingKeySecret }}
             - { name: sealing, mountPath: /etc/estafette/sealing, readOnly: true }
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       containers:
         - name: estafette
-          command: [estafette, serve, --config, /run/estafette/estafette.toml]
-          {{- include "estafette.container" . | nindent 10 }}
+          command: [sh, /etc/estafette/chart/serve.sh]
+          {{- include "estafette.container" (dict "Values" .Values "Chart" .Chart "isServer" true) | nindent 10 }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - { name: mesh, containerPort: 7400 }
-            - { name: http, containerPort: 80 }
+            - { name: http, containerPort: {{ include "estafette.privatePort" . }} }
+            {{- with include "estafette.publicPort" . }}
+            - { name: http-public, containerPort: {{ . }} }
+            {{- end }}
           # The health checks answer once the store is open, which can take long after a crash.
           startupProbe:
-            httpGet: { path: /health/live, port: http }
+            {{- include "estafette.live" . | nindent 12 }}
             periodSeconds: 2
             failureThreshold: 300
           # A node without a quorum is live, because a restart would not help it.
           livenessProbe:
-            httpGet: { path: /health/live, port: http }
-            timeoutSeconds: 5
+            {{- include "estafette.live" . | nindent 12 }}
             failureThreshold: 6
           # An election does not last long enough to make a node unready.
           readinessProbe:
@@ -81,6 +91,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/estafette }
             - { name: run, mountPath: /run/estafette, readOnly: true }
+            - { name: chart, mountPath: /etc/estafette/chart, readOnly: true }
             - { name: tmp, mountPath: /tmp }
             {{- if .Values.sealingKeySecret }}
             - { name: sealing, mountPath: /etc/estafette/sealing, readOnly: true }
@@ -88,9 +99,15 @@ spec:
             {{- range $index, $secret := .Values.secrets }}
             - { name: secret-{{ $index }}, mountPath: /etc/estafette/secrets/{{ $secret }}, readOnly: true }
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
         - name: admit
           command: [sh, /etc/estafette/chart/admit.sh]
           {{- include "estafette.script" . | nindent 10 }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - { name: run, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
@@ -105,6 +122,9 @@ spec:
         {{- end }}
         {{- with .Values.sealingKeySecret }}
         - { name: sealing, secret: { secretName: {{ . | quote }} } }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

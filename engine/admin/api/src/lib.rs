@@ -22,6 +22,7 @@
 #![forbid(unsafe_code)]
 
 mod accounts;
+mod apply;
 mod audit;
 mod checks;
 mod cluster;

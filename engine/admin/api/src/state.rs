@@ -77,7 +77,7 @@ pub struct Services {
     /// The node's host name.
     pub hostname: Arc<str>,
     /// The size limit of an imported message, in bytes.
-    pub message_max_bytes: u64,
+    pub message_max_bytes: estafette_types::Current<u64>,
 }
 
 /// The services of the routes for DNS records, keys, certificates and reports.
@@ -88,6 +88,8 @@ pub struct DomainServices {
     pub keyring: Arc<estafette_outbound::signing::Keyring>,
     /// The certificates in the directory.
     pub certificates: Arc<estafette_acme::CertificateService>,
+    /// Publishes DNS records in the provider's zones.
+    pub publisher: Arc<estafette_dns_publisher::Publisher>,
     /// Sends and stores DMARC and TLS reports.
     pub reports: Arc<estafette_dmarc_tlsrpt::Reports>,
 }
@@ -110,6 +112,8 @@ pub struct ClusterServices {
     pub cluster: Arc<ClusterController>,
     /// Initializes the cluster and issues join tokens.
     pub membership: Arc<Membership>,
+    /// The settings of the node and of the cluster.
+    pub settings: Arc<estafette_settings::ClusterSettings>,
     /// Takes, verifies and restores backups.
     pub backups: Arc<estafette_backup::Backups>,
     /// Keeps old mail in object storage.

@@ -120,6 +120,23 @@ impl Client {
         self.fetch(&Call::new(operation, body.into()))
     }
 
+    /// As [`Client::send`], but returns a refusal whole, with the field that it names.
+    pub(crate) fn send_for_body<O>(
+        &mut self,
+        operation: &O,
+        body: &O::Request,
+    ) -> Result<Result<O::Response, wire::ErrorBody>, CliError>
+    where
+        O: Operation<Query = NoQuery, Request: Serialize, Response: DeserializeOwned>,
+    {
+        let body = serde_json::to_vec(body).map_err(cannot_build)?;
+        let response = self.begin(&Call::new(operation, body.into()))?;
+        match self.receive(response)? {
+            Ok(bytes) => serde_json::from_slice(&bytes).map(Ok).map_err(|_| CliError::InvalidResponse),
+            Err(error) => Ok(Err(error)),
+        }
+    }
+
     /// Calls an operation that has a query.
     pub(crate) fn query<O>(&mut self, operation: &O, query: &O::Query) -> Result<O::Response, CliError>
     where
@@ -253,6 +270,11 @@ impl Client {
     }
 
     fn collect(&self, response: Response<Incoming>) -> Result<Bytes, CliError> {
+        self.receive(response)?
+            .map_err(|error| CliError::Refused { code: error.code, message: error.message })
+    }
+
+    fn receive(&self, response: Response<Incoming>) -> Result<Result<Bytes, wire::ErrorBody>, CliError> {
         let status = response.status();
         let body = Limited::new(response.into_body(), RESPONSE_MAX_BYTES);
         let collected =
@@ -263,11 +285,10 @@ impl Client {
             });
         let bytes = collected?.to_bytes();
         if status.is_success() {
-            return Ok(bytes);
+            return Ok(Ok(bytes));
         }
-        let wire::ErrorBody { code, message, .. } = serde_json::from_slice(&bytes)
-            .unwrap_or_else(|_| wire::ErrorBody::new(status.as_str(), status.to_string()));
-        Err(CliError::Refused { code, message })
+        let unexplained = |_| wire::ErrorBody::new(status.as_str(), status.to_string());
+        Ok(Err(serde_json::from_slice(&bytes).unwrap_or_else(unexplained)))
     }
 }
 

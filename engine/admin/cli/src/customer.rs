@@ -25,6 +25,8 @@ pub enum CustomerCommand {
     ///
     /// The sort keys are created and name.
     List(ListOptions),
+    /// List what the customers use, with their external IDs
+    Usage(ListOptions),
     /// Show or change the sending limits and the source address pool of all domains of a customer
     Sending(Box<crate::sending::CustomerSending>),
     /// Show a customer, its domains and its use of the plan
@@ -77,6 +79,9 @@ pub struct Extras {
     /// Mailboxes in addition to those of the plan
     #[arg(long, value_name = "N")]
     extra_mailboxes: Option<u32>,
+    /// Its identifier in a billing system; an empty one removes it
+    #[arg(long, value_name = "ID")]
+    external_id: Option<String>,
 }
 
 #[derive(Args, Debug)]
@@ -99,8 +104,19 @@ const COLUMNS: [Column<wire::CustomerInfo>; 6] = [
     ("SUSPENDED", |v| yes_no(v.suspended)),
 ];
 
-const FIELDS: [Column<wire::CustomerInfo>; 18] = [
+const USAGE: [Column<wire::CustomerUsage>; 7] = [
+    ("NAME", |v| v.name.clone()),
+    ("EXTERNAL ID", |v| optional(v.external_id.as_ref())),
+    ("PLAN", |v| v.plan.clone()),
+    ("DOMAINS", |v| v.domains.to_string()),
+    ("MAILBOXES", |v| v.mailboxes.to_string()),
+    ("QUOTAS", |v| bytes(v.quota_bytes)),
+    ("USED", |v| bytes(v.used_bytes)),
+];
+
+const FIELDS: [Column<wire::CustomerInfo>; 19] = [
     ("name", |v| v.name.clone()),
+    ("external ID", |v| optional(v.external_id.as_ref())),
     ("plan", |v| v.plan.clone()),
     ("extra storage", |v| bytes(v.extra_storage_bytes)),
     ("extra mailboxes", |v| v.extra_mailboxes.to_string()),
@@ -166,6 +182,10 @@ impl CustomerCommand {
                 let customers = client.list(&op::ListCustomers {}, options.query(None))?;
                 return context.output.list(&customers, &COLUMNS);
             }
+            CustomerCommand::Usage(options) => {
+                let customers = client.list(&op::ListCustomerUsage {}, options.query(None))?;
+                return context.output.list(&customers, &USAGE);
+            }
             CustomerCommand::Sending(sending) => return sending.run(context, &mut client),
             CustomerCommand::Show { name } => {
                 let customer = client.call(&op::ShowCustomer { customer: name.clone() })?;
@@ -178,8 +198,9 @@ impl CustomerCommand {
                 return context.output.done(&response, &format!("customer {name} deleted"));
             }
             CustomerCommand::Create { name, plan, extras } => {
-                let Extras { extra_storage: extra_storage_bytes, extra_mailboxes } = extras;
-                let body = wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes };
+                let Extras { extra_storage: extra_storage_bytes, extra_mailboxes, external_id } = extras;
+                let body =
+                    wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes, external_id };
                 (client.send(&op::CreateCustomer {}, &body)?, "created")
             }
             CustomerCommand::Change { name, rename, plan, extras } => {
@@ -188,6 +209,7 @@ impl CustomerCommand {
                     plan,
                     extra_storage_bytes: extras.extra_storage,
                     extra_mailboxes: extras.extra_mailboxes,
+                    external_id: extras.external_id,
                     suspended: None,
                 };
                 (client.send(&op::ChangeCustomer { customer: name }, &update)?, "changed")

@@ -1,11 +1,11 @@
 //! `estafette domain dns`: prints the DNS records of a domain, and checks the published ones.
 
 use crate::client::Client;
-use crate::output::{Output, print_json};
+use crate::output::{Column, Output, print_json};
 use crate::{CliError, Context};
 use clap::Args;
 use estafette_api_types::operations as op;
-use estafette_api_types::{DnsCheck, DnsStatus, DomainDns};
+use estafette_api_types::{self as wire, DnsCheck, DnsPublicationState, DnsPurpose, DnsStatus, DomainDns};
 
 #[derive(Args, Debug)]
 pub struct Dns {
@@ -17,12 +17,25 @@ pub struct Dns {
     /// Print the records in the syntax of a zone file
     #[arg(long, conflicts_with = "check")]
     zone: bool,
+    /// Publish the records at dns_update.server now
+    #[arg(long, conflicts_with_all = ["check", "zone"])]
+    publish: bool,
+    /// Also replace the records of somebody else for this purpose, such as mx, spf or dmarc
+    #[arg(long, requires = "publish", value_name = "PURPOSE", value_delimiter = ',', value_parser = purpose)]
+    replace: Vec<DnsPurpose>,
+    /// Show what --publish would do, but write nothing
+    #[arg(long, requires = "publish")]
+    dry_run: bool,
 }
 
 impl Dns {
     pub(crate) fn run(self, context: &Context, client: &mut Client) -> Result<(), CliError> {
         let output = context.output;
         let domain = self.name.clone();
+        if self.publish {
+            let request = wire::DnsPublicationRequest { replace: self.replace, dry_run: self.dry_run };
+            return print_publication(output, &client.send(&op::PublishDomainDns { domain }, &request)?);
+        }
         let dns = if self.check {
             client.call(&op::CheckDomainDns { domain })?
         } else {
@@ -49,6 +62,37 @@ impl Dns {
             Some(DnsStatus::Unknown) => Err(CliError::DnsFailed),
             Some(DnsStatus::Missing | DnsStatus::Wrong) => Err(CliError::DnsRecords { domain: dns.domain }),
         }
+    }
+}
+
+fn purpose(text: &str) -> Result<DnsPurpose, String> {
+    serde_json::from_value(text.to_ascii_lowercase().into()).map_err(|error| error.to_string())
+}
+
+const PUBLISHED: [Column<wire::PublishedRecord>; 5] = [
+    ("RESULT", |v| v.state.as_str().to_owned()),
+    ("PURPOSE", |v| serde_json::json!(v.purpose).as_str().unwrap_or_default().to_owned()),
+    ("NAME", |v| v.name.clone()),
+    ("TYPE", |v| v.kind.clone()),
+    ("REMARK", |v| v.message.clone().unwrap_or_else(|| v.found.join("; "))),
+];
+
+fn print_publication(output: Output, publication: &wire::DnsPublication) -> Result<(), CliError> {
+    if output.is_json() {
+        print_json(publication)?;
+    } else if !publication.records.is_empty() {
+        output.list(&publication.records, &PUBLISHED)?;
+    }
+    if publication.zone.is_none() {
+        let message = "the name server has no zone for this domain; publish its records where its zone is";
+        return Err(CliError::Refused { code: "incomplete".to_owned(), message: message.to_owned() });
+    }
+    let is_open = |record: &&wire::PublishedRecord| {
+        matches!(record.state, DnsPublicationState::Conflict | DnsPublicationState::Failed)
+    };
+    match publication.records.iter().filter(is_open).count() {
+        0 => Ok(()),
+        count => Err(CliError::NotPublished { count }),
     }
 }
 

@@ -150,6 +150,18 @@ pub enum CliError {
         /// The number of settings.
         count: usize,
     },
+    /// The test of an outside service has failed.
+    #[error("the test has failed on these nodes: {nodes}")]
+    TestFailed {
+        /// The IDs of the nodes.
+        nodes: String,
+    },
+    /// Some DNS records were not published.
+    #[error("records were not published ({count} in all); --replace PURPOSE replaces those of somebody else")]
+    NotPublished {
+        /// The number of sets of records.
+        count: usize,
+    },
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]
     Damaged {
@@ -176,6 +188,7 @@ impl CliError {
                 "incomplete"
             }
             CliError::ColdTierProblems { .. } => "cold-tier-problems",
+            CliError::NotPublished { .. } => "incomplete",
             CliError::Damaged { .. } => "damaged",
             _ => "failed",
         }

@@ -22,6 +22,7 @@ mod acl;
 mod activity;
 mod alias;
 mod alias_files;
+mod apply;
 mod audit;
 mod backup;
 mod branding;
@@ -30,6 +31,7 @@ mod client;
 mod clocks;
 mod cluster;
 mod cold_tier;
+mod config;
 mod confirm;
 mod credentials;
 mod customer;
@@ -87,6 +89,7 @@ mod webhook;
 
 pub use backup::{BackupArguments, BackupOutcome, OfflineRequest, RepositoryArguments, print_recovery};
 pub use cluster::ClusterCommand;
+pub use config::{ConfigCommand, print_comparison, settings_in_force};
 pub use confirm::ask;
 pub use error::CliError;
 pub use filter::{ExplainArguments, FilterCommand};
@@ -117,6 +120,8 @@ pub enum Command {
     /// Manage plans, which limit the resources of customers
     #[command(subcommand)]
     Plan(plan::PlanCommand),
+    /// Bring plans, customers, domains, accounts and aliases to the state that a file declares
+    Apply(apply::ApplyArguments),
     /// Manage customers, which own domains and hold a plan
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
@@ -250,6 +255,7 @@ impl Command {
     pub fn run(self, context: &Context) -> Result<(), CliError> {
         match self {
             Command::Plan(command) => command.run(context),
+            Command::Apply(arguments) => arguments.run(context),
             Command::Customer(command) => command.run(context),
             Command::Ldap(command) => command.run(context),
             Command::Domain(command) => command.run(context),

@@ -21,6 +21,7 @@ mod nodes;
 mod queue;
 mod records;
 mod server;
+mod settings;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -76,6 +77,8 @@ pub struct Services {
     pub lists: Arc<estafette_listings::Listings>,
     /// The DNS records of domains, with the server's names and certificates.
     pub records: Arc<DomainRecords>,
+    /// Compares the settings of the nodes.
+    pub settings: Arc<estafette_settings::ClusterSettings>,
     /// The disk reserve, in bytes.
     pub min_free_bytes: u64,
 }

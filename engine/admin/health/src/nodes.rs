@@ -46,6 +46,8 @@ pub(super) struct Report {
     pub(super) failing_ldap_syncs: Vec<CustomerId>,
     /// `None` if the node's settings name no scanner.
     pub(super) scanner: Option<ScannerState>,
+    /// Whether most mail from other servers seems to come from private addresses.
+    pub(super) sees_private_clients: bool,
     /// `None` if the node's settings name no repository.
     pub(super) backups: Option<estafette_backup::Condition>,
     pub(super) domains: dns::Summary,
@@ -96,6 +98,7 @@ async fn report(health: &Arc<Health>) -> Report {
             .collect(),
         failing_ldap_syncs: health.auth.failing_ldap_syncs().into_iter().take(NAMED_MAX).collect(),
         scanner: health.spam_filter.scanner_state(),
+        sees_private_clients: health.spam_filter.sees_private_clients(),
         backups: health.backups.condition(),
         domains: dns::Summary::clone(&domains),
     }

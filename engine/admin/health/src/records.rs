@@ -2,18 +2,18 @@
 
 use estafette_api_types as wire;
 use estafette_delivery::{DMARC_REPORTS, TLS_REPORTS};
-use estafette_directory::{DkimKey, DomainState, HostService, View};
+use estafette_directory::{DkimAlgorithm, DkimKey, DomainState, HostService, View};
 use estafette_domain_setup::autoconfig::Public;
 use estafette_domain_setup::{Key, MxKeys, OwnHost, Policy, Sender, Setup};
 use estafette_egress::{Net, Tlsa};
 use estafette_model::{Phrase, phrase};
 use estafette_outbound::policy::dane;
 use estafette_outbound::signing::{
-    Keyring, RecordProblem, check_record, is_removable, record_name, record_value,
+    Keyring, RecordProblem, check_record, delegated_selectors, is_removable, record_name, record_value,
 };
 use estafette_outbound::{CurrentRouter, Shaper};
 use estafette_storage::now_ms;
-use estafette_types::Domain;
+use estafette_types::{Current, Domain};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -35,6 +35,8 @@ pub struct DomainRecords {
     pub shaper: Arc<Shaper>,
     /// Knows whether a relay host takes a domain's mail.
     pub router: CurrentRouter,
+    /// The name below which the server publishes DKIM keys, if there is one.
+    pub delegation: Current<Option<String>>,
 }
 
 impl DomainRecords {
@@ -59,22 +61,35 @@ impl DomainRecords {
     pub fn setup(&self, name: &Domain, keys: Vec<DkimKey>) -> Setup {
         let domain = name.to_ascii();
         let public = &self.public;
+        let delegations = self.delegations(&domain, &keys);
         let needed = keys.into_iter().filter(|key| !is_removable(key, now_ms()));
         Setup {
             mx_hosts: public.mx_hosts(),
             mx_keys: public.mx_hosts().into_iter().filter_map(|host| self.mx_keys(host)).collect(),
-            client_host: public.hostname().to_owned(),
+            client_host: public.hostname(),
             own_hosts: self.own_hosts(name),
             state: self.state(name),
             senders: self.senders(name),
-            spf_include: public.spf_include().map(str::to_owned),
+            spf_include: public.spf_include(),
             keys: needed.map(|needed| key(needed, name)).collect(),
+            delegations,
+            is_published: self.directory.read().published_records(name).is_some_and(|ours| ours.is_in_zone),
             policy: public.mta_sts(name).map(|policy| Policy { id: policy.id, text: policy.text }),
             dmarc_reports: format!("{DMARC_REPORTS}@{domain}"),
             tls_reports: format!("{TLS_REPORTS}@{domain}"),
             ports: public.ports(),
             domain,
         }
+    }
+
+    /// The CNAMEs of the delegated selectors, for each algorithm that the domain has a key of.
+    fn delegations(&self, domain: &str, keys: &[DkimKey]) -> Vec<(String, String)> {
+        let Some(below) = self.delegation.value() else { return Vec::new() };
+        let is_used = |algorithm: &DkimAlgorithm| keys.iter().any(|key| key.algorithm == *algorithm);
+        let algorithms = [DkimAlgorithm::Rsa, DkimAlgorithm::Ed25519].into_iter().filter(is_used);
+        let alias =
+            |selector| (format!("{selector}._domainkey.{domain}"), format!("{selector}.{domain}.{below}"));
+        algorithms.flat_map(delegated_selectors).map(alias).collect()
     }
 
     /// The published records are judged as this server judges those of others.

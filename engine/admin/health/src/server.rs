@@ -15,7 +15,7 @@ use std::time::Duration;
 pub(super) const CLUSTER: &str = "/operator/cluster";
 const CERTIFICATES: &str = "/operator/certificates";
 const BACKUPS: &str = "/operator/backups";
-const FILTER: &str = "/operator/filter";
+const SCANNER: &str = "/operator/configuration/antivirus";
 
 const HOUR_MS: u64 = 3_600_000;
 /// The remaining validity below which a certificate that is not renewed automatically is a finding.
@@ -38,13 +38,14 @@ pub(super) struct Cluster {
 }
 
 pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
-    let ((reports, silent), faults, stuck, certificates, tickets, cold) = tokio::join!(
+    let ((reports, silent), faults, stuck, certificates, tickets, cold, settings) = tokio::join!(
         nodes::collect(health),
         faults(health),
         queue::stuck(health),
         survey_certificates(health),
         tickets(health),
-        cold_tier::survey(health)
+        cold_tier::survey(health),
+        health.settings.compare()
     );
     let (groups, held, has_domains) = {
         let directory = health.directory();
@@ -58,6 +59,7 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     cluster.service(&mut list, &groups);
     cluster.disks_and_links(&mut list, &faults);
     cluster.clocks(&mut list);
+    crate::settings::add(&mut list, &settings);
     let waiting = Outcome::naming(&stuck.destinations).if_complete(stuck.is_complete);
     list.add("queue", Warning, "/operator/queue", waiting);
     list.add("senders", Warning, "/operator/queue?tab=busiest", Outcome::counting(held as u64));
@@ -69,6 +71,12 @@ pub(super) async fn checks(health: &Arc<Health>) -> Vec<wire::HealthCheck> {
     cluster.backups(&mut list, now_ms());
     cold_tier::add(&mut list, cold);
     cluster.scanners(&mut list);
+    list.add(
+        "client-addresses",
+        Warning,
+        "/operator/configuration?q=proxy_from",
+        cluster.nodes(|report| report.sees_private_clients),
+    );
     cluster.jobs(&mut list);
     integrations::add(&mut list, &health.directory(), &cluster);
     list.add("tickets", Notice, "/operator/tickets", tickets);
@@ -178,7 +186,7 @@ impl Cluster {
         let home = self.reports.iter().find_map(|report| Some((report, report.backups.as_ref()?)));
         let is_absent = home.is_none() && self.silent.is_empty();
         let configured = Outcome::fails_if(is_absent).if_complete(home.is_some());
-        list.add("backup-configured", Warning, BACKUPS, configured).setup(true);
+        list.add("backup-configured", Warning, "/operator/configuration/backup", configured).setup(true);
         let Some((report, condition)) = home else { return };
         let readable = Outcome::fails_if(condition.error.is_some()).because(condition.error.as_ref());
         list.add("backup-readable", Warning, BACKUPS, readable.if_complete(condition.is_listed));
@@ -199,7 +207,7 @@ impl Cluster {
     }
 
     fn scanners(&self, list: &mut List) {
-        list.add("scanner-configured", Notice, FILTER, self.nodes(|report| report.scanner.is_none()))
+        list.add("scanner-configured", Notice, SCANNER, self.nodes(|report| report.scanner.is_none()))
             .setup(true);
         let states = || self.reports.iter().filter_map(|report| report.scanner.as_ref());
         if states().next().is_none() {
@@ -211,7 +219,7 @@ impl Cluster {
         });
         let failing = self.nodes(|report| matches!(report.scanner, Some(ScannerState::Failing(_))));
         let is_probed = states().all(|state| *state != ScannerState::Unprobed);
-        list.add("scanner-responding", Warning, FILTER, failing.because(error).if_complete(is_probed));
+        list.add("scanner-responding", Warning, SCANNER, failing.because(error).if_complete(is_probed));
     }
 
     fn jobs(&self, list: &mut List) {
@@ -259,7 +267,7 @@ async fn survey_certificates(health: &Arc<Health>) -> Arc<Option<Certificates>> 
     let records = Arc::clone(&health.records);
     let judge = move || {
         let service = &records.certificates;
-        let host = records.public.hostname();
+        let host = &*records.public.hostname();
         Certificates::judge(&service.list_in_use(), (!service.is_certified(host)).then_some(host), now_ms())
     };
     health
@@ -296,7 +304,8 @@ impl Certificates {
     pub(super) fn add(found: Option<&Certificates>, list: &mut List) {
         let of =
             |pick: fn(&Certificates) -> &Outcome| found.map(pick).cloned().unwrap_or_else(Outcome::unknown);
-        list.add("certificate-installed", Warning, CERTIFICATES, of(|all| &all.installed)).setup(true);
+        let installed = of(|all| &all.installed);
+        list.add("certificate-installed", Warning, "/operator/configuration/acme", installed).setup(true);
         list.add("certificates-valid", Critical, CERTIFICATES, of(|all| &all.valid));
         list.add("certificates-renewed", Warning, CERTIFICATES, of(|all| &all.renewed));
         list.add("certificates-lasting", Warning, CERTIFICATES, of(|all| &all.lasting));

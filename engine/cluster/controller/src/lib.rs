@@ -71,6 +71,7 @@ use estafette_boxed::boxed;
 use estafette_mailstore::MailStore;
 use estafette_node::Peers;
 use estafette_node::job::Jobs;
+use estafette_types::Current;
 use estafette_types::{AccountId, ShardId};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -78,7 +79,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The settings that the controllers use.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Shards to add for each node that joins.
     pub shards_per_node: u32,
@@ -92,7 +93,9 @@ pub struct Settings {
 
 /// The controllers of one node.
 pub struct ClusterController {
-    settings: Settings,
+    settings: Current<Settings>,
+    /// Restarts the repair and the scrub after a change of the settings.
+    reloaded: Arc<tokio::sync::Notify>,
     peers: Arc<Peers>,
     mail: Arc<MailStore>,
     /// Set when all other nodes have reported for a while that this node was removed.
@@ -107,7 +110,8 @@ impl ClusterController {
     /// Creates the controllers without starting them.
     pub fn new(settings: Settings, mail: Arc<MailStore>) -> Arc<ClusterController> {
         Arc::new(ClusterController {
-            settings,
+            settings: Current::new(settings),
+            reloaded: Arc::default(),
             peers: Arc::clone(mail.peers()),
             mail,
             removed: AtomicBool::new(false),
@@ -128,7 +132,16 @@ impl ClusterController {
         orphans::start(&self.mail, jobs);
         purges::start(&self.mail, jobs);
         alias_expiry::start(&self.peers, jobs);
-        repair::start(&self.mail, self.settings, jobs);
+        jobs.restart_on(&self.reloaded, self, |cluster, jobs| {
+            repair::start(&cluster.mail, cluster.settings.value(), jobs);
+        });
+    }
+
+    /// Applies new settings.
+    pub fn reload(&self, settings: Settings) {
+        if self.settings.update(settings) {
+            self.reloaded.notify_one();
+        }
     }
 
     /// Starts only the shard move scheduler.

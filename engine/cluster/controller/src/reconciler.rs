@@ -183,7 +183,7 @@ async fn place(cluster: &ClusterController, nodes: &[ClusterNode], reconciler: &
         (directory.placements(), directory.shards().to_vec(), usize::from(replicas))
     };
     let active = nodes.iter().filter(|node| node.state == NodeState::Active).count();
-    let wanted = shards_wanted(active, cluster.settings.shards_per_node, shards.len());
+    let wanted = shards_wanted(active, cluster.settings.get().shards_per_node, shards.len());
     // A node may join and never start. A new shard would have its only replica there, and never a leader.
     let is_awaited = |node: &ClusterNode| {
         node.state == NodeState::Active

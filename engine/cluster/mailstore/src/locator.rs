@@ -20,6 +20,7 @@ use estafette_mailbox::{AccountRef, AccountState, Action, Refusal, Response, Ret
 use estafette_raft::{Deadline, GroupClient, NewBlob};
 use estafette_record::format::{ClusterFormat, FORMAT_FIRST, FORMAT_V0_2};
 use estafette_storage::Store;
+use estafette_types::Current;
 use estafette_types::{AccountId, Size, TimeSpan};
 use std::time::Duration;
 use tokio::time::sleep;
@@ -55,8 +56,8 @@ pub struct AccountLocator {
     directory: View,
     control: GroupClient,
     shards: Shards,
-    history_retention: TimeSpan,
-    history_max_size: Size,
+    history_retention: Current<TimeSpan>,
+    history_max_size: Current<Size>,
 }
 
 /// The work that brings a shard in line with the directory.
@@ -81,20 +82,27 @@ impl AccountLocator {
         control: GroupClient,
         shards: Shards,
     ) -> AccountLocator {
-        let Settings { history_retention, history_max_size, .. } = *settings;
+        let history_retention = Current::new(settings.history_retention);
+        let history_max_size = Current::new(settings.history_max_size);
         AccountLocator { store, directory, control, shards, history_retention, history_max_size }
     }
 
+    /// Applies new limits of the history, in this locator and all its clones.
+    pub fn reload(&self, settings: &Settings) {
+        self.history_retention.set(settings.history_retention);
+        self.history_max_size.set(settings.history_max_size);
+    }
+
     pub(crate) fn history_retention(&self) -> Duration {
-        self.history_retention.get()
+        self.history_retention.value().get()
     }
 
     /// The limits of an account's history, which this node adds to its commands.
     pub fn retention(&self, account: AccountId) -> Retention {
         let quota = self.directory.read().kept_account(account).and_then(|account| account.quota_bytes);
         Retention {
-            keep_ms: self.history_retention.millis(),
-            max_bytes: quota.unwrap_or(self.history_max_size.bytes()),
+            keep_ms: self.history_retention.value().millis(),
+            max_bytes: quota.unwrap_or(self.history_max_size.value().bytes()),
             max_records: HISTORY_RECORDS_MAX,
         }
     }

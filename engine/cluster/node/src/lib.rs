@@ -55,7 +55,7 @@ use bytes::Bytes;
 use estafette_boxed::boxed;
 use estafette_directory::{Actor, Change, Command, Origin, Reply, View};
 use estafette_raft::{GroupClient, GroupId, Node as RaftNode, Proposal, Retry, Standing, Status};
-use estafette_types::{AccountId, ShardId};
+use estafette_types::{AccountId, Current, ShardId};
 use job::{Done, Job, Jobs};
 use parking_lot::{Mutex, RwLock};
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +89,7 @@ pub struct Peers {
     /// The groups that lack a quorum, each with the time when that was first seen.
     without_quorum: RwLock<BTreeMap<GroupId, Instant>>,
     /// The setting `cluster.read_only_without_quorum`.
-    stale_reads_for: Duration,
+    stale_reads_for: Current<Duration>,
     /// The result of [`Settings::names_mesh_address`].
     names_mesh_address: bool,
     /// The highest cluster format that this node offers.
@@ -120,7 +120,7 @@ impl Peers {
             confirmed_at: Mutex::default(),
             quorum_lost: AtomicBool::new(false),
             without_quorum: RwLock::default(),
-            stale_reads_for: settings.read_only_without_quorum.get(),
+            stale_reads_for: Current::new(settings.read_only_without_quorum.get()),
             names_mesh_address: settings.names_mesh_address(),
             format: format::offered(settings.max_format),
             next_replica: AtomicUsize::new(0),
@@ -137,6 +137,11 @@ impl Peers {
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
         peers.serve(format::FORMAT, &peers, |peers, _, ()| async move { peers.format });
         peers
+    }
+
+    /// Applies those of new settings that can change while the node runs.
+    pub fn reload(&self, settings: &Settings) {
+        self.stale_reads_for.set(settings.read_only_without_quorum.get());
     }
 
     /// Starts the jobs that announce this node and watch its quorum and its directory.

@@ -54,12 +54,12 @@ impl Peers {
     /// Whether a shard has no quorum, and this node for now lets IMAP and POP3 read its replica.
     pub fn serves_stale_reads(&self, shard: ShardId) -> bool {
         let time = || self.time_without_quorum(GroupId::shard(shard.0));
-        self.allows_stale_reads() && time().is_some_and(|time| time < self.stale_reads_for)
+        self.allows_stale_reads() && time().is_some_and(|time| time < self.stale_reads_for.value())
     }
 
     /// Whether `cluster.read_only_without_quorum` is set.
     pub fn allows_stale_reads(&self) -> bool {
-        !self.stale_reads_for.is_zero()
+        !self.stale_reads_for.value().is_zero()
     }
 
     /// Whether this node reaches no majority of the control group at this moment.

@@ -10,7 +10,7 @@
 use crate::{Error, NodeIdentity};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use estafette_directory::{DataKey, SealError, Sealed};
-use serde::{Deserialize, Serialize};
+use estafette_types::settings;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
@@ -52,13 +52,17 @@ pub enum KeyError {
     Lost(PathBuf, &'static str),
 }
 
-/// The `[secrets]` section of the settings, and the key files that it leads to. All methods block.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Sealing {
-    /// The file of this node's sealing key. Further lines may hold former keys. If it is empty, a key
-    /// is generated in the data directory.
-    pub key_file: PathBuf,
+settings! {
+    /// The sealing of private keys and TOTP secrets; see the guide "Secrets and encryption at rest".
+    #[section("secrets")]
+    pub struct Sealing {
+        /// The file of this node's sealing key: a line of at least 32 random characters. Further lines
+        /// may hold former keys. Under systemd, the credential with the same file name is read instead.
+        /// If it is empty, the key is generated in the data directory, where it does not protect a copy
+        /// of the disk.
+        #[scope(NodeAtStart)]
+        pub key_file: PathBuf = PathBuf::new(),
+    }
 }
 
 impl Sealing {

@@ -1,88 +1,58 @@
 //! The `[cluster]` section of the settings.
 
 use estafette_raft::{NodeId, Timeouts};
-use estafette_types::{Endpoint, OutOfRange, Size, TimeSpan, check_range};
-use serde::{Deserialize, Serialize};
+use estafette_types::{Endpoint, OutOfRange, Size, TimeSpan, check_range, settings};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// Communication between the nodes of a cluster.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Settings {
-    /// The address on which this node accepts connections from other nodes, after `estafette
-    /// cluster init` or `estafette cluster join`.
-    pub listen: Endpoint,
-    /// The "host:port" to which other nodes connect. If empty, `listen` is used, which must then
-    /// not be a wildcard address.
-    pub advertise: String,
-    /// The new addresses of other nodes, each as "ID=host:port". They are needed only when half of the
-    /// nodes or more change their addresses at once, and can be removed afterwards.
-    pub peers: Vec<String>,
-    /// The failure domain of this node, such as a rack or a room. The replicas of a shard are
-    /// spread over different zones.
-    pub zone: String,
-    /// The maximum amount of message data per second that a new or recovering replica fetches. Rows
-    /// and log entries are not throttled. Minimum: 64KiB.
-    pub repair_rate: Size,
-    /// The timeout of a linearizable read (ReadIndex). After it, the client gets a temporary
-    /// failure. It should outlast a failover, which can take 3 seconds. A standalone node never
-    /// waits. Range: 1ms to 50s.
-    pub read_index_timeout: TimeSpan,
-    /// How long a write waits for a Raft leader to accept it. After that, the client gets a
-    /// temporary failure. Range: 1ms to 50s.
-    pub write_timeout: TimeSpan,
-    /// How long a node that has lost its quorum lets IMAP and POP3 clients log in and read the mail that
-    /// it holds. Such a node cannot know of newer mail or of revoked passwords. 0 disables this.
-    /// Maximum: 7d.
-    pub read_only_without_quorum: TimeSpan,
-    /// The highest cluster format that this node offers. A format is activated once all nodes offer it,
-    /// after which no node can return to an older program. Set this to the active format to keep that
-    /// possibility during an upgrade. 0 means the newest.
-    pub max_format: u32,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        Settings {
-            listen: Endpoint { address: Some(IpAddr::V4(Ipv4Addr::LOCALHOST)), port: 7400 },
-            advertise: String::new(),
-            peers: Vec::new(),
-            zone: String::new(),
-            repair_rate: Size::mib(50),
-            read_index_timeout: TimeSpan::seconds(4),
-            write_timeout: TimeSpan::seconds(8),
-            read_only_without_quorum: TimeSpan::seconds(0),
-            max_format: 0,
-        }
+settings! {
+    /// Communication between the nodes of a cluster.
+    #[section("cluster"), check(Settings::check_peers)]
+    pub struct Settings {
+        /// The address on which this node accepts connections from other nodes, after `estafette cluster
+        /// init` or `estafette cluster join`.
+        #[scope(NodeAtStart), must_be("an address with a port other than 0", |listen| listen.port > 0)]
+        pub listen: Endpoint = Endpoint { address: Some(IpAddr::V4(Ipv4Addr::LOCALHOST)), port: 7400 },
+        /// The "host:port" to which other nodes connect. If empty, `listen` is used, which must then not
+        /// be a wildcard address.
+        #[scope(NodeAtStart)]
+        pub advertise: String = String::new(),
+        /// The new addresses of other nodes, each as "ID=host:port". They are needed only when half of
+        /// the nodes or more change their addresses at once, and can be removed afterwards.
+        #[scope(NodeAtStart)]
+        pub peers: Vec<String> = Vec::new(),
+        /// The failure domain of this node, such as a rack or a room. The replicas of a shard are spread
+        /// over different zones.
+        #[scope(NodeAtStart)]
+        pub zone: String = String::new(),
+        /// The maximum amount of message data per second that a new or recovering replica fetches.
+        /// Metadata and log entries are not throttled.
+        #[scope(Cluster), at_least(Size::kib(64))]
+        pub repair_rate: Size = Size::mib(50),
+        /// The timeout of a linearizable read (ReadIndex). After it, the client gets a temporary failure.
+        /// It should outlast a failover, which can take 3 seconds. A standalone node never waits.
+        #[scope(NodeAtStart), between(TimeSpan::from_millis(1), TimeSpan::seconds(50))]
+        pub read_index_timeout: TimeSpan = TimeSpan::seconds(4),
+        /// How long a write waits for a Raft leader to accept it. After that, the client gets a temporary
+        /// failure.
+        #[scope(NodeAtStart), between(TimeSpan::from_millis(1), TimeSpan::seconds(50))]
+        pub write_timeout: TimeSpan = TimeSpan::seconds(8),
+        /// How long a node that has lost its quorum lets IMAP and POP3 clients log in and read the mail
+        /// that it holds. Such a node cannot know of newer mail or of revoked passwords. 0 disables this.
+        #[scope(Cluster), at_most(TimeSpan::days(7))]
+        pub read_only_without_quorum: TimeSpan = TimeSpan::seconds(0),
+        /// The highest cluster format that this node offers. A format is activated once all nodes offer
+        /// it, after which no node can return to an older program. Set this to the active format to keep
+        /// that possibility during an upgrade. 0 means the newest.
+        #[scope(NodeAtStart)]
+        pub max_format: u32 = 0,
     }
 }
 
 impl Settings {
-    /// Checks the ranges of all values.
-    ///
-    /// # Errors
-    /// [`OutOfRange`] for the first setting that is out of range.
-    pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("cluster.listen", self.listen.port > 0, "an address with a port other than 0")?;
-        check_range(
-            "cluster.peers",
-            self.peer_addresses().is_some(),
-            "a list of \"ID=host:port\", with each node ID once",
-        )?;
-        check_range("cluster.repair_rate", self.repair_rate >= Size::kib(64), "at least 64KiB")?;
-        check_range(
-            "cluster.read_only_without_quorum",
-            self.read_only_without_quorum <= TimeSpan::days(7),
-            "at most 7d",
-        )?;
-        let timeouts = TimeSpan::from_millis(1)..=TimeSpan::seconds(50);
-        check_range(
-            "cluster.read_index_timeout",
-            timeouts.contains(&self.read_index_timeout),
-            "between 1ms and 50s",
-        )?;
-        check_range("cluster.write_timeout", timeouts.contains(&self.write_timeout), "between 1ms and 50s")
+    fn check_peers(&self) -> Result<(), OutOfRange> {
+        let allowed = "a list of \"ID=host:port\", with each node ID once";
+        check_range("cluster.peers", self.peer_addresses().is_some(), allowed)
     }
 
     /// Returns the addresses in `peers` by node; `None` if an entry is malformed or a node is repeated.

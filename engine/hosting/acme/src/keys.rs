@@ -79,7 +79,7 @@ impl CertificateService {
         (actor, origin): (Actor, Origin),
         name: &Domain,
     ) -> Result<Vec<Certificate>, Error> {
-        if !self.settings.enabled {
+        if !self.is_enabled() {
             return Err(Error::Disabled);
         }
         let name = name.to_ascii();

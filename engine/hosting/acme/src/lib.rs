@@ -11,6 +11,7 @@
 #![forbid(unsafe_code)]
 
 mod declared_metrics;
+mod dns_challenge;
 mod keys;
 mod order;
 mod own_hosts;
@@ -21,6 +22,7 @@ mod settings;
 mod source;
 mod status;
 mod survey;
+mod trial;
 
 #[cfg(test)]
 mod tests;
@@ -39,6 +41,7 @@ use estafette_egress::Net;
 use estafette_node::Peers;
 use estafette_node::job::{Done, Job, Jobs};
 use estafette_reactor::tls::{CertificateFiles, Certificates};
+use estafette_types::Current;
 use source::Source;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -47,7 +50,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// ACME is not enabled on this node.
-    #[error("ACME is disabled; set acme.enabled in the settings file and restart the server")]
+    #[error("ACME is disabled; set it up in the manager, or with `estafette config set acme.enabled true`")]
     Disabled,
     /// The name is none for which certificates are ordered.
     #[error(
@@ -83,14 +86,37 @@ pub fn reload_files(files: &Arc<Certificates>, interval: Duration, jobs: &mut Jo
     });
 }
 
+/// The settings that decide which certificates a node orders, and how.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Setup {
+    /// The section `[acme]`.
+    pub acme: Settings,
+    /// The name server for `dns-01`.
+    pub dns_update: estafette_dns_update::Settings,
+    /// The node's configured host names in lower-case ASCII, beginning with its own.
+    pub names: Vec<String>,
+    /// The port of HTTPS that is announced to clients.
+    pub https_port: Option<u16>,
+}
+
+impl Setup {
+    /// The names for which this node needs certificates, unless it has files for them.
+    fn server_names(&self) -> Vec<String> {
+        let mut names = if self.acme.names.is_empty() { self.names.clone() } else { self.acme.ascii_names() };
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    /// The names whose certificates can be the default one, in order of preference.
+    fn default_names(&self) -> Vec<String> {
+        [self.names.clone(), self.acme.ascii_names()].concat()
+    }
+}
+
 /// Manages the certificates of a node.
 pub struct CertificateService {
-    settings: Settings,
-    hostname: String,
-    /// The names for which this node needs certificates, unless it has files for them.
-    server_names: Vec<String>,
-    /// Whether HTTPS is announced on port 443, the only one that MTA-STS and autoconfiguration use.
-    has_standard_port: bool,
+    setup: Current<Setup>,
     peers: Arc<Peers>,
     net: Net,
     source: Arc<Source>,
@@ -100,38 +126,32 @@ pub struct CertificateService {
 }
 
 impl CertificateService {
-    /// Creates the service. `names` are the node's configured host names in lower-case ASCII,
-    /// beginning with its own. `https_port` is the port that is announced to clients. `is_proxied` says
-    /// whether a reverse proxy terminates TLS for the pages. `files` are loaded for the listeners.
+    /// Creates the service. `is_proxied` says whether a reverse proxy terminates TLS for the pages. `files`
+    /// are loaded for the listeners.
     ///
     /// # Errors
     /// As [`Certificates::load`].
     pub fn new(
-        settings: &Settings,
-        names: Vec<String>,
-        https_port: Option<u16>,
+        setup: Setup,
         is_proxied: bool,
         files: Vec<CertificateFiles>,
         peers: Arc<Peers>,
         net: Net,
     ) -> Result<Arc<Self>, estafette_reactor::Error> {
-        let hostname = names.first().cloned().unwrap_or_default();
-        let mut server_names = if settings.names.is_empty() { names.clone() } else { settings.ascii_names() };
-        let source = Arc::new(Source::new(peers.directory().clone(), [names, server_names.clone()].concat()));
-        server_names.sort();
-        server_names.dedup();
+        let source = Arc::new(Source::new(peers.directory().clone(), setup.default_names()));
         let files = Certificates::load(files, Some(Arc::clone(&source) as _))?;
-        Ok(Arc::new(CertificateService {
-            settings: settings.clone(),
-            hostname,
-            server_names,
-            has_standard_port: https_port == Some(443),
-            peers,
-            net,
-            source,
-            files,
-            is_proxied,
-        }))
+        Ok(Arc::new(CertificateService { setup: Current::new(setup), peers, net, source, files, is_proxied }))
+    }
+
+    /// Applies new settings. An order in progress ends with the old ones.
+    pub fn reload(&self, setup: Setup) {
+        self.source.default_names.set(setup.default_names());
+        self.setup.set(setup);
+    }
+
+    /// Whether certificates are ordered.
+    pub fn is_enabled(&self) -> bool {
+        self.setup.get().acme.enabled
     }
 
     /// The certificates that the listeners serve: those of the files, and those of the directory.

@@ -1,8 +1,9 @@
 //! The conversation with the CA: the account, and one order from its creation to the certificate
 //! (RFC 8555 §7.3 to §7.5).
 
+use crate::dns_challenge::ChallengeRecord;
 use crate::schedule::Problem;
-use crate::{CertificateService, ChallengeKind, now_ms, pem};
+use crate::{CertificateService, ChallengeKind, Setup, now_ms, pem};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use bytes::Bytes;
 use estafette_directory::{CertificateChange, Change, StoredCertificate};
@@ -20,7 +21,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-const HTTP_LIMITS: HttpLimits = HttpLimits { max_bytes: 256 * 1024, timeout: Duration::from_secs(30) };
+pub(crate) const HTTP_LIMITS: HttpLimits =
+    HttpLimits { max_bytes: 256 * 1024, timeout: Duration::from_secs(30) };
 /// How an order is polled while the CA validates or signs.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(90));
 /// The timeout for a whole order.
@@ -61,15 +63,16 @@ impl HttpClient for Transport {
 /// The account at the CA, for one round of orders.
 pub(crate) struct Authority<'a> {
     service: &'a CertificateService,
+    setup: Arc<Setup>,
     transport: Transport,
     /// Set once the CA has said that the stored account does not exist or is deactivated.
     is_account_lost: AtomicBool,
 }
 
 impl<'a> Authority<'a> {
-    pub(crate) fn new(service: &'a CertificateService) -> Authority<'a> {
+    pub(crate) fn new(service: &'a CertificateService, setup: Arc<Setup>) -> Authority<'a> {
         let transport = Transport { http: service.net.http().unguarded(), retry_after: Arc::default() };
-        Authority { service, transport, is_account_lost: AtomicBool::new(false) }
+        Authority { service, setup, transport, is_account_lost: AtomicBool::new(false) }
     }
 
     pub(crate) fn is_account_lost(&self) -> bool {
@@ -78,7 +81,8 @@ impl<'a> Authority<'a> {
 
     /// Opens the stored account. Registers one if there is none, or if it is lost.
     pub(crate) async fn account(&self) -> Result<Account, Problem> {
-        let CertificateService { settings, peers, .. } = self.service;
+        let settings = &self.setup.acme;
+        let peers = &self.service.peers;
         let stored = peers.directory().read().acme_account(&settings.directory).cloned();
         let data_key = peers.directory().data_key();
         let stored =
@@ -91,7 +95,7 @@ impl<'a> Authority<'a> {
         let contact = if settings.contact.is_empty() { Vec::new() } else { vec![contact.as_str()] };
         let new =
             NewAccount { contact: &contact, terms_of_service_agreed: true, only_return_existing: false };
-        let binding = self.binding().await?;
+        let binding = self.binding()?;
         let created = builder.create(&new, settings.directory.clone(), binding.as_ref()).await;
         let (account, credentials) = created.map_err(|error| match self.problem(error) {
             Problem::Order(message) => {
@@ -107,14 +111,16 @@ impl<'a> Authority<'a> {
         Ok(account)
     }
 
-    async fn binding(&self) -> Result<Option<ExternalAccountKey>, Problem> {
-        let id = &self.service.settings.eab_key_id;
-        let path = &self.service.settings.eab_key_file;
+    pub(crate) fn binding(&self) -> Result<Option<ExternalAccountKey>, Problem> {
+        let settings = &self.setup.acme;
+        let id = &settings.eab_key_id;
         if id.is_empty() {
             return Ok(None);
         }
-        let unusable = |reason: &str| Problem::Unavailable(format!("{}: {reason}", path.display()));
-        let text = tokio::fs::read_to_string(path).await.map_err(|error| unusable(&error.to_string()))?;
+        let unusable = |reason: &str| Problem::Unavailable(format!("external account binding: {reason}"));
+        let path = &settings.eab_key_file;
+        let text = settings.eab_key.or_file(path);
+        let text = text.map_err(|error| unusable(&format!("{}: {error}", path.display())))?;
         let key = BASE64_URL_SAFE_NO_PAD.decode(text.trim().trim_end_matches('='));
         let key = key.map_err(|_| unusable("the key is not in base64url"))?;
         Ok(Some(ExternalAccountKey::new(id.clone(), &key)))
@@ -152,8 +158,19 @@ impl<'a> Authority<'a> {
         let order = account.new_order(&NewOrder::new(&identifiers)).await;
         self.is_account_lost.fetch_or(order.as_ref().is_err_and(rejects_account), Ordering::Relaxed);
         let mut order = order.map_err(problem)?;
-        self.answer_challenge(&mut order, name).await?;
-        let status = order.poll_ready(&POLLING).await;
+        let mut record = match self.setup.acme.challenge {
+            ChallengeKind::Dns => ChallengeRecord::find(self.service, &self.setup, name).await?,
+            ChallengeKind::TlsAlpn | ChallengeKind::Http => None,
+        };
+        let answered = self.answer_challenge(&mut order, name, record.as_mut()).await;
+        let status = match answered {
+            Ok(()) => Ok(order.poll_ready(&POLLING).await),
+            Err(problem) => Err(problem),
+        };
+        if let Some(record) = record {
+            record.withdraw().await;
+        }
+        let status = status?;
         if !matches!(status, Ok(OrderStatus::Ready)) {
             // The challenge says why it failed; the order often does not.
             let error = challenge_error(&mut order).await.or(status.err());
@@ -163,7 +180,12 @@ impl<'a> Authority<'a> {
         order.poll_certificate(&POLLING).await.map_err(problem)
     }
 
-    async fn answer_challenge(&self, order: &mut Order, name: &str) -> Result<(), Problem> {
+    async fn answer_challenge(
+        &self,
+        order: &mut Order,
+        name: &str,
+        record: Option<&mut ChallengeRecord>,
+    ) -> Result<(), Problem> {
         let mut authorizations = order.authorizations();
         let Some(authorization) = authorizations.next().await else { return Ok(()) };
         let mut authorization = authorization.map_err(|error| self.problem(error))?;
@@ -171,17 +193,22 @@ impl<'a> Authority<'a> {
         if authorization.status != AuthorizationStatus::Pending {
             return Ok(());
         }
-        let kind = match self.service.settings.challenge {
-            ChallengeKind::TlsAlpn => ChallengeType::TlsAlpn01,
+        let kind = match self.setup.acme.challenge {
+            ChallengeKind::Dns if record.is_some() => ChallengeType::Dns01,
+            ChallengeKind::TlsAlpn | ChallengeKind::Dns => ChallengeType::TlsAlpn01,
             ChallengeKind::Http => ChallengeType::Http01,
         };
         let Some(mut challenge) = authorization.challenge(kind) else {
             return Err(Problem::Order("the CA does not offer the type in acme.challenge".to_owned()));
         };
-        let key_authorization = challenge.key_authorization().as_str().to_owned();
-        self.commit(CertificateChange::Challenge { name: name.to_owned(), key_authorization }).await?;
-        // The CA may connect to any node.
-        self.service.peers.propagate_directory().await;
+        if let Some(record) = record {
+            record.publish(&self.service.net, challenge.key_authorization().dns_value()).await?;
+        } else {
+            let key_authorization = challenge.key_authorization().as_str().to_owned();
+            self.commit(CertificateChange::Challenge { name: name.to_owned(), key_authorization }).await?;
+            // The CA may connect to any node.
+            self.service.peers.propagate_directory().await;
+        }
         challenge.set_ready().await.map_err(|error| self.problem(error))
     }
 
@@ -191,7 +218,7 @@ impl<'a> Authority<'a> {
     }
 
     fn problem(&self, error: AcmeError) -> Problem {
-        let url = &self.service.settings.directory;
+        let url = &self.setup.acme.directory;
         let problem = match error {
             AcmeError::Api(problem) => problem,
             AcmeError::Timeout(_) => {

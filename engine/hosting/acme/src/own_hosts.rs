@@ -8,7 +8,7 @@
 //! - A failed look-up changes nothing, and an unchanged result costs no log entry.
 //! - A name without a certificate is not looked up.
 
-use crate::renewal::own_addresses;
+use crate::renewal::{REST_FACTOR, own_addresses};
 use crate::schedule::MINUTE_MS;
 use crate::source::select;
 use crate::{CertificateService, Error, now_ms};
@@ -44,7 +44,9 @@ async fn run(service: Arc<CertificateService>, checked: &mut Checked) -> JobResu
     let survey = move || {
         domains.into_iter().map(|id| (id, (reader.certified_names(id), reader.proxied_name(id)))).collect()
     };
+    let started = std::time::Instant::now();
     let current: HashMap<DomainId, Candidates> = tokio::task::spawn_blocking(survey).await?;
+    tokio::time::sleep((started.elapsed() * REST_FACTOR).saturating_sub(TICK)).await;
     checked.retain(|id, (_, names)| current.get(id) == Some(&*names));
     let now = now_ms();
     let last_ms = |id: &DomainId| checked.get(id).map_or(0, |(time_ms, _)| *time_ms);
@@ -86,19 +88,16 @@ impl CertificateService {
         let directory = self.peers.directory().read();
         let expiry_ms = |name: &str| Some(select(&directory, name)?.certificate.as_ref()?.not_after_ms);
         let is_certified = |name: &str| self.has_file_for(name) || expiry_ms(name) > Some(now_ms());
-        directory
-            .own_hosts(domain)
-            .into_iter()
-            .filter(|name| is_certified(&name.to_ascii()))
-            .cloned()
-            .collect()
+        directory.own_hosts(domain).into_iter().filter(|name| is_certified(&name.to_ascii())).collect()
     }
 
     /// The webmail name of a live domain, if a reverse proxy serves the pages.
     fn proxied_name(&self, domain: DomainId) -> Option<Domain> {
         let directory = self.peers.directory().read();
-        let is_served = self.is_proxied && directory.domain_state(domain) == DomainState::Live;
-        directory.own_host(domain, HostService::Webmail).filter(|_| is_served).cloned()
+        // Nothing says that the proxy knows a name which only the settings give to the domain.
+        let is_chosen = directory.domain(domain)?.manager_host.is_some();
+        let is_served = self.is_proxied && is_chosen && directory.domain_state(domain) == DomainState::Live;
+        directory.own_host(domain, HostService::Webmail).filter(|_| is_served)
     }
 
     async fn check_names(

@@ -7,7 +7,7 @@
 use crate::order::Authority;
 use crate::schedule::{Budget, MINUTE_MS, Problem, RESERVED_ORDERS, dns_interval_ms, due_ms};
 use crate::survey::{Host, Survey, record_metrics};
-use crate::{CertificateService, now_ms};
+use crate::{CertificateService, Setup, now_ms};
 use estafette_directory::{CertificateChange, Change, IssuanceCause, NodeNames, StoredCertificate};
 use estafette_node::job::{Done, Job, JobResult, Jobs, NotDue};
 use futures_util::future::join_all;
@@ -23,7 +23,7 @@ const SURVEY_INTERVAL_MS: u64 = 30 * 1000;
 /// A time that is further in the future stems from a clock that was ahead.
 const CLOCK_STEP_MS: u64 = 3_600_000;
 /// The job rests for at least this multiple of the time that a survey took.
-const REST_FACTOR: u32 = 20;
+pub(crate) const REST_FACTOR: u32 = 20;
 /// The most orders in one round, which run concurrently.
 const ORDERS_MAX: usize = 8;
 /// The most names that are looked up concurrently.
@@ -46,6 +46,8 @@ struct Renewer {
     delays: HashMap<String, (u64, u64)>,
     budget: Budget,
     paused_until_ms: u64,
+    /// The time of the last change of the settings, after which failed orders are repeated once.
+    setup_changed_ms: u64,
 }
 
 #[derive(Default)]
@@ -57,6 +59,8 @@ struct State {
     next_ms: u64,
     /// The time of the previous call.
     called_ms: u64,
+    /// The settings at that call.
+    setup: Option<Arc<Setup>>,
 }
 
 pub(crate) fn start(service: &Arc<CertificateService>, jobs: &mut Jobs) {
@@ -69,10 +73,18 @@ async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
         // The pauses that began while the clock was ahead would last for as long.
         *state = State::default();
     }
+    let setup = service.setup.get();
+    if state.setup.replace(Arc::clone(&setup)).is_some_and(|old| old != setup) {
+        // New settings may have removed the cause of the pauses. The budget of orders stays.
+        state.seen = None;
+        state.renewer.delays.clear();
+        state.renewer.paused_until_ms = 0;
+        state.renewer.setup_changed_ms = now_ms();
+    }
     state.called_ms = now_ms();
     let peers = &service.peers;
     // A member that has lost its disk would use up the CA's limits on the cluster's names.
-    let leads = service.settings.enabled && peers.control().group().is_leader() && !peers.awaits_cluster();
+    let leads = setup.acme.enabled && peers.control().group().is_leader() && !peers.awaits_cluster();
     let current = Some((peers.directory().revision(), leads, peers.is_joined()));
     if current == state.seen && now_ms() < state.next_ms {
         return Ok(NotDue);
@@ -101,9 +113,12 @@ async fn run(service: Arc<CertificateService>, state: &mut State) -> JobResult {
 
 /// Tells the leader which certificates this node needs, and the other nodes its host name.
 async fn record_names(service: &CertificateService) -> Result<(), estafette_node::Error> {
-    let CertificateService { peers, settings, hostname, server_names, .. } = service;
-    let needed = server_names.iter().filter(|name| settings.enabled && !service.has_file_for(name));
-    let names = NodeNames { hostname: hostname.clone(), certificate_names: needed.cloned().collect() };
+    let peers = &service.peers;
+    let setup = service.setup.get();
+    let settings = &setup.acme;
+    let mut certificate_names = setup.server_names();
+    certificate_names.retain(|name| settings.enabled && !service.has_file_for(name));
+    let names = NodeNames { hostname: setup.names.first().cloned().unwrap_or_default(), certificate_names };
     let node = peers.id();
     let is_current = match peers.directory().read().node_names().find(|(other, _)| *other == node) {
         Some((_, recorded)) => *recorded == names,
@@ -154,7 +169,13 @@ impl Renewer {
         let failure = host.record.as_ref().and_then(|record| record.failure.as_ref());
         // A failure from the future, recorded under a wrong clock, must not delay a renewal.
         let is_misdated = failure.is_some_and(|failure| failure.at_ms > now.saturating_add(CLOCK_STEP_MS));
-        let due_ms = if is_misdated && host.needs_order(now) { now } else { due_ms(host.record.as_deref()) };
+        let is_outdated = failure.is_some_and(|failure| {
+            host.is_server
+                && failure.at_ms < self.setup_changed_ms
+                && failure.cause != IssuanceCause::RateLimit
+        });
+        let is_overdue = (is_misdated || is_outdated) && host.needs_order(now);
+        let due_ms = if is_overdue { now } else { due_ms(host.record.as_deref()) };
         due_ms.max(delayed_ms).max(self.paused_until_ms)
     }
 
@@ -196,7 +217,7 @@ impl Renewer {
     }
 
     async fn order(&mut self, service: &CertificateService, ready: &[Entry<'_>]) {
-        let authority = Authority::new(service);
+        let authority = Authority::new(service, service.setup.get());
         let mut results = order_all(&authority, ready).await;
         if authority.is_account_lost() {
             tracing::warn!("the CA no longer accepts the ACME account; registering a new one");
@@ -296,7 +317,7 @@ async fn remove_obsolete(service: &CertificateService, survey: &Survey, now: u64
 
 /// Returns the addresses of the host names of all nodes, and whether no look-up has failed.
 pub(crate) async fn own_addresses(service: &CertificateService) -> (BTreeSet<IpAddr>, bool) {
-    let mut names: BTreeSet<String> = service.source.default_names.iter().cloned().collect();
+    let mut names: BTreeSet<String> = service.source.default_names.get().iter().cloned().collect();
     for (_, node) in service.peers.directory().read().node_names() {
         names.insert(node.hostname.clone());
         names.extend(node.certificate_names.iter().cloned());
@@ -312,7 +333,7 @@ pub(crate) async fn own_addresses(service: &CertificateService) -> (BTreeSet<IpA
 }
 
 /// Checks that a name has addresses, and that all of them are among `own` if that is given.
-async fn check_name(
+pub(crate) async fn check_name(
     service: &CertificateService,
     name: &str,
     own: Option<&BTreeSet<IpAddr>>,

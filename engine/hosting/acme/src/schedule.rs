@@ -69,6 +69,15 @@ pub(crate) enum Problem {
 }
 
 impl Problem {
+    pub(crate) fn into_message(self) -> String {
+        match self {
+            Problem::Dns(message)
+            | Problem::Order(message)
+            | Problem::Unavailable(message)
+            | Problem::RateLimit(message, _) => message,
+        }
+    }
+
     /// Whether orders for other names would probably fail too.
     pub(crate) fn affects_all(&self) -> bool {
         matches!(self, Problem::Unavailable(_) | Problem::RateLimit(..))

@@ -6,6 +6,7 @@
 use crate::pem;
 use estafette_directory::{CertifiedHost, Directory, View};
 use estafette_reactor::tls::CertificateSource;
+use estafette_types::Current;
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, CustomExtension, KeyPair};
 use ring::digest::{SHA256, digest};
@@ -22,7 +23,7 @@ type Parsed = (Arc<CertifiedHost>, Arc<CertifiedKey>);
 pub(crate) struct Source {
     directory: View,
     /// The first of these names that has a certificate supplies the default one.
-    pub(crate) default_names: Vec<String>,
+    pub(crate) default_names: Current<Vec<String>>,
     /// At most one entry for each record of the directory.
     cache: Mutex<HashMap<String, Parsed>>,
 }
@@ -42,7 +43,7 @@ pub(crate) fn select(directory: &Directory, name: &str) -> Option<Arc<CertifiedH
 
 impl Source {
     pub(crate) fn new(directory: View, default_names: Vec<String>) -> Source {
-        Source { directory, default_names, cache: Mutex::default() }
+        Source { directory, default_names: Current::new(default_names), cache: Mutex::default() }
     }
 
     /// Drops the keys of records that were replaced or removed.
@@ -67,7 +68,7 @@ impl CertificateSource for Source {
     }
 
     fn default_certificate(&self) -> Option<Arc<CertifiedKey>> {
-        self.default_names.iter().find_map(|name| self.certificate(name))
+        self.default_names.get().iter().find_map(|name| self.certificate(name))
     }
 
     fn challenge(&self, name: &str) -> Option<Arc<CertifiedKey>> {

@@ -62,7 +62,7 @@ impl CertificateService {
         is_operator: bool,
         renew: bool,
     ) -> Result<Vec<Certificate>, Error> {
-        if !self.settings.enabled {
+        if !self.is_enabled() {
             return Err(Error::Disabled);
         }
         let domain = self.peers.directory().read().domain_named(name).map(|domain| domain.id);

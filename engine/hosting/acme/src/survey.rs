@@ -71,7 +71,10 @@ impl CertificateService {
         let mut survey = Survey::new();
         let directory = self.peers.directory().read();
         let records: Vec<_> = directory.certified_hosts().cloned().collect();
-        let has_labels = self.settings.enabled && self.settings.domains && self.has_standard_port;
+        let setup = self.setup.get();
+        let covers_domains = setup.acme.enabled && setup.acme.domains;
+        // MTA-STS and autoconfiguration use no other port.
+        let has_labels = covers_domains && setup.https_port == Some(443);
         let hosted = directory.hosted_names().filter(|_| has_labels);
         let domains: Vec<(Domain, DomainId)> = hosted.map(|(name, id)| (name.clone(), id)).collect();
         for name in directory.node_names().flat_map(|(_, names)| &names.certificate_names) {
@@ -79,9 +82,9 @@ impl CertificateService {
         }
         let with_hosts = directory.domains_with_hosts();
         drop(directory);
-        for id in with_hosts.into_iter().filter(|_| self.settings.enabled && self.settings.domains) {
+        for id in with_hosts.into_iter().filter(|_| covers_domains) {
             let names: Vec<String> =
-                self.peers.directory().read().own_hosts(id).into_iter().map(Domain::to_ascii).collect();
+                self.peers.directory().read().own_hosts(id).iter().map(Domain::to_ascii).collect();
             for name in names.into_iter().filter(|name| !self.has_file_for(name)) {
                 // A node's own name stays the operator's.
                 let host =

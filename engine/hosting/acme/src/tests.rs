@@ -95,5 +95,5 @@ fn invalid_settings_are_named() {
     assert_eq!(key(Settings { directory: "http://ca.example/".into(), ..default() }), "acme.directory");
     assert_eq!(key(Settings { contact: "nobody".into(), ..default() }), "acme.contact");
     assert_eq!(key(Settings { names: vec!["*.example.org".into()], ..default() }), "acme.names");
-    assert_eq!(key(Settings { eab_key_id: "a".into(), ..default() }), "acme.eab_key_file");
+    assert_eq!(key(Settings { eab_key_id: "a".into(), ..default() }), "acme.eab_key");
 }

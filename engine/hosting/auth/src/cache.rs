@@ -20,6 +20,7 @@ use crate::retained::{self, Retained};
 use blake3::Hash;
 use estafette_directory::password::{HashError, Hasher};
 use estafette_directory::{Change, Directory, Login, Observer};
+use estafette_types::Current;
 use estafette_types::{AccountId, CustomerId, DomainId};
 use metrics::Counter;
 use parking_lot::Mutex;
@@ -38,11 +39,11 @@ const NO_ACCOUNT: AccountId = AccountId(0);
 pub struct CredentialCache {
     key: Zeroizing<[u8; 32]>,
     /// The time to live of an entry. A hit does not extend it.
-    lifetime: Duration,
-    /// `None` if the cache is disabled.
+    lifetime: Current<Duration>,
+    /// `None` if the cache has no room.
     entries: Option<Cache<AccountId, Entry>>,
     /// The time by which an entry of the second tier outlives that of the first.
-    retention: Duration,
+    retention: Current<Duration>,
     retained: Mutex<Retained>,
     hits: Counter,
     retained_hits: Counter,
@@ -82,6 +83,12 @@ pub(super) enum Lookup {
     Miss,
 }
 
+/// The second tier is used only together with the first.
+fn retention(config: &Settings) -> Duration {
+    let is_enabled = config.cache_ttl.millis() > 0 && config.cache_entries > 0;
+    if is_enabled { config.cache_retention.get() } else { Duration::ZERO }
+}
+
 impl CredentialCache {
     /// Creates an empty cache with a random key.
     ///
@@ -90,18 +97,32 @@ impl CredentialCache {
     pub fn new(config: &Settings) -> Result<CredentialCache, HashError> {
         let mut key = Zeroizing::new([0; 32]);
         getrandom::fill(key.as_mut()).map_err(HashError::Random)?;
-        let on = config.cache_ttl.millis() > 0 && config.cache_entries > 0;
         let counter = |outcome: &'static str| metrics::counter!("estafette_login_cache_lookups_total", "result" => outcome);
         Ok(CredentialCache {
             key,
-            lifetime: config.cache_ttl.get(),
-            entries: on.then(|| Cache::new(config.cache_entries)),
-            retention: if on { config.cache_retention.get() } else { Duration::ZERO },
+            lifetime: Current::new(config.cache_ttl.get()),
+            entries: (config.cache_entries > 0).then(|| Cache::new(config.cache_entries)),
+            retention: Current::new(retention(config)),
             retained: Mutex::new(Retained::new(config.cache_entries)),
             hits: counter("hit"),
             retained_hits: counter("retained"),
             misses: counter("miss"),
         })
+    }
+
+    /// Applies new lifetimes. After a change, the entries that have the old ones are dropped.
+    pub(super) fn reload(&self, config: &Settings) {
+        let has_new_lifetime = self.lifetime.update(config.cache_ttl.get());
+        let has_new_retention = self.retention.update(retention(config));
+        if has_new_lifetime || has_new_retention {
+            self.evict_all();
+            *self.retained.lock() = Retained::new(config.cache_entries);
+        }
+    }
+
+    /// The first tier; `None` if the cache is disabled.
+    fn enabled_entries(&self) -> Option<&Cache<AccountId, Entry>> {
+        self.entries.as_ref().filter(|_| !self.lifetime.value().is_zero())
     }
 
     /// Computes the cache key. The work is the same for known and unknown names.
@@ -123,7 +144,7 @@ impl CredentialCache {
     /// Lets the attempt use the second tier, within the share of `customer`.
     pub(super) fn allow_retention(&self, credential: &mut Credential, customer: Option<CustomerId>) {
         let key = (customer, credential.account.unwrap_or(NO_ACCOUNT));
-        credential.retained_as = (!self.retention.is_zero()).then_some(key);
+        credential.retained_as = (!self.retention.value().is_zero()).then_some(key);
     }
 
     /// Whether the second tier has the credential, which must have been [reduced](Credential::reduce).
@@ -144,11 +165,11 @@ impl CredentialCache {
     /// Caches a verified credential in both tiers, replacing the account's previous entries.
     pub(super) fn insert(&self, credential: Credential, now: Instant) {
         if let (Some(entries), Some(account), Some(until)) =
-            (&self.entries, credential.account, now.checked_add(self.lifetime))
+            (self.enabled_entries(), credential.account, now.checked_add(self.lifetime.value()))
         {
             entries.insert(account, Entry { tag: credential.tag, domain: credential.domain, until });
             if let (Some(key), Some(hash), Some(until)) =
-                (credential.retained_as, credential.reduced, until.checked_add(self.retention))
+                (credential.retained_as, credential.reduced, until.checked_add(self.retention.value()))
             {
                 self.retained.lock().insert(key, hash, until);
             }
@@ -157,7 +178,7 @@ impl CredentialCache {
 
     /// Counts a lookup in the metrics.
     pub(super) fn count(&self, lookup: Lookup) {
-        if self.entries.is_some() {
+        if self.enabled_entries().is_some() {
             match lookup {
                 Lookup::Hit => self.hits.increment(1),
                 Lookup::Retained => self.retained_hits.increment(1),

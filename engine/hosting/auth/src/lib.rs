@@ -250,8 +250,9 @@ impl Authenticator {
         }))
     }
 
-    /// Applies new settings, except for those of password hashing and of the credential cache.
+    /// Applies new settings, except for those of password hashing and the size of the credential cache.
     pub fn reload(&self, settings: Settings) {
+        self.verified.reload(&settings);
         self.config.store(Arc::new(settings));
     }
 

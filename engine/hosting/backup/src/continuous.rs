@@ -35,6 +35,8 @@ pub(crate) struct Passes {
     lineage: Lineage,
     /// The manifests that this process has written, oldest first, with their times.
     written: VecDeque<(String, u64)>,
+    /// The settings to which all of this belongs.
+    settings: Arc<crate::Settings>,
 }
 
 impl Backups {
@@ -49,7 +51,7 @@ impl Backups {
 }
 
 pub(crate) fn start(backups: &Arc<Backups>, jobs: &mut Jobs) {
-    let interval = backups.environment.settings.interval.get();
+    let interval = backups.environment.settings.get().interval.get();
     if !interval.is_zero() {
         set_current(backups, 0);
         jobs.add(Job::every("backup-continuous", interval), backups, run);
@@ -97,6 +99,14 @@ impl Passes {
     }
 
     fn pass(&mut self, backups: &Backups) -> Result<(), Error> {
+        let settings = backups.environment.settings.get();
+        if !self.settings.has_same_repository(&settings) {
+            *self = Passes::default();
+        }
+        if std::mem::replace(&mut self.settings, Arc::clone(&settings)) != settings {
+            // The repository is opened again, with the present credentials.
+            self.stamp = None;
+        }
         let began = Instant::now();
         let time_ms = backups.live.now_ms();
         if self.run.as_ref().is_some_and(|run| !run.cache.store.dir().exists()) {

@@ -216,9 +216,8 @@ pub(crate) fn serve(backups: &Arc<Backups>) {
     backups.live.mail.peers().serve_blocking(REMAINS, backups, |backups, erased| {
         let found = match backups.environment.open(&wire::BackupLocation::default()) {
             Err(Error::NotConfigured) => Ok(wire::ErasureRemains::default()),
-            opened => {
-                opened.and_then(|repository| remains(&repository, &backups.environment.settings, &erased))
-            }
+            opened => opened
+                .and_then(|repository| remains(&repository, &backups.environment.settings.get(), &erased)),
         };
         to_response(found.map(AsJson))
     });

@@ -16,6 +16,11 @@ const KEY_FILE_MAX_BYTES: u64 = 64 * 1024;
 const AGE_MAGIC: &[u8] = b"age-encryption.org/";
 const ZSTD_MAGIC: &[u8] = &[0x28, 0xB5, 0x2F, 0xFD];
 
+/// Returns a new post-quantum age identity, as the line of a key file.
+pub fn new_key() -> String {
+    Identity::generate().to_string().expose_secret().to_owned()
+}
+
 /// Writes a new post-quantum age identity to a file that only its owner can read.
 ///
 /// # Errors
@@ -23,7 +28,7 @@ const ZSTD_MAGIC: &[u8] = &[0x28, 0xB5, 0x2F, 0xFD];
 pub fn generate_key(path: &Path) -> Result<(), Error> {
     let write = || {
         let mut file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-        writeln!(file, "{}", Identity::generate().to_string().expose_secret())?;
+        writeln!(file, "{}", new_key())?;
         file.sync_all()
     };
     write().map_err(Error::file(path))
@@ -47,7 +52,12 @@ impl Key {
         file.take(KEY_FILE_MAX_BYTES).read_to_string(&mut text).map_err(Error::file(path))?;
         let invalid =
             || Error::file(path)(io::Error::other("not a post-quantum age key (AGE-SECRET-KEY-PQ-1…)"));
-        Ok(Key(Some(text.lines().find_map(|line| line.trim().parse().ok()).ok_or_else(invalid)?)))
+        Key::parse(&text).ok_or_else(invalid)
+    }
+
+    /// Finds the identity in the text of a key file.
+    pub(crate) fn parse(text: &str) -> Option<Key> {
+        text.lines().find_map(|line| line.trim().parse().ok()).map(|identity| Key(Some(identity)))
     }
 
     pub(crate) fn seal(&self, plain: &[u8]) -> io::Result<Vec<u8>> {

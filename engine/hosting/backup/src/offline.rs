@@ -47,7 +47,7 @@ impl Offline {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.map_err(|error| Error::Invalid(format!("cannot start a thread: {error}")))?;
         let environment = Environment {
-            settings,
+            settings: settings.into(),
             net,
             runtime: runtime.handle().clone(),
             cancelled: Arc::default(),

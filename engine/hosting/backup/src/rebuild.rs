@@ -122,6 +122,15 @@ impl Rebuild {
                 "is no longer used; delete it from the bucket once the old cluster is gone for good",
             );
         }
+        if let Some(version) = directory.restore_settings(now_ms(), &mut TransactionRows(&mut tx))? {
+            run.left_out(
+                "scheduled backups and DNS updates",
+                format!(
+                    "are switched off, because the old cluster may still be running; \
+                     `estafette config revert {version}` switches them on"
+                ),
+            );
+        }
         for (name, note) in directory.stop_moves(&mut TransactionRows(&mut tx))? {
             run.left_out(name, note);
         }

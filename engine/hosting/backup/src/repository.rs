@@ -19,6 +19,7 @@ use estafette_egress::Net;
 use estafette_raft::Clock;
 use estafette_record::{AsBytes, Record};
 use estafette_storage::now_ms;
+use estafette_types::Current;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -96,7 +97,7 @@ pub(crate) fn is_continuous(id: &str) -> bool {
 /// All that is needed to open a repository.
 #[derive(Clone)]
 pub(crate) struct Environment {
-    pub(crate) settings: Settings,
+    pub(crate) settings: Current<Settings>,
     pub(crate) net: Net,
     pub(crate) runtime: Handle,
     pub(crate) cancelled: Arc<AtomicBool>,
@@ -183,9 +184,10 @@ pub(crate) fn object(kind: &str, pack: &PackId) -> String {
 impl Environment {
     /// Opens a repository and checks the key. A repository that does not exist is empty.
     pub(crate) fn open(&self, location: &wire::BackupLocation) -> Result<Repository, Error> {
-        let name = location.repository.as_ref().unwrap_or(&self.settings.repository);
+        let settings = self.settings.get();
+        let name = location.repository.as_ref().unwrap_or(&settings.repository);
         let target = match name.strip_prefix("s3://") {
-            Some(place) => Target::bucket(place, &self.settings, &self.net, self.runtime.clone())?,
+            Some(place) => Target::bucket(place, &settings, &self.net, self.runtime.clone())?,
             None if name.starts_with('/') => Target::Folder(PathBuf::from(name)),
             None if name.is_empty() => return Err(Error::NotConfigured),
             None => {
@@ -202,11 +204,14 @@ impl Environment {
         target: Target,
         location: &wire::BackupLocation,
     ) -> Result<Repository, Error> {
+        let settings = self.settings.get();
         let key = match &location.key_file {
             Some(file) => Key::read(Path::new(file))?,
-            None if location.no_encryption || !self.settings.encrypt => Key(None),
-            None if self.settings.key_file.as_os_str().is_empty() => return Err(Error::NoKey),
-            None => Key::read(&self.settings.key_file)?,
+            None if location.no_encryption || !settings.encrypt => Key(None),
+            None if settings.key_file.as_os_str().is_empty() => {
+                Key::parse(&settings.key.0).ok_or(Error::NoKey)?
+            }
+            None => Key::read(&settings.key_file)?,
         };
         let name = name.trim_end_matches('/').to_owned();
         let cancelled = Arc::clone(&self.cancelled);
@@ -221,6 +226,19 @@ impl Environment {
 }
 
 impl Repository {
+    /// Writes, reads and deletes an object that no backup or prune looks at.
+    pub(crate) fn test_access(&self) -> Result<(), Error> {
+        let object = format!("tests/{}", hex::encode(crate::run::random::<8>()?));
+        let failed = |error: std::io::Error| Error::Access {
+            repository: self.name.clone(),
+            object: "a test object".to_owned(),
+            reason: error.to_string(),
+        };
+        self.target.put(&object, b"test".to_vec()).map_err(failed)?;
+        self.target.get(&object).map_err(failed)?;
+        self.target.delete(&object).map_err(failed)
+    }
+
     pub(crate) fn check_key(&self) -> Result<(), Error> {
         let mut mismatch = None;
         for kind in [BACKUPS, INDEX] {

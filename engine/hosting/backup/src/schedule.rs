@@ -122,7 +122,7 @@ async fn run(backups: Arc<Backups>, state: &mut State) -> JobResult {
         state.listing = Due::default();
     }
     crate::continuous::withdraw_future_time(&backups, now_ms);
-    let next = next_ms(&backups.environment.settings, now_ms);
+    let next = next_ms(&backups.environment.settings.get(), now_ms);
     let previous = state.attempt.as_ref().filter(|attempt| attempt.next_ms == next);
     let earlier = previous.map_or(0, |attempt| attempt.earlier.saturating_add(1));
     let may_attempt = previous.is_none_or(|attempt| {

@@ -191,7 +191,9 @@ pub struct Backups {
     /// Oldest first.
     jobs: Mutex<VecDeque<Arc<Job>>>,
     submitted: Arc<Notify>,
-    listings: Pool,
+    /// Restarts the schedule after a change of the settings.
+    pub(crate) reloaded: Arc<Notify>,
+    pub(crate) listings: Pool,
     queue: Pool,
     running: Pool,
     /// Held by the job that uses the first cache.
@@ -218,7 +220,7 @@ impl Drop for Cancel {
 impl Backups {
     /// Creates the service, inside a tokio runtime. Its caches are in the data directory `data`.
     pub fn new(settings: &Settings, data: &Path, mail: &Arc<MailStore>, net: &Net) -> Arc<Backups> {
-        let settings = settings.clone();
+        let settings = settings.clone().into();
         let net = net.clone();
         let runtime = Handle::current();
         let clock = Some(Arc::clone(mail.peers().raft().clock()));
@@ -232,6 +234,7 @@ impl Backups {
             caches: data.join("backup"),
             jobs: Mutex::default(),
             submitted: Arc::default(),
+            reloaded: Arc::default(),
             listings: Pool::new("backup-listings", LISTINGS),
             queue: Pool::new("restore-queue", QUEUE),
             running: Pool::new("backup-jobs", RUNNING),
@@ -253,10 +256,12 @@ impl Backups {
         // A failed backup must not delay the next request.
         let worker = job::Job::on_wakeup("backup", &self.submitted).backoff(Duration::ZERO, Duration::ZERO);
         jobs.add(worker, self, Backups::run_next);
-        if self.is_configured() {
-            schedule::start(self, jobs);
-            continuous::start(self, jobs);
-        }
+        jobs.restart_on(&self.reloaded, self, |backups, jobs| {
+            if backups.is_configured() {
+                schedule::start(backups, jobs);
+                continuous::start(backups, jobs);
+            }
+        });
     }
 
     /// Whether a backup is reading a snapshot of this node. No blob may be collected meanwhile.
@@ -328,7 +333,7 @@ impl Backups {
     }
 
     pub(crate) fn is_configured(&self) -> bool {
-        !self.environment.settings.repository.is_empty()
+        !self.environment.settings.get().repository.is_empty()
     }
 
     pub(crate) async fn node_for(&self, location: &wire::BackupLocation) -> NodeId {
@@ -401,7 +406,7 @@ impl Backups {
     }
 
     async fn list_here(&self, location: wire::BackupLocation, only: Option<AccountId>) -> wire::BackupList {
-        let settings = &self.environment.settings;
+        let settings = self.environment.settings.get();
         let is_own = location.repository.is_none() && self.is_configured();
         let repository = location.repository.clone().or_else(|| is_own.then(|| settings.repository.clone()));
         let mut list = match self.describe(location, only).await {
@@ -414,7 +419,7 @@ impl Backups {
         let jobs = self.visible(only).into_iter().map(|job| job.describe(only));
         list.jobs = jobs.filter(|job| job.kind != Kind::Browse).collect();
         if only.is_none() {
-            let next_ms = schedule::next_ms(settings, self.live.now_ms()).filter(|_| is_own);
+            let next_ms = schedule::next_ms(&settings, self.live.now_ms()).filter(|_| is_own);
             let current_ms = Some(self.current_ms.load(Ordering::Relaxed)).filter(|ms| is_own && *ms > 0);
             return wire::BackupList { node: self.live.mail.peers().id().0, next_ms, current_ms, ..list };
         }
@@ -536,7 +541,8 @@ impl Backups {
 
     fn create(&self, run: &mut Run, occasion: Occasion) -> Result<(), Error> {
         let mut base = self.base.lock();
-        let configured = self.environment.settings.repository.trim_end_matches('/');
+        let settings = self.environment.settings.get();
+        let configured = settings.repository.trim_end_matches('/');
         // Beside the first pass, the first backup would upload all mail a second time.
         let is_first = run.repository.name == configured && run.repository.backups()?.is_empty();
         let _turn = is_first.then(|| self.turn.lock());
@@ -584,7 +590,7 @@ impl Backups {
             Task::Import(request) => return image::import(&on_image, &self.live, &job.by, request),
             _ => {}
         }
-        let settings = &self.environment.settings;
+        let settings = self.environment.settings.get();
         let live = &self.live;
         let periods = |daily: Option<u32>, weekly: Option<u32>| Retention::Periods {
             daily: daily.unwrap_or(settings.keep_daily),

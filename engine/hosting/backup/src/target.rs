@@ -45,6 +45,7 @@ impl Target {
             endpoint: &settings.s3_endpoint,
             region: &settings.s3_region,
             access_key_id: &settings.s3_access_key_id,
+            secret_key: &settings.s3_secret_key,
             secret_key_file: &settings.s3_secret_key_file,
             limits: S3_LIMITS,
             retries_max: S3_RETRIES_MAX,

@@ -79,12 +79,12 @@ pub(crate) async fn run(tier: Arc<ColdTier>, runs: &mut u32) -> JobResult {
 
 impl ColdTier {
     pub(crate) fn heartbeat_interval(&self) -> Duration {
-        INTERVAL_MAX.min(self.mail.store().settings().gc_grace / (2 * SILENT_INTERVALS))
+        INTERVAL_MAX.min(self.mail.store().gc_grace() / (2 * SILENT_INTERVALS))
     }
 
     /// The time by which every node that started its jobs before this one has written a heartbeat.
     pub(crate) fn startup_end(&self) -> Instant {
-        let started = self.started.get().copied().unwrap_or_else(Instant::now);
+        let started = self.started.lock().unwrap_or_else(Instant::now);
         started + self.heartbeat_interval() * (SILENT_INTERVALS + 1)
     }
 

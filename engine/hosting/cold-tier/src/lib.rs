@@ -41,11 +41,11 @@ use estafette_mailbox::{AccountRef, Action, Response};
 use estafette_mailstore::MailStore;
 use estafette_node::job::{Job, Jobs};
 use estafette_storage::NewBlob;
-use estafette_types::{AccountId, ShardId};
+use estafette_types::{AccountId, Current, ShardId};
 use objects::{Objects, PackName};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The interval at which the jobs look for work.
@@ -55,7 +55,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The cold tier of a node. Without a bucket, it only reports mail that is out of reach.
 pub struct ColdTier {
-    settings: Settings,
+    settings: Current<Settings>,
+    /// Restarts the jobs after a change of the settings.
+    reloaded: Arc<tokio::sync::Notify>,
     mail: Arc<MailStore>,
     reader: Arc<Reader>,
     /// The failure of the latest probe.
@@ -67,21 +69,22 @@ pub struct ColdTier {
     /// Held during a heartbeat, so that its time in the data directory never goes back.
     beating: tokio::sync::Mutex<()>,
     /// The start of the jobs, which can be minutes after that of the process.
-    started: OnceLock<tokio::time::Instant>,
+    started: Mutex<Option<tokio::time::Instant>>,
 }
 
 impl ColdTier {
     /// Creates the tier. `reader` must be the one that `mail` uses. Nothing is sent yet.
     pub fn new(settings: &Settings, mail: &Arc<MailStore>, reader: Arc<Reader>) -> Arc<ColdTier> {
         let tier = Arc::new(ColdTier {
-            settings: settings.clone(),
+            settings: Current::new(settings.clone()),
+            reloaded: Arc::default(),
             mail: Arc::clone(mail),
             reader,
             problem: Mutex::default(),
             reports: Mutex::default(),
             uploading: tokio::sync::Mutex::default(),
             beating: tokio::sync::Mutex::default(),
-            started: OnceLock::new(),
+            started: Mutex::default(),
         });
         heartbeat::serve(&tier);
         ownership::serve(&tier);
@@ -91,7 +94,35 @@ impl ColdTier {
 
     /// Starts the jobs.
     pub fn start(self: &Arc<Self>, jobs: &mut Jobs) {
-        self.started.get_or_init(tokio::time::Instant::now);
+        jobs.restart_on(&self.reloaded, self, ColdTier::start_jobs);
+    }
+
+    /// Applies new settings, and a new grace period of garbage collection, which sets the pace of the
+    /// heartbeats.
+    ///
+    /// # Errors
+    /// As [`Settings::check`]. Nothing has then changed.
+    pub fn reload(
+        &self,
+        settings: &Settings,
+        gc_grace: Duration,
+        net: &estafette_egress::Net,
+    ) -> Result<(), Error> {
+        let has_new_settings = *self.settings.get() != *settings;
+        if has_new_settings {
+            self.reader.set_objects(Objects::new(settings, net)?);
+            self.settings.set(settings.clone());
+            *self.problem.lock() = None;
+        }
+        if has_new_settings || gc_grace != self.mail.store().gc_grace() {
+            self.mail.store().set_gc_grace(gc_grace);
+            self.reloaded.notify_one();
+        }
+        Ok(())
+    }
+
+    fn start_jobs(self: &Arc<Self>, jobs: &mut Jobs) {
+        *self.started.lock() = Some(tokio::time::Instant::now());
         let job = |name| Job::every(name, POLL_INTERVAL);
         jobs.add_per_shard(job("cold-tier"), self, |tier, shard, last| {
             Box::pin(pass::run(tier, shard, last))
@@ -113,7 +144,7 @@ impl ColdTier {
         self.reader.objects().is_ok()
     }
 
-    fn objects(&self) -> Result<&Objects, Error> {
+    fn objects(&self) -> Result<Arc<Objects>, Error> {
         self.reader.objects()
     }
 

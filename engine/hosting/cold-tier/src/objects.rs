@@ -129,6 +129,7 @@ impl Objects {
             endpoint: &settings.s3_endpoint,
             region: &settings.s3_region,
             access_key_id: &settings.s3_access_key_id,
+            secret_key: &settings.s3_secret_key,
             secret_key_file: &settings.s3_secret_key_file,
             limits: HttpLimits { max_bytes: OBJECT_MAX_BYTES, timeout: timeout_for(OBJECT_MAX_BYTES as u64) },
             retries_max: RETRIES_MAX,

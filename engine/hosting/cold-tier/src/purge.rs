@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until};
 
 pub(crate) async fn sweep(tier: Arc<ColdTier>, due: &mut Due<Option<ColdTierRecord>>) -> JobResult {
     let record = tier.record();
-    let Some(record) = record.filter(|_| due.begin(record, tier.settings.interval.get())) else {
+    let Some(record) = record.filter(|_| due.begin(record, tier.settings.get().interval.get())) else {
         return Ok(NotDue);
     };
     tier.sweep(record).await.inspect_err(|_| *due = Due::default())?;
@@ -48,7 +48,8 @@ impl<'a> Deleter<'a> {
 impl ColdTier {
     async fn sweep(&self, record: ColdTierRecord) -> Result<(), Error> {
         let mut deleter = Deleter::new(self, record).await?;
-        let mut packs = self.objects()?.all_packs(record.id);
+        let objects = self.objects()?;
+        let mut packs = objects.all_packs(record.id);
         while let Some((name, _)) = packs.next().await? {
             let is_gone = || self.mail.directory().read().kept_account(name.account).is_none();
             if is_gone() && self.mail.peers().directory_barrier().await.map(|_| is_gone())? {

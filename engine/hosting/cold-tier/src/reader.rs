@@ -15,7 +15,7 @@ use estafette_mailstore::{ColdError, ColdReader};
 use estafette_node::Peers;
 use estafette_node::admission::{Pool, Shares};
 use estafette_storage::{BlobHash, Store};
-use estafette_types::AccountId;
+use estafette_types::{AccountId, Current};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ pub struct Reader {
     store: Store,
     peers: Arc<Peers>,
     /// `None` if the settings name no bucket.
-    objects: Option<Objects>,
+    objects: Current<Option<Arc<Objects>>>,
     /// The size of the store's cache of cold messages, in bytes.
     cache_bytes: u64,
     memory: Pool,
@@ -72,7 +72,7 @@ impl Reader {
         Ok(Arc::new(Reader {
             store,
             peers,
-            objects: Objects::new(settings, net)?,
+            objects: Current::new(Objects::new(settings, net)?.map(Arc::new)),
             cache_bytes: settings.cache_size.bytes(),
             memory: Pool::new("cold-reads", MEMORY),
             pending: Mutex::default(),
@@ -81,8 +81,12 @@ impl Reader {
         }))
     }
 
-    pub(crate) fn objects(&self) -> Result<&Objects, Error> {
-        self.objects.as_ref().ok_or(Error::NotConfigured)
+    pub(crate) fn objects(&self) -> Result<Arc<Objects>, Error> {
+        self.objects.value().ok_or(Error::NotConfigured)
+    }
+
+    pub(crate) fn set_objects(&self, objects: Option<Objects>) {
+        self.objects.set(objects.map(Arc::new));
     }
 
     pub(crate) fn name(&self, account: AccountId, pack: PackId) -> Result<PackName, Error> {

@@ -78,10 +78,11 @@ impl ColdTier {
             },
             location: self
                 .settings
+                .get()
                 .place()
                 .zip(record)
                 .map(|(place, record)| format!("s3://{place}/{:016x}", record.id)),
-            move_after_ms: millis(self.settings.move_after.get()),
+            move_after_ms: millis(self.settings.get().move_after.get()),
             request: record.map_or(0, |record| record.request),
             messages: sum(&shards, |one| one.messages),
             message_bytes: sum(&shards, |one| one.message_bytes),

@@ -43,6 +43,10 @@ pub struct Setup {
     pub spf_include: Option<String>,
     /// The DKIM keys whose records are needed.
     pub keys: Vec<Key>,
+    /// The names of DKIM records that are CNAMEs, each with its target, where the server publishes the key.
+    pub delegations: Vec<(String, String)>,
+    /// Whether the server has published records in the domain's zone.
+    pub is_published: bool,
     /// The MTA-STS policy that the server serves.
     pub policy: Option<Policy>,
     /// The address for DMARC aggregate reports.
@@ -118,7 +122,14 @@ pub async fn records(setup: &Setup, net: &Net) -> DomainDns {
     let records = records::of(setup, records::spf(setup, net).await);
     let hosts = records::hosts(setup);
     let zone = zone::render(&setup.domain, &records, &hosts);
-    DomainDns { domain: setup.domain.clone(), records, hosts, zone, status: None }
+    DomainDns {
+        domain: setup.domain.clone(),
+        records,
+        hosts,
+        zone,
+        status: None,
+        published: setup.is_published,
+    }
 }
 
 /// Returns the records to publish, each with what is wrong with the published one. The node's DNS

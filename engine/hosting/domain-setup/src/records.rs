@@ -83,7 +83,9 @@ pub(crate) fn of(setup: &Setup, spf: String) -> Vec<DnsRecord> {
         "Lists the hosts that may send the domain's mail. Add your other senders before ~all."
     };
     let mut records = vec![mx, record(DnsPurpose::Spf, domain.clone(), "TXT", spf, description)];
-    records.extend(setup.keys.iter().map(dkim));
+    let is_delegated = |key: &Key| setup.delegations.iter().any(|(name, _)| *name == key.name);
+    records.extend(setup.keys.iter().filter(|key| !is_delegated(key)).map(dkim));
+    records.extend(setup.delegations.iter().map(|(name, target)| delegation(setup, name, target)));
     records.push(record(
         DnsPurpose::Dmarc,
         format!("_dmarc.{domain}"),
@@ -138,6 +140,13 @@ fn dkim(key: &Key) -> DnsRecord {
     };
     let record = record(DnsPurpose::Dkim, key.name.clone(), "TXT", key.value.clone(), description);
     DnsRecord { required: key.state == DkimState::Active, ..record }
+}
+
+fn delegation(setup: &Setup, name: &str, target: &str) -> DnsRecord {
+    let description = "Leads to a public key that the server publishes, and replaces from time to time.";
+    let is_active = |key: &Key| key.name == name && key.state == DkimState::Active;
+    let record = record(DnsPurpose::Dkim, name.to_owned(), "CNAME", format!("{target}."), description);
+    DnsRecord { required: setup.keys.iter().any(is_active), ..record }
 }
 
 pub(crate) fn tlsa_name(keys: &MxKeys) -> String {

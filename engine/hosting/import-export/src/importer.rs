@@ -18,6 +18,7 @@ use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Permit, Pool, Shares};
 use estafette_node::job::{Done, Job, JobResult, Jobs};
+use estafette_types::Current;
 use estafette_types::{AccountId, DomainId};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -80,7 +81,7 @@ impl Observer for Starts {
 pub struct Importer {
     pub(crate) mail: Arc<MailStore>,
     pub(crate) net: Net,
-    pub(crate) message_max_bytes: u64,
+    pub(crate) message_max_bytes: Current<u64>,
     keys: Arc<Keys>,
     pub(crate) places: Pool,
     pub(crate) collections: Pool,
@@ -123,7 +124,7 @@ impl Importer {
         mail: &Arc<MailStore>,
         net: Net,
         keys: PathBuf,
-        message_max_bytes: u64,
+        message_max_bytes: Current<u64>,
         learn: impl Fn(AccountId, zeroize::Zeroizing<String>) -> F + Send + Sync + 'static,
         copier: Arc<dyn mover::CollectionCopier>,
     ) -> Arc<Importer> {

@@ -3,10 +3,10 @@
 //! The guard judges the address that is connected to, never a name, so a name that changes its
 //! address between two look-ups gains nothing.
 
+use estafette_types::Current;
 use estafette_types::Networks;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpSocket, TcpStream};
 
@@ -84,13 +84,20 @@ pub enum ConnectError {
 #[derive(Clone, Debug)]
 pub struct Guard {
     /// The exceptions, or `None` if every address is permitted.
-    allowed: Option<Arc<Networks>>,
+    allowed: Option<Current<Networks>>,
 }
 
 impl Guard {
     /// Creates a guard that permits public addresses and those in `allowed`.
     pub fn new(allowed: Networks) -> Guard {
-        Guard { allowed: Some(Arc::new(allowed)) }
+        Guard { allowed: Some(Current::new(allowed)) }
+    }
+
+    /// Replaces the exceptions of this guard and of its clones.
+    pub(crate) fn allow(&self, networks: Networks) {
+        if let Some(allowed) = &self.allowed {
+            allowed.set(networks);
+        }
     }
 
     /// Creates a guard that permits every address. It is only for hosts that the operator names.
@@ -104,7 +111,7 @@ impl Guard {
     /// [`ConnectError::Refused`] if it may not.
     pub fn check(&self, address: IpAddr) -> Result<(), ConnectError> {
         match &self.allowed {
-            Some(allowed) if !is_public(address) && !allowed.contain(address) => {
+            Some(allowed) if !is_public(address) && !allowed.get().contain(address) => {
                 Err(ConnectError::Refused(address))
             }
             _ => Ok(()),

@@ -61,6 +61,12 @@ impl Net {
         })
     }
 
+    /// Applies a new `dns.timeout` and `egress.allow_networks`, in this handle and all its clones.
+    pub fn reload(&self, dns: &DnsSettings, egress: &EgressSettings) {
+        self.resolver.set_timeout(dns.timeout.get());
+        self.guard.allow(egress.allow_networks.clone());
+    }
+
     /// Returns the caching resolver.
     pub fn resolver(&self) -> &Resolver {
         &self.resolver

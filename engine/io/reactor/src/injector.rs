@@ -11,6 +11,7 @@ use crate::listener::{Serving, driver, next_session, session};
 use crate::listener_metrics::ListenerMetrics;
 use crate::protocol::{Limits, Peer, Protocol, Service};
 use crate::thread::{Socket, Threads};
+use estafette_types::Current;
 use estafette_types::Networks;
 use parking_lot::Mutex;
 use std::future::Future;
@@ -42,7 +43,7 @@ impl<P: Protocol> Injector<P> {
     pub fn new(
         threads: Arc<Threads>,
         protocol: Arc<P>,
-        limits: Limits,
+        limits: Current<Limits>,
         limiter: ConnectionLimiter,
         mut stopping: watch::Receiver<bool>,
     ) -> (Arc<Injector<P>>, impl Future<Output = ()> + Send + 'static) {
@@ -55,7 +56,7 @@ impl<P: Protocol> Injector<P> {
             protocol,
             acceptor,
             implicit_tls: false,
-            limits,
+            limits: limits.clone(),
             proxy_from,
             xclient_from,
             metrics,
@@ -75,7 +76,7 @@ impl<P: Protocol> Injector<P> {
                 threads.notify_stopping();
             }
             drop(open.map(|open| open.alive));
-            if tokio::time::timeout(limits.drain_timeout, ended.recv()).await.is_err() {
+            if tokio::time::timeout(limits.value().drain_timeout, ended.recv()).await.is_err() {
                 warn!(listener = name, "drain timeout expired; closing the remaining proxied sessions");
             }
         };

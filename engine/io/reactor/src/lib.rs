@@ -41,7 +41,7 @@ pub use listener::{Listener, bind, serve};
 pub use protocol::{
     Duplex, Limits, Peer, Protocol, ProxyEnd, ProxyObserver, ProxyTarget, Refusal, Service, SessionId,
 };
-pub use reload::{Current, Reloading};
+pub use reload::Reloading;
 pub use revocation::RevocationSignal;
 pub use sessions::Sessions;
 pub use thread::{Party, Threads};

@@ -10,6 +10,7 @@
 //! - A few addresses cannot lock out other senders by keeping their transactions alive.
 
 use crate::{Refusal, Revocation, RevocationSignal};
+use estafette_types::Current;
 use ipnet::Ipv6Net;
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -79,7 +80,7 @@ pub struct ConnectionLimits {
 /// ```
 #[derive(Clone)]
 pub struct ConnectionLimiter {
-    limits: ConnectionLimits,
+    limits: Current<ConnectionLimits>,
     /// The sessions that only incoming mail can have.
     reserve: usize,
     /// The age below which no connection gives way.
@@ -266,7 +267,12 @@ impl Place {
 impl ConnectionLimiter {
     /// Creates a limiter without sessions.
     pub fn new(limits: ConnectionLimits) -> ConnectionLimiter {
-        ConnectionLimiter { limits, reserve: 0, patience: Duration::ZERO, counts: Arc::default() }
+        ConnectionLimiter {
+            limits: Current::new(limits),
+            reserve: 0,
+            patience: Duration::ZERO,
+            counts: Arc::default(),
+        }
     }
 
     /// Keeps this many sessions for [incoming mail](ConnectionClass::IncomingMail).
@@ -306,7 +312,7 @@ impl ConnectionLimiter {
         class: ConnectionClass,
         address: Option<IpAddr>,
     ) -> Result<ConnectionPermit, Refusal> {
-        let ConnectionLimits { sessions, sessions_per_address } = self.limits;
+        let ConnectionLimits { sessions, sessions_per_address } = self.limits();
         let address = address.map(network);
         let mut counts = self.counts.lock();
         if address.is_some_and(|address| !counts.has_room_for(address, sessions_per_address)) {
@@ -336,7 +342,7 @@ impl ConnectionLimiter {
 
     /// Whether one more connection of this class would take from the reserve of incoming mail.
     fn is_at_reserve(&self, counts: &Counts, class: ConnectionClass) -> bool {
-        class == ConnectionClass::Client && counts.clients.sessions + self.reserve >= self.limits.sessions
+        class == ConnectionClass::Client && counts.clients.sessions + self.reserve >= self.limits().sessions
     }
 
     /// Returns the number of the connection that gives way to a new one of `class` from `address`.
@@ -346,7 +352,7 @@ impl ConnectionLimiter {
         class: ConnectionClass,
         address: Option<IpAddr>,
     ) -> Option<u64> {
-        let leaving_max = (self.limits.sessions / SESSIONS_PER_LEAVING).clamp(LEAVING_MIN, LEAVING_MAX);
+        let leaving_max = (self.limits().sessions / SESSIONS_PER_LEAVING).clamp(LEAVING_MIN, LEAVING_MAX);
         if counts.leaving.len() >= leaving_max {
             return None;
         }
@@ -360,7 +366,7 @@ impl ConnectionLimiter {
             .filter(|(rank, number)| *rank + self.patience <= now || is_active(number));
         // Anybody can begin a transaction, so those that have most of the node must not lock out its users.
         let is_crowding =
-            class == ConnectionClass::Client && counts.incoming.sessions > self.limits.sessions / 2;
+            class == ConnectionClass::Client && counts.incoming.sessions > self.limits().sessions / 2;
         let oldest = counts.incoming.line.first().filter(|(rank, _)| *rank <= now || is_crowding);
         let senders = &counts.senders;
         let crowding = match oldest {
@@ -381,7 +387,12 @@ impl ConnectionLimiter {
 
     /// Returns the configured limits.
     pub fn limits(&self) -> ConnectionLimits {
-        self.limits
+        self.limits.value()
+    }
+
+    /// Changes the limit for one address, in this limiter and all its clones. Open sessions stay.
+    pub fn set_sessions_per_address(&self, sessions_per_address: usize) {
+        self.limits.set(ConnectionLimits { sessions_per_address, ..self.limits() });
     }
 
     /// Returns up to `addresses_max` addresses that have at least `sessions_min` sessions on this

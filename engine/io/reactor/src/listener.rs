@@ -10,6 +10,7 @@ use crate::stream::Stream;
 use crate::thread::{Core, Listening, Socket, Threads, within, yield_now};
 use crate::xclient::Xclient;
 use estafette_proxy::Addresses;
+use estafette_types::Current;
 use estafette_types::Networks;
 use socket2::{Domain, Protocol as Ip, Socket as Socket2, Type};
 use std::collections::VecDeque;
@@ -44,7 +45,7 @@ pub struct Listener {
     /// Whether connections begin with a TLS handshake (RFC 8314).
     pub implicit_tls: bool,
     /// The timeouts of the sessions.
-    pub limits: Limits,
+    pub limits: Current<Limits>,
     /// The load balancers, whose connections must begin with a PROXY protocol header.
     pub proxy_from: Arc<Networks>,
     /// The proxies that may name their client within the protocol. The address after any PROXY header counts.
@@ -96,7 +97,7 @@ pub(crate) struct Serving<P> {
     pub(crate) protocol: Arc<P>,
     pub(crate) acceptor: Option<TlsAcceptor>,
     pub(crate) implicit_tls: bool,
-    pub(crate) limits: Limits,
+    pub(crate) limits: Current<Limits>,
     pub(crate) proxy_from: Arc<Networks>,
     pub(crate) xclient_from: Arc<Networks>,
     pub(crate) metrics: Arc<ListenerMetrics>,
@@ -128,7 +129,7 @@ pub async fn serve<P: Protocol>(
         protocol,
         acceptor,
         implicit_tls,
-        limits,
+        limits: limits.clone(),
         proxy_from,
         xclient_from,
         metrics,
@@ -157,7 +158,7 @@ pub async fn serve<P: Protocol>(
         return;
     }
     threads.notify_stopping();
-    if tokio::time::timeout(limits.drain_timeout, ended.recv()).await.is_err() {
+    if tokio::time::timeout(limits.value().drain_timeout, ended.recv()).await.is_err() {
         warn!(listener = name, "drain timeout expired; closing the remaining sessions");
     }
 }
@@ -207,7 +208,7 @@ async fn connection<P: Protocol>(
         // The header comes first, because the limiter must count the real client address.
         let core = Core::current();
         let header = core.unless_stopping(read_header(&mut socket));
-        let header = Box::pin(within(serving.limits.handshake_timeout, header)).await.flatten();
+        let header = Box::pin(within(serving.limits.value().handshake_timeout, header)).await.flatten();
         match header.unwrap_or(Err(Error::Timeout("the PROXY header"))) {
             Ok(Some(Addresses { source, destination })) => {
                 remote = source;
@@ -262,7 +263,7 @@ pub(crate) fn driver<P: Protocol>(
 ) -> Box<Driver<P>> {
     let stream = Stream::Plain(socket);
     let acceptor = serving.acceptor.clone();
-    Box::new(Driver::new(opened, stream, acceptor, serving.limits, Arc::clone(&serving.metrics)))
+    Box::new(Driver::new(opened, stream, acceptor, serving.limits.value(), Arc::clone(&serving.metrics)))
 }
 
 /// Runs a session to its end. No large argument is passed by value, because a future reserves space

@@ -6,48 +6,12 @@ use crate::ConnectionClass;
 use crate::protocol::{Peer, Protocol, Refusal};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use estafette_types::Current;
 use std::sync::Arc;
-
-/// A value that a reload of the settings can replace. All clones share it.
-pub struct Current<S>(Arc<ArcSwap<S>>);
-
-impl<S> Clone for Current<S> {
-    fn clone(&self) -> Self {
-        Current(Arc::clone(&self.0))
-    }
-}
-
-impl<S> Current<S> {
-    /// Creates the cell with its first value.
-    pub fn new(value: S) -> Current<S> {
-        Current(Arc::new(ArcSwap::from_pointee(value)))
-    }
-
-    /// Returns the present value, which later replacements do not affect.
-    pub fn get(&self) -> Arc<S> {
-        self.0.load_full()
-    }
-
-    /// Replaces the value.
-    pub fn set(&self, value: S) {
-        self.0.store(Arc::new(value));
-    }
-
-    /// Returns a protocol that is built again by `build` after each replacement of the value.
-    pub fn protocol<P>(&self, build: impl Fn(&Arc<S>) -> P + Send + Sync + 'static) -> Reloading<S, P> {
-        let value = self.get();
-        let protocol = Arc::new(build(&value));
-        Reloading {
-            source: self.clone(),
-            build: Box::new(build),
-            built: ArcSwap::from_pointee((value, protocol)),
-        }
-    }
-}
 
 type Build<S, P> = dyn Fn(&Arc<S>) -> P + Send + Sync;
 
-/// A [`Protocol`] that follows a [`Current`] value. See [`Current::protocol`].
+/// A [`Protocol`] that follows a [`Current`] value.
 pub struct Reloading<S, P> {
     source: Current<S>,
     build: Box<Build<S, P>>,
@@ -56,9 +20,17 @@ pub struct Reloading<S, P> {
 }
 
 impl<S, P> Reloading<S, P> {
+    /// Returns a protocol that is built again by `build` after each replacement of the value of `source`.
+    pub fn new(source: &Current<S>, build: impl Fn(&Arc<S>) -> P + Send + Sync + 'static) -> Reloading<S, P> {
+        let value = source.get();
+        let protocol = Arc::new(build(&value));
+        let built = ArcSwap::from_pointee((value, protocol));
+        Reloading { source: source.clone(), build: Box::new(build), built }
+    }
+
     /// Returns the protocol for the present value.
     pub fn current(&self) -> Arc<P> {
-        let value = self.source.0.load();
+        let value = self.source.get();
         let built = self.built.load();
         if Arc::ptr_eq(&value, &built.0) {
             return Arc::clone(&built.1);

@@ -1,6 +1,7 @@
 //! The resources that all listeners of a node share.
 
 use crate::{ConnectionLimiter, Injector, Limits, Listener, Protocol, Threads, serve};
+use estafette_types::Current;
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -12,7 +13,7 @@ pub struct Sessions {
     /// Counts the sessions of all listeners.
     pub limiter: ConnectionLimiter,
     /// The timeouts of proxied sessions. A listener carries its own.
-    pub limits: Limits,
+    pub limits: Current<Limits>,
     /// Becomes true when the node stops.
     pub stopping: watch::Receiver<bool>,
 }
@@ -36,6 +37,6 @@ impl Sessions {
     ) -> (Arc<Injector<P>>, impl Future<Output = ()> + Send + use<P>) {
         let threads = Arc::clone(&self.threads);
         let limiter = self.limiter.clone();
-        Injector::new(threads, Arc::new(protocol), self.limits, limiter, self.stopping.clone())
+        Injector::new(threads, Arc::new(protocol), self.limits.clone(), limiter, self.stopping.clone())
     }
 }

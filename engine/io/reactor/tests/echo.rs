@@ -227,7 +227,7 @@ async fn server_with(io: Io, setup: Setup) -> Server {
         sockets,
         acceptor: Some(certificates.acceptor()),
         implicit_tls,
-        limits,
+        limits: limits.into(),
         proxy_from: Arc::new(proxy_from),
         xclient_from: Arc::default(),
     };

@@ -173,6 +173,8 @@ struct Server {
     stop: watch::Sender<bool>,
     ended: [JoinHandle<()>; 2],
     folder: tempfile::TempDir,
+    /// As in a node, the threads outlast the listener. Otherwise its end would cut off injected sessions.
+    _threads: Arc<Threads>,
 }
 
 /// `slots` is the number of connection slots of each of the two threads.
@@ -188,7 +190,7 @@ async fn server(io: Io, implicit_tls: bool, sessions: usize, slots: u32, limits:
         sockets,
         acceptor: Some(acceptor),
         implicit_tls,
-        limits,
+        limits: limits.into(),
         proxy_from,
         xclient_from: Arc::default(),
     };
@@ -199,10 +201,10 @@ async fn server(io: Io, implicit_tls: bool, sessions: usize, slots: u32, limits:
     let protocol =
         || Arc::new(Talks(Arc::new(Talking { backend: sender.clone(), broken: Arc::clone(&broken) })));
     let (injector, drained) =
-        Injector::new(Arc::clone(&threads), protocol(), limits, limiter.clone(), stopping.clone());
-    let ended =
-        [tokio::spawn(serve(threads, protocol(), listener, limiter, stopping)), tokio::spawn(drained)];
-    Server { address, backend, broken, injector, stop, ended, folder }
+        Injector::new(Arc::clone(&threads), protocol(), limits.into(), limiter.clone(), stopping.clone());
+    let serving = serve(Arc::clone(&threads), protocol(), listener, limiter, stopping);
+    let ended = [tokio::spawn(serving), tokio::spawn(drained)];
+    Server { address, backend, broken, injector, stop, ended, folder, _threads: threads }
 }
 
 async fn plain(io: Io) -> Server {

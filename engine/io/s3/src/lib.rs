@@ -33,7 +33,9 @@ pub struct Options<'a> {
     pub region: &'a str,
     /// The ID of the access key.
     pub access_key_id: &'a str,
-    /// The file with the secret of the access key.
+    /// The secret of the access key.
+    pub secret_key: &'a estafette_types::Secret,
+    /// The file that holds the secret instead; empty for none.
     pub secret_key_file: &'a std::path::Path,
     /// The limits of one attempt.
     pub limits: HttpLimits,
@@ -84,8 +86,11 @@ impl Bucket {
         }
         if !options.access_key_id.is_empty() {
             let file = options.secret_key_file;
-            let secret = std::fs::read_to_string(file)
-                .map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
+            let secret = options.secret_key.or_file(file);
+            let secret = secret.map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
+            if secret.trim().is_empty() {
+                return Err(io::Error::other("the access key has no secret; set s3_secret_key"));
+            }
             builder = builder.with_access_key_id(options.access_key_id).with_secret_access_key(secret.trim());
         }
         Ok(Bucket { store: builder.build().map_err(convert)?, prefix: prefix.to_owned() })

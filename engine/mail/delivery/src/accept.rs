@@ -38,6 +38,7 @@ use estafette_node::admission::metered;
 use estafette_queue::{EntryId, FileTarget};
 use estafette_raft::{Deadline, NewBlob};
 use estafette_storage::BlobHash;
+use estafette_types::Current;
 use estafette_types::{AccountId, Address, Domain, DomainId, Envelope, ForwardPath, ShardId};
 use filtering::{GeneratedFilter, Reception};
 use futures_util::future::join_all;
@@ -172,9 +173,9 @@ pub struct Acceptor {
     locator: AccountLocator,
     queue: QueueClient,
     /// This node's name, which is the domain of the sender of its DSNs.
-    hostname: Option<Domain>,
+    hostname: Current<Option<Domain>>,
     /// The name that all nodes share, from which service mail comes by default.
-    public_name: Option<Domain>,
+    public_name: Current<Option<Domain>>,
     /// Answers the lookups of Sieve scripts, which fail without it.
     mail: Option<Arc<MailStore>>,
     limits: Arc<dyn RateLimits>,
@@ -279,8 +280,8 @@ impl Acceptor {
         Acceptor {
             locator,
             queue,
-            hostname: None,
-            public_name: None,
+            hostname: Current::default(),
+            public_name: Current::default(),
             mail: None,
             limits,
             verifier,
@@ -293,13 +294,23 @@ impl Acceptor {
     /// `hostname` is a hosted domain.
     #[must_use]
     pub fn with_hostname(self, hostname: &str) -> Acceptor {
-        Acceptor { hostname: Domain::parse(hostname).ok(), ..self }
+        Acceptor { hostname: Current::new(Domain::parse(hostname).ok()), ..self }
+    }
+
+    /// Changes the name of [`Acceptor::with_hostname`], in this acceptor and its later clones.
+    pub(crate) fn set_hostname(&self, hostname: &str) {
+        self.hostname.set(Domain::parse(hostname).ok());
     }
 
     /// Treats `postmaster@` of the server's public name like that of its host name.
     #[must_use]
     pub fn with_public_name(self, name: &str) -> Acceptor {
-        Acceptor { public_name: Domain::parse(name).ok(), ..self }
+        Acceptor { public_name: Current::new(Domain::parse(name).ok()), ..self }
+    }
+
+    /// Changes the name of [`Acceptor::with_public_name`], in this acceptor and its later clones.
+    pub fn set_public_name(&self, name: &str) {
+        self.public_name.set(Domain::parse(name).ok());
     }
 
     /// Returns the address of a recipient, or `None` for the postmaster of this server.
@@ -309,14 +320,15 @@ impl Acceptor {
         directory: &Directory,
     ) -> Option<&'a Address> {
         let ForwardPath::Address(address) = path else { return None };
-        let is_postmaster = self.hostname.iter().chain(&self.public_name).any(|own| *own == address.domain)
-            && address.local.as_str().eq_ignore_ascii_case("postmaster")
+        let is_own = |name: &Current<Option<Domain>>| Option::as_ref(&name.get()) == Some(&address.domain);
+        let is_postmaster = address.local.as_str().eq_ignore_ascii_case("postmaster")
+            && (is_own(&self.hostname) || is_own(&self.public_name))
             && directory.receiving_domain(&address.domain).is_none();
         (!is_postmaster).then_some(address)
     }
 
-    pub(crate) fn hostname(&self) -> Option<&Domain> {
-        self.hostname.as_ref()
+    pub(crate) fn hostname(&self) -> Option<Domain> {
+        self.hostname.value()
     }
 
     /// The mail store of the node; `None` for an acceptor from [`Acceptor::new`].

@@ -178,7 +178,7 @@ impl Acceptor {
         let directory = self.directory().read();
         let names =
             authors.iter().filter_map(|author| Address::parse(author).ok()).map(|author| author.domain);
-        let mut names = names.filter(|name| submitter.is_some() || Some(name) != self.hostname());
+        let mut names = names.filter(|name| submitter.is_some() || Some(name) != self.hostname().as_ref());
         let signer = names
             .find_map(|name| directory.domain_named(&name).filter(|domain| !directory.is_unproven(domain)))?
             .id;

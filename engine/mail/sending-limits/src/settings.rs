@@ -2,110 +2,105 @@
 
 use crate::Subject;
 use estafette_directory::{Directory, SendingHold, SendingLimit, UNLIMITED};
-use estafette_types::{Address, OutOfRange, TimeSpan, check_range};
-use serde::{Deserialize, Serialize};
+use estafette_types::{Address, TimeSpan, settings};
 
 /// Each limit on a rate, with its value.
 pub type Rates = [(SendingLimit, u64); SendingLimit::RATES.len()];
 
-/// The default sending limits, and hijack detection. Only mail to other servers is counted. The
-/// value 0 disables a limit or a threshold.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Settings {
-    /// Count outgoing mail, enforce the limits on its rate, and detect hijacked accounts.
-    pub enabled: bool,
-    /// The most messages of one account in an hour.
-    pub account_messages_per_hour: u32,
-    /// The most messages of one account in 24 hours.
-    pub account_messages_per_day: u32,
-    /// The most recipients of one account in an hour.
-    pub account_recipients_per_hour: u32,
-    /// The most recipients of one account in 24 hours.
-    pub account_recipients_per_day: u32,
-    /// The most first-time recipients of one account in an hour.
-    pub account_new_recipients_per_hour: u32,
-    /// The most first-time recipients of one account in 24 hours.
-    pub account_new_recipients_per_day: u32,
-    /// The most forwarded recipients of one account in an hour.
-    pub account_forwarded_recipients_per_hour: u32,
-    /// The most forwarded recipients of one account in 24 hours.
-    pub account_forwarded_recipients_per_day: u32,
-    /// The most messages of all accounts of a domain in an hour.
-    pub domain_messages_per_hour: u32,
-    /// The most messages of all accounts of a domain in 24 hours.
-    pub domain_messages_per_day: u32,
-    /// The most recipients of all accounts of a domain in an hour.
-    pub domain_recipients_per_hour: u32,
-    /// The most recipients of all accounts of a domain in 24 hours.
-    pub domain_recipients_per_day: u32,
-    /// The most first-time recipients of all accounts of a domain in an hour.
-    pub domain_new_recipients_per_hour: u32,
-    /// The most first-time recipients of all accounts of a domain in 24 hours.
-    pub domain_new_recipients_per_day: u32,
-    /// The most forwarded recipients of all accounts and aliases of a domain in an hour.
-    pub domain_forwarded_recipients_per_hour: u32,
-    /// The most forwarded recipients of all accounts and aliases of a domain in 24 hours.
-    pub domain_forwarded_recipients_per_day: u32,
-    /// The first-time recipients in one hour that trigger a hold, unless the account's history
-    /// explains them.
-    pub hijack_new_recipients: u32,
-    /// The bounces that trigger a hold, if they also reach `hijack_bounce_percent`.
-    pub hijack_bounces: u32,
-    /// The share of recipients that must bounce for a hold, in percent. Range: 1 to 100.
-    pub hijack_bounce_percent: u32,
-    /// The first-time recipients of spam that trigger a hold. A known recipient counts as half.
-    pub hijack_spam_recipients: u32,
-    /// The complaints from `feedback_loops` that trigger a hold, if they are 1% of a day's recipients.
-    /// Other complaints must be twice as many, and 10% of the recipients.
-    pub hijack_complaints: u32,
-    /// The From addresses and domains whose authenticated complaints are believed for any recipient. `*`
-    /// matches any text. Do not list a domain at which the public can have addresses.
-    pub feedback_loops: Vec<String>,
-    /// How long detection ignores an account after its release.
-    pub hijack_grace: TimeSpan,
-    /// How long detection holds a message before it returns to its sender.
-    pub max_hold_time: TimeSpan,
-    /// How much older than a hold a second factor, or an administrator that no operator has appointed,
-    /// must be to confirm the mailing.
-    pub confirmation_min_age: TimeSpan,
-    /// The recipient of alerts about held accounts. If empty, the server's postmaster.
-    pub alert_address: String,
-}
-
-impl Default for Settings {
-    fn default() -> Settings {
-        Settings {
-            enabled: true,
-            account_messages_per_hour: 300,
-            account_messages_per_day: 1_000,
-            account_recipients_per_hour: 1_000,
-            account_recipients_per_day: 2_000,
-            account_new_recipients_per_hour: 300,
-            account_new_recipients_per_day: 500,
-            account_forwarded_recipients_per_hour: 2_000,
-            account_forwarded_recipients_per_day: 10_000,
-            domain_messages_per_hour: 3_000,
-            domain_messages_per_day: 10_000,
-            domain_recipients_per_hour: 10_000,
-            domain_recipients_per_day: 20_000,
-            domain_new_recipients_per_hour: 3_000,
-            domain_new_recipients_per_day: 5_000,
-            domain_forwarded_recipients_per_hour: 10_000,
-            domain_forwarded_recipients_per_day: 50_000,
-            hijack_new_recipients: 200,
-            hijack_bounces: 20,
-            hijack_bounce_percent: 30,
-            hijack_spam_recipients: 20,
-            hijack_complaints: 10,
-            feedback_loops: ["arf.mail.yahoo.com", "staff@hotmail.com", "*.senderscore.net"]
-                .map(str::to_owned)
-                .into(),
-            hijack_grace: TimeSpan::hours(1),
-            max_hold_time: TimeSpan::days(5),
-            confirmation_min_age: TimeSpan::days(7),
-            alert_address: String::new(),
-        }
+settings! {
+    /// The default sending limits, and hijack detection. Only mail to other servers is counted. The value
+    /// 0 disables a limit or a threshold. `estafette sender limit` and `estafette domain sending`
+    /// override the limits for one account or domain.
+    #[section("limits")]
+    pub struct Settings {
+        /// Count outgoing mail, enforce the limits on its rate, and detect hijacked accounts.
+        #[scope(Cluster)]
+        pub enabled: bool = true,
+        /// The most messages of one account in an hour.
+        #[scope(Cluster)]
+        pub account_messages_per_hour: u32 = 300,
+        /// The most messages of one account in 24 hours.
+        #[scope(Cluster)]
+        pub account_messages_per_day: u32 = 1_000,
+        /// The most recipients of one account in an hour.
+        #[scope(Cluster)]
+        pub account_recipients_per_hour: u32 = 1_000,
+        /// The most recipients of one account in 24 hours.
+        #[scope(Cluster)]
+        pub account_recipients_per_day: u32 = 2_000,
+        /// The most first-time recipients of one account in an hour.
+        #[scope(Cluster)]
+        pub account_new_recipients_per_hour: u32 = 300,
+        /// The most first-time recipients of one account in 24 hours.
+        #[scope(Cluster)]
+        pub account_new_recipients_per_day: u32 = 500,
+        /// The most forwarded recipients of one account in an hour.
+        #[scope(Cluster)]
+        pub account_forwarded_recipients_per_hour: u32 = 2_000,
+        /// The most forwarded recipients of one account in 24 hours.
+        #[scope(Cluster)]
+        pub account_forwarded_recipients_per_day: u32 = 10_000,
+        /// The most messages of all accounts of a domain in an hour.
+        #[scope(Cluster)]
+        pub domain_messages_per_hour: u32 = 3_000,
+        /// The most messages of all accounts of a domain in 24 hours.
+        #[scope(Cluster)]
+        pub domain_messages_per_day: u32 = 10_000,
+        /// The most recipients of all accounts of a domain in an hour.
+        #[scope(Cluster)]
+        pub domain_recipients_per_hour: u32 = 10_000,
+        /// The most recipients of all accounts of a domain in 24 hours.
+        #[scope(Cluster)]
+        pub domain_recipients_per_day: u32 = 20_000,
+        /// The most first-time recipients of all accounts of a domain in an hour.
+        #[scope(Cluster)]
+        pub domain_new_recipients_per_hour: u32 = 3_000,
+        /// The most first-time recipients of all accounts of a domain in 24 hours.
+        #[scope(Cluster)]
+        pub domain_new_recipients_per_day: u32 = 5_000,
+        /// The most forwarded recipients of all accounts and aliases of a domain in an hour.
+        #[scope(Cluster)]
+        pub domain_forwarded_recipients_per_hour: u32 = 10_000,
+        /// The most forwarded recipients of all accounts and aliases of a domain in 24 hours.
+        #[scope(Cluster)]
+        pub domain_forwarded_recipients_per_day: u32 = 50_000,
+        /// The first-time recipients in one hour that trigger a hold, unless the account's history
+        /// explains them.
+        #[scope(Cluster)]
+        pub hijack_new_recipients: u32 = 200,
+        /// The bounces that trigger a hold, if they also reach `hijack_bounce_percent`.
+        #[scope(Cluster)]
+        pub hijack_bounces: u32 = 20,
+        /// The share of recipients that must bounce for a hold, in percent.
+        #[scope(Cluster), between(1, 100)]
+        pub hijack_bounce_percent: u32 = 30,
+        /// The first-time recipients of spam that trigger a hold. A known recipient counts as half.
+        #[scope(Cluster)]
+        pub hijack_spam_recipients: u32 = 20,
+        /// The complaints from `feedback_loops` that trigger a hold, if they are 1% of a day's
+        /// recipients. Other complaints must be twice as many, and 10% of the recipients.
+        #[scope(Cluster)]
+        pub hijack_complaints: u32 = 10,
+        /// The From addresses and domains whose authenticated complaints are believed for any recipient.
+        /// `*` matches any text. Do not list a domain at which the public can have addresses.
+        #[scope(Cluster)]
+        pub feedback_loops: Vec<String> =
+            ["arf.mail.yahoo.com", "staff@hotmail.com", "*.senderscore.net"].map(str::to_owned).into(),
+        /// How long detection ignores an account after its release.
+        #[scope(Cluster)]
+        pub hijack_grace: TimeSpan = TimeSpan::hours(1),
+        /// How long detection holds a message before it returns to its sender. With 0, or under an
+        /// operator's hold, the message waits until it is released.
+        #[scope(Cluster)]
+        pub max_hold_time: TimeSpan = TimeSpan::days(5),
+        /// How much older than a hold a second factor, or an administrator that no operator has
+        /// appointed, must be to confirm the mailing.
+        #[scope(Cluster)]
+        pub confirmation_min_age: TimeSpan = TimeSpan::days(7),
+        /// The recipient of alerts about held accounts. If empty, the server's postmaster.
+        #[scope(Cluster),
+            must_be("an email address, or empty", |to| to.is_empty() || Address::parse(to).is_ok())]
+        pub alert_address: String = String::new(),
     }
 }
 
@@ -172,17 +167,6 @@ impl Settings {
     pub(crate) fn hold_time_ms(&self, hold: &SendingHold) -> Option<u64> {
         let is_detected = crate::alert::is_detected(hold) && !hold.reason.is_empty();
         Some(self.max_hold_time.millis()).filter(|ms| is_detected && *ms > 0)
-    }
-
-    /// Checks the ranges of all values.
-    ///
-    /// # Errors
-    /// [`OutOfRange`] for the first setting that is out of range.
-    pub fn validate(&self) -> Result<(), OutOfRange> {
-        let is_share = (1..=100).contains(&self.hijack_bounce_percent);
-        check_range("limits.hijack_bounce_percent", is_share, "between 1 and 100")?;
-        let is_address = self.alert_address.is_empty() || Address::parse(&self.alert_address).is_ok();
-        check_range("limits.alert_address", is_address, "an email address, or empty")
     }
 }
 

@@ -44,6 +44,7 @@ mod outgoing;
 mod phishing;
 mod policy;
 mod pool;
+mod private_clients;
 mod record;
 mod refit;
 mod reject;
@@ -71,7 +72,7 @@ pub use phishing::read_phishing;
 pub use policy::{Disposition, Group, PolicyOwner, ResolvedRecipient};
 pub use record::Record;
 pub use scan::{ScanInput, ScanResult};
-pub use scanner_probe::ScannerState;
+pub use scanner_probe::{ScannerState, test_scanner};
 pub use settings::Settings;
 pub use state::{StateMachine, StateView};
 pub use stats::stage_seconds;
@@ -130,7 +131,10 @@ pub struct SpamFilter {
     /// The DNS resolver, started on first use; `None` if the system has no name servers.
     network: ArcSwap<OnceLock<Option<Arc<Network>>>>,
     reader: Option<Ocr>,
+    private_clients: private_clients::PrivateClients,
     scanner_state: Mutex<ScannerState>,
+    /// Restarts the probe of the scanner.
+    scanner_changed: Arc<tokio::sync::Notify>,
 }
 
 impl SpamFilter {
@@ -178,7 +182,9 @@ impl SpamFilter {
             organizations: Cache::new(phishing::CACHED_MAX),
             network: ArcSwap::default(),
             reader: Ocr::find(&config.ocr),
+            private_clients: private_clients::PrivateClients::default(),
             scanner_state: Mutex::default(),
+            scanner_changed: Arc::default(),
         });
         spam_filter.load_stored_update();
         Ok(spam_filter)
@@ -214,10 +220,20 @@ impl SpamFilter {
         self.config.load_full()
     }
 
-    /// Applies new settings, except for those of [`Settings::keep_fixed`]. The DNS caches are dropped.
+    /// Applies new settings, except for the paths of programs and files. After a change, the DNS caches are
+    /// dropped.
     pub fn reload(&self, settings: Settings) {
-        self.config.store(Arc::new(settings));
+        let old = self.config.swap(Arc::new(settings));
+        let new = self.settings();
+        if old == new {
+            return;
+        }
         self.network.store(Arc::default());
+        if old.antivirus != new.antivirus {
+            *self.scanner_state.lock() = ScannerState::Unprobed;
+            self.scanner_changed.notify_one();
+        }
+        self.updates.follow(&old, &new);
     }
 
     /// The local replica of the shared state.

@@ -32,22 +32,32 @@ impl SpamFilter {
 }
 
 pub(crate) fn start(spam_filter: &Arc<SpamFilter>, jobs: &mut Jobs) {
-    jobs.add(Job::every("virus-scanner-probe", PROBE_INTERVAL).at_once(), spam_filter, probe);
+    jobs.restart_on(&spam_filter.scanner_changed, spam_filter, |spam_filter, jobs| {
+        jobs.add(Job::every("virus-scanner-probe", PROBE_INTERVAL).at_once(), spam_filter, probe);
+    });
 }
 
 /// Has the scanner examine a message, because a quiet server would otherwise not notice its failure.
 async fn probe(spam_filter: Arc<SpamFilter>) -> JobResult {
     let settings = spam_filter.settings();
-    let state = match Scanner::parse(&settings.antivirus) {
-        None => ScannerState::Unprobed,
-        Some(scanner) => {
-            let message = futures_util::stream::iter([Ok::<_, std::io::Error>(PROBE.to_vec())]);
-            let scanned =
-                Box::pin(scanner.scan(message, PROBE.len(), settings.antivirus_timeout.get())).await;
-            scanned
-                .map_or_else(|error| ScannerState::Failing(error.to_string()), |_| ScannerState::Responding)
-        }
+    let state = if settings.antivirus.is_empty() {
+        ScannerState::Unprobed
+    } else {
+        test_scanner(&settings).await.map_or_else(ScannerState::Failing, |_| ScannerState::Responding)
     };
     *spam_filter.scanner_state.lock() = state;
     Ok(Done)
+}
+
+/// Has the scanner of `settings` examine a harmless message. Returns the result in a sentence.
+///
+/// # Errors
+/// A sentence that says why the scan has failed.
+#[crate::boxed]
+pub async fn test_scanner(settings: &crate::Settings) -> Result<String, String> {
+    let scanner = Scanner::parse(&settings.antivirus).ok_or("filter.antivirus is empty")?;
+    let message = futures_util::stream::iter([Ok::<_, std::io::Error>(PROBE.to_vec())]);
+    let scanned = scanner.scan(message, PROBE.len(), settings.antivirus_timeout.get()).await;
+    scanned.map_err(|error| error.to_string())?;
+    Ok(format!("clamd at {} has scanned a test message.", settings.antivirus))
 }

@@ -37,16 +37,35 @@ pub(crate) struct Updates {
     stored_serial: Mutex<u64>,
     in_use: ArcSwapOption<Update>,
     pub(crate) status: Mutex<FilterUpdateStatus>,
+    /// Restarts the downloads after a change of their settings.
+    changed: Arc<tokio::sync::Notify>,
+}
+
+impl Updates {
+    pub(crate) fn follow(&self, old: &crate::Settings, new: &crate::Settings) {
+        let is_same_source = old.update_url == new.update_url && old.update_keys == new.update_keys;
+        if !is_same_source || old.update_interval != new.update_interval {
+            self.changed.notify_one();
+        }
+    }
 }
 
 pub(crate) fn start(spam_filter: &Arc<SpamFilter>, net: &Net, jobs: &mut Jobs) {
-    let settings = spam_filter.settings();
-    if !settings.update_url.is_empty() {
-        let interval = settings.update_interval.get();
-        let job =
-            Job::every("filter-update", interval).at_once().backoff(RETRY_INTERVAL.min(interval), interval);
-        jobs.add(job, &(Arc::clone(spam_filter), net.http().unguarded().with_plaintext()), run);
-    }
+    let context = (Arc::clone(spam_filter), net.http().unguarded().with_plaintext());
+    jobs.restart_on(&spam_filter.updates.changed, &context, |context, jobs| {
+        let (spam_filter, _) = context;
+        let settings = spam_filter.settings();
+        if !settings.update_url.is_empty() {
+            let interval = settings.update_interval.get();
+            let job = Job::every("filter-update", interval).at_once();
+            jobs.add(job.backoff(RETRY_INTERVAL.min(interval), interval), context, run);
+        } else if spam_filter.updates.in_use.load().is_some() {
+            jobs.add(Job::continuous("filter-update"), spam_filter, |spam_filter| async move {
+                tokio::task::spawn_blocking(move || spam_filter.withdraw_update()).await??;
+                Ok(Done)
+            });
+        }
+    });
 }
 
 async fn run((spam_filter, http): (Arc<SpamFilter>, Http)) -> JobResult {
@@ -145,6 +164,20 @@ impl SpamFilter {
         status.serial = Some(serial);
         status.rules_overridden = is_overridden;
         tracing::info!(serial, "filter update installed");
+        Ok(())
+    }
+
+    /// Returns to the built-in rules and phishing data. Blocks.
+    fn withdraw_update(&self) -> Result<(), Error> {
+        let settings = self.settings();
+        let _compiling = self.updates.stored_serial.lock();
+        if settings.rules.as_os_str().is_empty() {
+            self.rules.store(Arc::new(Rules::parse(rules::SHIPPED)?));
+        }
+        self.phishing.store(Arc::new(read_phishing(&settings.phishing)?));
+        self.updates.in_use.store(None);
+        self.network.store(Arc::default());
+        *self.updates.status.lock() = FilterUpdateStatus::default();
         Ok(())
     }
 

@@ -59,7 +59,7 @@ enum Command {
     /// Manage, train and test the spam filter
     #[command(subcommand)]
     Filter(filter::FilterCommand),
-    /// Work with the settings file
+    /// Show, change and test the settings
     #[command(subcommand)]
     Config(config::ConfigCommand),
     /// Print a completion script for a shell

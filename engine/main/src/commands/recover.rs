@@ -1,14 +1,16 @@
 //! `estafette cluster recover`: makes the stopped survivor of a cluster a standalone node.
 
 use super::{CommandError, backup, block_on};
-use crate::config::Config;
+use crate::config::{Config, Overrides};
 use crate::node::StartError;
+use crate::reload::{Source, read_file};
 use clap::Args;
 use estafette_backup::{Error::NotFound, Refill};
 use estafette_cli::output::{print_json, timestamp};
 use estafette_cli::{Context, RepositoryArguments, ownership};
 use estafette_controller::Error::Recovery;
 use estafette_controller::recovery::{self, Survivor};
+use estafette_directory::{Directory, StoreRows};
 use estafette_node::MeshNetwork;
 use estafette_reactor::Descriptors;
 use std::path::PathBuf;
@@ -53,7 +55,9 @@ impl RecoverArguments {
     }
 
     fn recover(self, context: &Context) -> Result<(), CommandError> {
-        let config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
+        let file = read_file(self.config.as_deref())?;
+        let mut config = Config::from_values(&file)?;
+        let source = Source { path: self.config, file, overrides: Overrides::default() };
         let data = &context.data;
         config.secrets.check(data).map_err(StartError::from)?;
         let settings = config.storage.database(data, Descriptors::of_system().store_files);
@@ -67,6 +71,14 @@ impl RecoverArguments {
         store.set_waiting(false);
         let key = config.secrets.data_key(data).map_err(StartError::from)?;
         let mut plan = recovery::inspect(&node, &others)?;
+        // Backups that were set up in the manager are in no file.
+        let mut stores = std::iter::once(&node).chain(&others).map(|survivor| StoreRows(&survivor.store));
+        let is_filled = |directory: &Directory| !directory.shards().is_empty();
+        if let Some(directory) = stores.find_map(|rows| Directory::load(&rows).ok().filter(is_filled)) {
+            let mut values = Config::catalogue().stored(&directory, &key);
+            values.extend(source.file.clone());
+            config.backup = Config::from_values(&values)?.backup;
+        }
         let is_named = self.backup.is_some() || location.repository.is_some();
         let has_repository = (is_named || !config.backup.repository.is_empty()) && !self.no_backup;
         if has_repository {
@@ -99,7 +111,8 @@ impl RecoverArguments {
         block_on(async {
             let network =
                 Arc::new(MeshNetwork::new(data, key, config.cluster.listen, 1).map_err(StartError::from)?);
-            let services = crate::services::open(&config, data, store.clone(), &network, drop).await?;
+            let (services, _) =
+                crate::services::open(&config, &source, data, store.clone(), &network, drop).await?;
             Ok::<_, CommandError>(recovery::replay(&services.mail).await?)
         })?;
         let (shards, accounts) = recovery::gaps(store)?;

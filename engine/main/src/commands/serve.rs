@@ -1,9 +1,9 @@
 //! `estafette serve`: runs a node until it receives a signal to stop.
 
 use super::CommandError;
-use crate::config::{Config, ConfigError, IoConfig};
+use crate::config::{Config, IoConfig, Overrides};
 use crate::node::{Node, StartError, StartOptions};
-use crate::reload::Source;
+use crate::reload::{Source, read_file};
 use crate::signals::Signals;
 use clap::Args;
 use estafette_cli::CliError;
@@ -37,35 +37,26 @@ pub(super) struct ServeArguments {
 }
 
 impl ServeArguments {
-    /// Reads the settings file, and applies the options that override it.
-    fn settings(&self) -> Result<Config, ConfigError> {
-        let mut config = self.config.as_deref().map_or_else(|| Ok(Config::default()), Config::read)?;
-        config.node.io = self.io.unwrap_or(config.node.io);
-        config.listen.shift_default_ports(self.port_offset)?;
-        config.public.shift_default_ports(self.port_offset);
-        if self.demo {
-            config.listen.restrict_to_loopback();
-            config.delivery.direct.get_or_insert(false);
-        }
-        Ok(config)
-    }
-
     pub(super) fn run(self, data: &Path) -> Result<(), CommandError> {
-        let config = self.settings()?;
+        let overrides = Overrides { io: self.io, port_offset: self.port_offset, is_demo: self.demo };
+        let file = read_file(self.config.as_deref())?;
+        let config = overrides.config(&file)?;
         let log = crate::logging::start(&config)?;
         if let Some(path) = &self.ready_file {
             // A file from an earlier run must not signal readiness.
             let _ = std::fs::remove_file(path);
         }
+        let source = Source { path: self.config, file, overrides };
         let options = StartOptions {
+            source,
+            log,
             data: data.to_owned(),
             demo_accounts: self.demo.then_some(self.demo_accounts),
             ready_file: self.ready_file.clone(),
         };
         let runtimes = Runtimes::start(config.node.threads())
             .map_err(|source| CliError::File { path: data.to_owned(), source })?;
-        let source = Source { read: Box::new(move || self.settings()), log };
-        Ok(runtimes.services.block_on(serve(config, source, options))?)
+        Ok(runtimes.services.block_on(serve(config, options))?)
     }
 }
 
@@ -93,7 +84,7 @@ impl Runtimes {
     }
 }
 
-async fn serve(config: Config, source: Source, options: StartOptions) -> Result<(), StartError> {
+async fn serve(config: Config, options: StartOptions) -> Result<(), StartError> {
     let mut signals = Signals::new().map_err(StartError::Signals)?;
     let (node, ready) = tokio::select! {
         started = Node::start(config, &options) => started?,
@@ -115,5 +106,5 @@ async fn serve(config: Config, source: Source, options: StartOptions) -> Result<
     }
     tracing::info!("server ready");
     crate::systemd::notify("READY=1\nSTATUS=Serving");
-    node.run(signals, source).await
+    node.run(signals).await
 }

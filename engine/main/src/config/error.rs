@@ -1,27 +1,16 @@
-//! The errors of the settings file. Each of them prevents a start or a reload.
+//! The errors of the settings. Each of them prevents a start, a reload or a change.
 
-use std::path::PathBuf;
+use estafette_settings::Rejection;
 
 /// The reason why the settings are invalid.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConfigError {
-    /// The file cannot be read.
-    #[error("cannot read the settings file {path}: {source}", path = path.display())]
-    Read { path: PathBuf, source: std::io::Error },
-    /// The file is not valid TOML.
-    #[error("the settings are not valid TOML: {0}")]
-    Syntax(String),
-    /// A key does not exist.
-    #[error("unknown setting '{key}'{}", nearest.as_ref().map(|n| format!("; did you mean '{n}'?")).unwrap_or_default())]
-    Unknown {
-        /// The key as written, with its section.
-        key: String,
-        /// The most similar existing key.
-        nearest: Option<String>,
-    },
-    /// A value has the wrong type or format.
+    /// The file cannot be read, or has an unknown key or a value of the wrong type.
+    #[error(transparent)]
+    Settings(#[from] estafette_settings::Error),
+    /// A value of another version does not fit its type.
     #[error("invalid value in the settings: {0}")]
-    Value(String),
+    Value(#[from] serde_json::Error),
     /// `log.filter` is invalid.
     #[error(
         "log.filter = \"{0}\" is invalid; use error, warn, info, debug or trace, optionally followed by ,MODULE=LEVEL"
@@ -33,4 +22,26 @@ pub(crate) enum ConfigError {
     /// A value is out of range.
     #[error(transparent)]
     Range(#[from] estafette_types::OutOfRange),
+    /// Two listeners would bind the same port on the same address.
+    #[error("{0} and {1} both use port {2}; give one of them another port or address")]
+    Collision(String, String, u16),
+}
+
+impl ConfigError {
+    /// For `map_err`: names the setting or the section that cannot be used.
+    pub(crate) fn unusable<E: std::error::Error + Send + Sync + 'static>(
+        key: &'static str,
+    ) -> impl Fn(E) -> Self {
+        move |error| ConfigError::Unusable { key, source: Box::new(error) }
+    }
+}
+
+impl From<ConfigError> for Rejection {
+    fn from(error: ConfigError) -> Rejection {
+        let key = match &error {
+            ConfigError::Range(range) => Some(range.key.to_owned()),
+            _ => None,
+        };
+        Rejection { key, message: error.to_string() }
+    }
 }

@@ -1,83 +1,74 @@
 //! The `[listen]` section of the settings.
 
 use super::ConfigError;
-use estafette_types::{Endpoint, Networks, OutOfRange};
-use serde::{Deserialize, Serialize};
+use estafette_types::{Endpoint, Networks, OutOfRange, settings};
 use std::net::{IpAddr, Ipv4Addr};
 
-const OFFSET_TOO_LARGE: ConfigError = ConfigError::Range(OutOfRange {
-    key: "--port-offset",
-    allowed: "small enough to keep all ports below 65536",
-});
-
-/// The addresses of the listeners. `*:25` means all addresses; `127.0.0.1:25` and `[::1]:25` name
-/// one. An empty list disables the listener.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Listen {
-    /// SMTP from other mail servers, with STARTTLS.
-    pub(crate) smtp: Vec<Endpoint>,
-    /// Message submission with STARTTLS (RFC 6409).
-    pub(crate) submission: Vec<Endpoint>,
-    /// Message submission with implicit TLS (RFC 8314).
-    pub(crate) submissions: Vec<Endpoint>,
-    /// LMTP from an upstream mail server (RFC 2033). It has no authentication, so expose it only to
-    /// trusted hosts.
-    pub(crate) lmtp: Vec<Endpoint>,
-    /// IMAP with STARTTLS.
-    pub(crate) imap: Vec<Endpoint>,
-    /// IMAP with implicit TLS.
-    pub(crate) imaps: Vec<Endpoint>,
-    /// POP3 with STLS.
-    pub(crate) pop3: Vec<Endpoint>,
-    /// POP3 with implicit TLS.
-    pub(crate) pop3s: Vec<Endpoint>,
-    /// ManageSieve with STARTTLS (RFC 5804).
-    pub(crate) managesieve: Vec<Endpoint>,
-    /// The HTTP API and `/metrics`. This listener has no TLS, so expose it only to trusted hosts.
-    pub(crate) http: Vec<Endpoint>,
-    /// The HTTP API, the release pages, MTA-STS policies and client configuration, with TLS.
-    pub(crate) https: Vec<Endpoint>,
-    /// HTTP for the internet, with nothing but ACME challenges, autoconfig and a redirect to HTTPS.
-    pub(crate) http_public: Vec<Endpoint>,
-    /// Whether `https` has its default value, so that the node may start without it.
-    #[serde(skip)]
-    pub(crate) https_is_default: bool,
-    /// The addresses or networks of load balancers, such as "192.0.2.0/24". Their connections to
-    /// any listener except `http` must begin with a PROXY protocol header of version 1 or 2, which
-    /// supplies the client address. These hosts can therefore impersonate any client. The header is
-    /// not accepted from other hosts.
-    pub(crate) proxy_from: Networks,
-    /// The addresses or networks of HTTP reverse proxies. In their requests, the client is the last
-    /// address in `X-Forwarded-For` that is not in this list. The header is ignored from other hosts.
-    /// The list is checked against the address after any PROXY header.
-    pub(crate) forwarded_from: Networks,
-    /// The addresses or networks of mail proxies, which may name their client with XCLIENT in SMTP,
-    /// LMTP and POP3, and with `x-originating-ip` in IMAP's ID. They cannot log a client in. The list
-    /// is checked against the address after any PROXY header.
-    pub(crate) xclient_from: Networks,
-}
-
-impl Default for Listen {
-    fn default() -> Self {
-        Listen {
-            smtp: vec![Endpoint::all(25)],
-            submission: vec![Endpoint::all(587)],
-            submissions: vec![Endpoint::all(465)],
-            lmtp: vec![Endpoint::loopback(24)],
-            imap: vec![Endpoint::all(143)],
-            imaps: vec![Endpoint::all(993)],
-            pop3: vec![Endpoint::all(110)],
-            pop3s: vec![Endpoint::all(995)],
-            managesieve: vec![Endpoint::all(4190)],
-            http: vec![Endpoint::loopback(80)],
-            https: vec![Endpoint::all(443)],
-            http_public: Vec::new(),
-            https_is_default: false,
-            proxy_from: Networks::default(),
-            forwarded_from: Networks::default(),
-            xclient_from: Networks::default(),
-        }
+settings! {
+    /// The addresses of the listeners. "*:25" means all addresses; "127.0.0.1:25" and "[::1]:25" name
+    /// one. An empty list disables the listener.
+    #[section("listen")]
+    pub(crate) struct Listen {
+        /// SMTP from other mail servers, with STARTTLS.
+        #[scope(NodeAtStart)]
+        pub(crate) smtp: Vec<Endpoint> = vec![Endpoint::all(25)],
+        /// Message submission with STARTTLS (RFC 6409).
+        #[scope(NodeAtStart)]
+        pub(crate) submission: Vec<Endpoint> = vec![Endpoint::all(587)],
+        /// Message submission with implicit TLS (RFC 8314).
+        #[scope(NodeAtStart)]
+        pub(crate) submissions: Vec<Endpoint> = vec![Endpoint::all(465)],
+        /// LMTP from an upstream mail server (RFC 2033). It has no authentication, so expose it only to
+        /// trusted hosts.
+        #[scope(NodeAtStart)]
+        pub(crate) lmtp: Vec<Endpoint> = vec![Endpoint::loopback(24)],
+        /// IMAP with STARTTLS.
+        #[scope(NodeAtStart)]
+        pub(crate) imap: Vec<Endpoint> = vec![Endpoint::all(143)],
+        /// IMAP with implicit TLS.
+        #[scope(NodeAtStart)]
+        pub(crate) imaps: Vec<Endpoint> = vec![Endpoint::all(993)],
+        /// POP3 with STLS.
+        #[scope(NodeAtStart)]
+        pub(crate) pop3: Vec<Endpoint> = vec![Endpoint::all(110)],
+        /// POP3 with implicit TLS.
+        #[scope(NodeAtStart)]
+        pub(crate) pop3s: Vec<Endpoint> = vec![Endpoint::all(995)],
+        /// ManageSieve with STARTTLS (RFC 5804).
+        #[scope(NodeAtStart)]
+        pub(crate) managesieve: Vec<Endpoint> = vec![Endpoint::all(4190)],
+        /// The HTTP API and `/metrics`. This listener has no TLS, so expose it only to trusted hosts.
+        #[scope(NodeAtStart)]
+        pub(crate) http: Vec<Endpoint> = vec![Endpoint::loopback(80)],
+        /// The HTTP API, JMAP, release pages, MTA-STS policies and the configuration of clients, with
+        /// TLS. Here `/metrics` needs an operator's login. If this default address is in use and ACME is
+        /// disabled, the server starts without the listener and logs a warning.
+        #[scope(NodeAtStart)]
+        pub(crate) https: Vec<Endpoint> = vec![Endpoint::all(443)],
+        /// HTTP for the internet. It serves nothing but ACME challenges, Thunderbird's autoconfig and a
+        /// redirect to HTTPS. To use "*:80" here, move `http` to another port.
+        #[scope(NodeAtStart)]
+        pub(crate) http_public: Vec<Endpoint> = Vec::new(),
+        /// The addresses or networks of load balancers, such as "192.0.2.0/24". Their connections to any
+        /// listener except `http` must begin with a PROXY protocol header of version 1 or 2, which
+        /// supplies the client address. These hosts can therefore impersonate any client. The header is
+        /// not accepted from other hosts.
+        #[scope(NodeAtStart)]
+        pub(crate) proxy_from: Networks = Networks::default(),
+        /// The addresses or networks of HTTP reverse proxies. In their requests, the client is the last
+        /// address in `X-Forwarded-For` that is not in this list. The header is ignored from other hosts.
+        /// The list is checked against the address after any PROXY header.
+        #[scope(NodeAtStart)]
+        pub(crate) forwarded_from: Networks = Networks::default(),
+        /// The addresses or networks of mail proxies, which may name their client with XCLIENT in SMTP,
+        /// LMTP and POP3, and with `x-originating-ip` in IMAP's ID. They cannot log a client in. The list
+        /// is checked against the address after any PROXY header.
+        #[scope(NodeAtStart)]
+        pub(crate) xclient_from: Networks = Networks::default(),
+    }
+    derived {
+        /// Whether `https` has its default value, so that the node may start without it.
+        pub(crate) https_is_default: bool,
     }
 }
 
@@ -112,8 +103,29 @@ impl Listen {
         for (endpoints, default) in self.each().into_iter().zip(defaults.each()) {
             if endpoints == default {
                 for endpoint in endpoints {
-                    endpoint.port = endpoint.port.checked_add(offset).ok_or(OFFSET_TOO_LARGE)?;
+                    endpoint.port = endpoint.port.checked_add(offset).ok_or_else(|| OutOfRange {
+                        key: "--port-offset",
+                        allowed: "small enough to keep all ports below 65536".to_owned(),
+                    })?;
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if two listeners, or one of them and that of the cluster, would bind the same port.
+    pub(crate) fn check_collisions(&self, cluster: Endpoint) -> Result<(), ConfigError> {
+        let mut bound = vec![("cluster.listen".to_owned(), cluster)];
+        let mut lists = serde_json::to_value(self)?;
+        for (name, list) in lists.as_object_mut().into_iter().flatten() {
+            // The other lists are those of networks.
+            let endpoints: Vec<Endpoint> = serde_json::from_value(list.take()).unwrap_or_default();
+            for endpoint in endpoints {
+                let key = format!("listen.{name}");
+                if let Some((other, _)) = bound.iter().find(|(_, other)| collide(*other, endpoint)) {
+                    return Err(ConfigError::Collision(other.clone(), key, endpoint.port));
+                }
+                bound.push((key, endpoint));
             }
         }
         Ok(())
@@ -145,4 +157,16 @@ impl Listen {
             }
         }
     }
+}
+
+/// Whether the second of two endpoints cannot be bound once the first is.
+fn collide(one: Endpoint, other: Endpoint) -> bool {
+    // `[::]` takes IPv4 too, as `*` does.
+    let covers = |wide: Endpoint, narrow: Endpoint| match (wide.address, narrow.address) {
+        (None, _) => true,
+        (Some(wide), _) if wide.is_ipv6() && wide.is_unspecified() => true,
+        (Some(wide), Some(narrow)) => wide == narrow || (wide.is_unspecified() && narrow.is_ipv4()),
+        (Some(_), None) => false,
+    };
+    one.port != 0 && one.port == other.port && (covers(one, other) || covers(other, one))
 }

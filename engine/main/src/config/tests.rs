@@ -1,11 +1,15 @@
 use super::*;
-use std::collections::BTreeSet;
 
-const EXAMPLE: &str = include_str!("../../../../deploy/estafette.example.toml");
+impl Config {
+    fn parse(text: &str) -> Result<Config, ConfigError> {
+        Config::from_values(&Config::catalogue().parse(text)?)
+    }
+}
 
 /// Returns the example file with every setting uncommented.
 fn uncommented() -> String {
-    EXAMPLE
+    Config::catalogue()
+        .example()
         .lines()
         .map(|line| match line.strip_prefix("#") {
             Some(rest) if !rest.starts_with(' ') => rest,
@@ -17,7 +21,7 @@ fn uncommented() -> String {
 
 #[test]
 fn the_example_shows_the_defaults() {
-    assert_eq!(Config::parse(EXAMPLE).unwrap(), Config::default());
+    assert_eq!(Config::parse(&Config::catalogue().example()).unwrap(), Config::default());
     let all = Config::parse(&uncommented()).unwrap();
     let mut expected = Config::default();
     expected.tls.certificates = all.tls.certificates.clone();
@@ -31,48 +35,44 @@ fn the_example_shows_the_defaults() {
     expected.shaping.pools = all.shaping.pools.clone();
     expected.shaping.replies.clone_from(&all.shaping.replies);
     expected.smtp.milters = all.smtp.milters.clone();
-    expected.delivery.direct = Some(true);
     assert_eq!(all, expected);
 }
 
 #[test]
-fn the_example_names_every_setting_with_a_comment_before_it() {
-    let table: toml::Table = uncommented().parse().unwrap();
-    known::check(&table).unwrap();
-    let text = uncommented();
-    let named: BTreeSet<&str> = text
-        .lines()
-        .filter_map(|line| line.split_once(" = ").map(|(key, _)| key))
-        .filter(|key| !key.contains(' ') && !key.starts_with('#'))
-        .collect();
-    for key in known::keys() {
-        let last = key.rsplit('.').next().unwrap().to_owned();
-        let section = text.contains(&format!("[{key}]"));
-        assert!(section || named.contains(last.as_str()), "the example does not name {key}");
-    }
-    let lines: Vec<&str> = EXAMPLE.lines().collect();
-    for (number, line) in lines.iter().enumerate() {
-        let setting = line.strip_prefix('#').is_some_and(|l| !l.starts_with(' ') && l.contains(" = "));
-        if setting {
-            let before = lines[..number].iter().rev().find(|l| l.is_empty() || l.starts_with("# "));
-            assert!(
-                before.is_some_and(|l| l.starts_with("# ")),
-                "no comment before line {}: {line}",
-                number + 1
-            );
+fn every_choice_is_a_value_of_its_type() {
+    let catalogue = Config::catalogue();
+    let fields = catalogue.declarations().flat_map(|setting| match &setting.kind {
+        Kind::Tables(section) => section.settings.as_slice(),
+        _ => &[],
+    });
+    for setting in catalogue.declarations().chain(fields) {
+        let Kind::Choice(choices) = setting.kind else { continue };
+        for choice in choices {
+            assert_eq!((setting.normalize)((*choice).into()), Ok((*choice).into()), "{}", setting.key);
         }
     }
 }
 
 #[test]
-fn the_reference_has_a_heading_for_exactly_the_known_sections_and_settings() {
-    let headings =
-        include_str!("../../../../docs/reference/settings.md").lines().filter(|line| line.starts_with("##"));
-    let named: BTreeSet<_> =
-        headings.map(|line| line.trim_matches(['#', ' ', '`', '[', ']']).to_owned()).collect();
-    let known = BTreeSet::from_iter(known::keys());
-    let differing: Vec<_> = named.symmetric_difference(&known).collect();
-    assert!(differing.is_empty(), "missing from the reference, or unknown: {differing:?}");
+fn no_shared_setting_names_a_file() {
+    for setting in Config::catalogue().declarations() {
+        let names_file = setting.name.ends_with("_file") || setting.name == "ca";
+        assert!(!names_file || setting.scope != estafette_types::setting::Scope::Cluster, "{}", setting.key);
+    }
+}
+
+#[test]
+fn listeners_that_collide_are_found() {
+    let check = |text: &str| {
+        let config = Config::parse(&format!("[listen]\n{text}")).unwrap();
+        config.listen.check_collisions(config.cluster.listen).map_err(|error| error.to_string())
+    };
+    assert_eq!(check(""), Ok(()));
+    let public = check("http_public = ['*:80']").unwrap_err();
+    assert!(public.starts_with("listen.http and listen.http_public both use port 80"), "{public}");
+    assert!(check("smtp = ['0.0.0.0:7400']").unwrap_err().contains("cluster.listen"));
+    assert!(check("imap = ['[::]:24']").is_err());
+    assert_eq!(check("http_public = ['192.0.2.1:80', '[::1]:80']\nimap = ['*:0']\npop3 = ['*:0']"), Ok(()));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn sizes_and_durations_have_units() {
     let error = |text: &str| Config::parse(text).unwrap_err().to_string();
     let bare = error("[queue]\nlifetime = 5");
     assert!(bare.contains("needs a unit") && bare.contains("queue.lifetime"), "{bare}");
-    assert!(error("[filter]\njunk_retention = '30m'").contains("at least 1d"));
+    assert!(error("[filter]\njunk_retention = '30m'").contains("0, or between 1d"));
 }
 
 #[test]

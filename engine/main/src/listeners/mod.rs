@@ -11,9 +11,9 @@ use estafette_api_types::socket::socket_path;
 use estafette_imap_pop3::ImapPop3;
 use estafette_node::job::Jobs;
 use estafette_reactor::tls::Certificates;
-use estafette_reactor::{Current, Listener, Sessions, Threads, bind};
+use estafette_reactor::{Listener, Sessions, Threads, bind};
 use estafette_smtp_server::{Inbound, Kind};
-use estafette_types::{Endpoint, Networks};
+use estafette_types::{Current, Endpoint, Networks};
 use futures_util::future::BoxFuture;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
@@ -56,16 +56,20 @@ impl Bound {
 pub(crate) struct Protocols {
     pub(crate) api: Arc<estafette_api::Server>,
     imap_pop3: Current<ImapPop3>,
+    hsts_max_age: Current<Duration>,
 }
 
 impl Protocols {
     pub(crate) fn new(services: &Services, config: &Config) -> Protocols {
-        Protocols { api: services.api(config), imap_pop3: Current::new(imap_pop3(services, config)) }
+        Protocols {
+            api: services.api(config),
+            imap_pop3: Current::new(imap_pop3(services, config)),
+            hsts_max_age: Current::new(config.tls.hsts_max_age.get()),
+        }
     }
 
     pub(crate) fn reload(&self, services: &Services, config: &Config) {
-        let old = services.inbound.get();
-        services.inbound.set(Inbound { settings: config.smtp.clone(), ..Inbound::clone(&old) });
+        self.hsts_max_age.set(config.tls.hsts_max_age.get());
         self.imap_pop3.set(imap_pop3(services, config));
     }
 }
@@ -99,9 +103,9 @@ impl Opener<'_> {
         implicit_tls: bool,
         serve: impl Fn(Listener) -> BoxFuture<'static, ()>,
     ) -> Result<(), StartError> {
-        let limits = self.sessions.limits;
         for endpoint in endpoints {
-            let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.write_timeout)?;
+            let limits = self.sessions.limits.clone();
+            let sockets = bind_first(*endpoint, self.sessions.threads.count(), limits.value().write_timeout)?;
             self.note(name, &sockets)?;
             let acceptor = Some(self.certificates.acceptor());
             let proxy_from = Arc::clone(&self.proxy_from);
@@ -119,7 +123,7 @@ impl Opener<'_> {
         mut serve: impl FnMut(tokio::net::TcpListener),
     ) -> Result<(), StartError> {
         for endpoint in endpoints {
-            let sockets = bind_first(*endpoint, 1, self.sessions.limits.write_timeout)?;
+            let sockets = bind_first(*endpoint, 1, self.sessions.limits.value().write_timeout)?;
             self.note(name, &sockets)?;
             for socket in sockets {
                 serve(tokio::net::TcpListener::from_std(socket).map_err(estafette_reactor::Error::from)?);
@@ -183,7 +187,7 @@ pub(crate) fn start(
         [&listen.proxy_from, &listen.forwarded_from, &listen.xclient_from].map(|list| Arc::new(list.clone()));
     let mut opener =
         Opener { bound, sessions, proxy_from: Arc::clone(&proxy_from), xclient_from, certificates };
-    let Protocols { imap_pop3, api } = protocols;
+    let Protocols { imap_pop3, api, hsts_max_age } = protocols;
     let inbound = &services.inbound;
     inbound.get().start(jobs);
     for (name, kind, endpoints, implicit_tls) in [
@@ -216,7 +220,7 @@ pub(crate) fn start(
     );
     services.dav.start(Arc::clone(&services.calendar_mail), jobs);
     let web = estafette_api::WebProtocols { jmap, dav: Arc::clone(&services.dav) };
-    let hsts = config.tls.hsts_max_age.get();
+    let hsts = hsts_max_age.clone();
     let public =
         PublicServer::new(api, &web, certificates, sessions, proxy_from, Arc::clone(&forwarded_from), hsts);
     opener.open_http("http_public", &listen.http_public, |socket| public.serve(socket, false, jobs))?;

@@ -12,6 +12,7 @@ use estafette_mailbox::{AccountRef, MailboxName, read};
 use estafette_mesh::{Authority, ClusterId};
 use estafette_node::job::Jobs;
 use estafette_raft::{GroupId, NodeId};
+use estafette_settings::ClusterSettings;
 use estafette_test_support::{Options, TestNode, connect_all, write_identity};
 use estafette_types::ShardId;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -164,6 +165,12 @@ async fn services(node: &mut TestNode, config: &Config) -> Services {
             Arc::clone(&node.peers),
             Arc::clone(&node.network),
             config.cluster.clone(),
+        ),
+        settings: ClusterSettings::new(
+            Config::catalogue(),
+            [].into(),
+            Box::new(|all| Ok(all.clone())),
+            &node.peers,
         ),
         credentials: Arc::new(CredentialCache::new(&config.login).unwrap()),
         shared_state: node.open(GroupId::SHARED_STATE, machine).await,

@@ -42,10 +42,10 @@ use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Executor, Pool, RateLimit, Shares, Workers};
 use estafette_node::job::Jobs;
-use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
+use estafette_types::Current;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,7 +84,7 @@ pub struct Dav {
     mail: Arc<MailStore>,
     inbound: Current<Inbound>,
     runtime: tokio::runtime::Handle,
-    settings: Settings,
+    settings: Current<Settings>,
     requests: Pool,
     bodies: Pool,
     proxied_bodies: Pool,
@@ -131,7 +131,12 @@ impl User {
 impl Dav {
     /// The maximum size of a contact or an event that a client or an import stores, in bytes.
     pub fn object_max_bytes(&self) -> usize {
-        self.settings.max_object_size.as_usize()
+        self.settings.get().max_object_size.as_usize()
+    }
+
+    /// Applies new settings.
+    pub fn reload(&self, settings: Settings) {
+        self.settings.set(settings);
     }
 
     /// Creates the server, which submits its mail to `inbound`. Must be called within the tokio runtime.
@@ -140,7 +145,7 @@ impl Dav {
             mail: Arc::clone(&inbound.get().mail),
             inbound: inbound.clone(),
             runtime: tokio::runtime::Handle::current(),
-            settings: settings.clone(),
+            settings: Current::new(settings.clone()),
             requests: Pool::new("dav-requests", REQUESTS),
             bodies: Pool::new("dav-bodies", BODIES),
             proxied_bodies: Pool::new("dav-proxied-bodies", BODIES),

@@ -63,7 +63,7 @@ fn with_schedule_tag(answer: Answer, document: &Document) -> Answer {
 impl Dav {
     /// The error for an object that exceeds [`Dav::object_max_bytes`].
     pub(crate) fn too_large(&self, home: Home) -> Error {
-        let detail = format!("a contact or an event has at most {}", self.settings.max_object_size);
+        let detail = format!("a contact or an event has at most {}", self.settings.get().max_object_size);
         Condition(403, home.namespace(), "max-resource-size").failed(detail)
     }
 }

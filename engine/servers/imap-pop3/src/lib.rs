@@ -6,7 +6,8 @@
 //!
 //! ```no_run
 //! use estafette_imap_pop3::ImapPop3;
-//! use estafette_reactor::{Current, Listener, Sessions};
+//! use estafette_reactor::{Listener, Sessions};
+//! use estafette_types::Current;
 //!
 //! async fn serve(imap_pop3: Current<ImapPop3>, imap: Listener, sessions: &Sessions) {
 //!     tokio::join!(ImapPop3::serve_imap(&imap_pop3, imap, sessions), ImapPop3::serve_proxied(&imap_pop3, sessions));
@@ -29,7 +30,8 @@ use estafette_directory::{Directory, Origin};
 use estafette_imap::codec::framer::Limits;
 use estafette_mailstore::MailStore;
 use estafette_mesh::BoxFuture;
-use estafette_reactor::{Current, Listener, Reloading, Sessions};
+use estafette_reactor::{Listener, Reloading, Sessions};
+use estafette_types::Current;
 use futures_util::future::join_all;
 use imap::{GuestAcceptor, ImapProtocol};
 use managesieve::ManageSieveProtocol;
@@ -83,7 +85,7 @@ impl ImapPop3 {
         listener: Listener,
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
-        Box::pin(sessions.serve(imap_pop3.protocol(ManageSieveProtocol::new), listener))
+        Box::pin(sessions.serve(Reloading::new(imap_pop3, ManageSieveProtocol::new), listener))
     }
 
     /// Accepts the sessions that other nodes proxy here, until the node stops and they have drained.
@@ -141,11 +143,11 @@ impl ImapPop3 {
 }
 
 fn reloading_imap(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloading<ImapPop3, ImapProtocol> {
-    imap_pop3.protocol(move |imap_pop3| imap_pop3.imap_protocol(implicit_tls))
+    Reloading::new(imap_pop3, move |imap_pop3| imap_pop3.imap_protocol(implicit_tls))
 }
 
 fn reloading_pop3(imap_pop3: &Current<ImapPop3>, implicit_tls: bool) -> Reloading<ImapPop3, Pop3Protocol> {
-    imap_pop3.protocol(move |imap_pop3| imap_pop3.pop3_protocol(implicit_tls))
+    Reloading::new(imap_pop3, move |imap_pop3| imap_pop3.pop3_protocol(implicit_tls))
 }
 
 /// The origin of a session's changes of the directory. It names the `generation` that the account had at

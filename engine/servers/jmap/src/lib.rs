@@ -17,7 +17,7 @@
 //! use estafette_smtp_server::Inbound;
 //! use estafette_jmap_server::Jmap;
 //! use estafette_egress::Net;
-//! use estafette_reactor::Current;
+//! use estafette_types::Current;
 //! use estafette_node::job::Jobs;
 //! use std::sync::Arc;
 //!
@@ -67,10 +67,10 @@ use estafette_egress::Net;
 use estafette_mailstore::MailStore;
 use estafette_node::admission::{Executor, Pool, Shares, Workers};
 use estafette_node::job::Jobs;
-use estafette_reactor::Current;
 use estafette_record::{Decode, Encode};
 use estafette_smtp_server::Inbound;
 use estafette_types::AccountId;
+use estafette_types::Current;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 

@@ -13,7 +13,8 @@
 //!
 //! ```no_run
 //! use estafette_smtp_server::{Inbound, Kind};
-//! use estafette_reactor::{Current, Listener, Sessions};
+//! use estafette_reactor::{Listener, Sessions};
+//! use estafette_types::Current;
 //!
 //! async fn serve_mx(inbound: Current<Inbound>, listener: Listener, sessions: &Sessions) {
 //!     Inbound::serve(&inbound, Kind::Mx, listener, sessions).await;
@@ -59,10 +60,11 @@ use estafette_auth::Authenticator;
 use estafette_delivery::Acceptor;
 use estafette_mailstore::MailStore;
 use estafette_node::job::Jobs;
-use estafette_reactor::{Current, Listener, Sessions};
+use estafette_reactor::{Listener, Sessions};
 use estafette_sending_limits::Limiter;
 use estafette_smtp::server::{ServerConfig, TlsMode};
 use estafette_spam_filter::SpamFilter;
+use estafette_types::Current;
 use futures_util::future::BoxFuture;
 use session::SmtpProtocol;
 use std::sync::Arc;
@@ -110,7 +112,8 @@ impl Inbound {
         sessions: &Sessions,
     ) -> BoxFuture<'static, ()> {
         let tls = listener.implicit_tls;
-        Box::pin(sessions.serve(inbound.protocol(move |inbound| inbound.protocol(kind, tls)), listener))
+        let protocol = estafette_reactor::Reloading::new(inbound, move |inbound| inbound.protocol(kind, tls));
+        Box::pin(sessions.serve(protocol, listener))
     }
 
     fn protocol(self: &Arc<Self>, kind: Kind, implicit_tls: bool) -> SmtpProtocol {

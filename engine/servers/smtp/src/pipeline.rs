@@ -307,6 +307,9 @@ impl Pipeline<'_> {
             }
             return self.scan_submission(content, recipients, recipients.accounts.clone()).await.map(Some);
         }
+        if self.kind == Kind::Mx {
+            spam_filter.count_client(self.remote.to_canonical());
+        }
         match content {
             Content::Memory(text) => {
                 Ok(Some(self.scan_text(text, recipients, recipients.accounts.clone(), true).await))

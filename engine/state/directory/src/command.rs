@@ -525,6 +525,10 @@ pub enum Change {
     #[n(76)] ColdTier(#[n(0)] crate::ColdTierChange),
     /// Records what the DNS says of the name of a domain, or an operator's waiver.
     #[n(77)] Claim(#[n(0)] crate::ClaimChange),
+    /// Changes the settings that all nodes share. Only operators may.
+    #[n(78)] SharedSettings(#[n(0)] crate::SettingsChange),
+    /// Records the DNS records that the server has published for a name.
+    #[n(79)] PublishDns(#[n(0)] crate::Publication),
 }
 
 /// The arguments of [`Change::InitCluster`].

@@ -22,6 +22,7 @@ cluster_formats!(Change {
         ChangeCustomerLimits, HoldMailing, ConfirmMailing, SetCustomerPool, Branding,
     ],
     FORMAT_REBALANCING: [SetRebalancing],
+    FORMAT_V0_2: [SharedSettings, PublishDns],
 } nested {
     Ldap: 1, ChangeNode: change, Dkim: change, Srs: 0, Certificate: 0, Hosting: 0, Credential: 0, Owner: change,
     SignIn: change, Permissions: 0, ImapImport: change, Customer: 0, Role: 0, Erasure: 1, Migration: 0,

@@ -81,6 +81,9 @@ pub use budget::{BudgetRefusal, CustomerBudgets};
 pub use cluster::cold_tier::{ColdTierChange, ColdTierRecord};
 pub use cluster::decide::nodes::check_node_address;
 pub use cluster::placement::{Step, next_step, plan_placement, shards_wanted};
+pub use cluster::shared_settings::{
+    SettingEdit, SettingsChange, SettingsRevision, SettingsState, SharedSetting, SharedValue,
+};
 pub use cluster::{
     Cluster, ClusterNode, FormerNode, JoinToken, NodeState, Placement, Rebalancing, ShardMove,
 };
@@ -95,6 +98,7 @@ pub use domain::certificates::{
 };
 pub use domain::claims::{ClaimChange, NameBasis, Ownership, ProofMethod, ProofRecord, is_provisional_name};
 pub use domain::dkim::{DkimAlgorithm, DkimChange, DkimKey, DkimState, NewDkimKey};
+pub use domain::published::{Publication, PublishedRecords};
 pub use domain::srs::{SrsChange, SrsSettings};
 pub use erasure::{ErasedNames, Erasure, ErasureStep, Identities, Identity, RedactionPass};
 pub use error::Error;
@@ -141,6 +145,7 @@ pub use migration::{
 pub use model::{
     Account, AccountAddress, Alias, AliasId, AliasOptions, CatchAll, DEFAULT_ADDRESSES, Destination,
     Forwarding, Group, HostedDomain, Plan, PlanFields, PlanId, PlanSource, Role, Services, Settings,
+    may_separate_detail,
 };
 pub use openid::{
     OpenIdBinding, OpenIdChange, OpenIdProvider, OpenIdRefusal, OpenIdSettings, SUBJECT_MAX_BYTES,
@@ -172,7 +177,7 @@ pub use roles::{Allowance, RoleChange, RoleRefusal, Totals};
 pub use seal::{DataKey, SealError, Sealed};
 pub use store::image::Image;
 pub use store::journal::{JOURNAL_MIN, Touched};
-pub use store::rows::{RowSource, Rows, Visit, key_range};
+pub use store::rows::{NoRows, RowSource, Rows, Visit, key_range};
 pub use store::table::Owner;
 pub use store::tables::Directory;
 pub use store::{is_membership_key, require_known_format, stored_format};

@@ -300,6 +300,17 @@ impl Directory {
         ids.filter_map(|id| self.account(*id))
     }
 
+    /// The aliases of a domain, in the order of their IDs.
+    pub fn aliases_of(&self, domain: DomainId) -> impl Iterator<Item = &Arc<Alias>> {
+        let ids = self.domains.get(&domain).into_iter().flat_map(|entry| &entry.aliases);
+        ids.filter_map(|id| self.alias(*id))
+    }
+
+    /// Whether the sync of an LDAP server has made an alias.
+    pub fn is_ldap_alias(&self, alias: AliasId) -> bool {
+        self.ldap_aliases.contains_key(&alias)
+    }
+
     /// All aliases, in the order of their IDs.
     pub fn all_aliases(&self) -> impl Iterator<Item = &Arc<Alias>> {
         self.aliases.values()

@@ -368,7 +368,7 @@ pub struct Settings {
 }
 
 /// Whether a character may be the [`Settings::detail_separator`].
-pub(crate) fn may_separate_detail(character: char) -> bool {
+pub fn may_separate_detail(character: char) -> bool {
     character.is_ascii_punctuation() && !matches!(character, '@' | '.' | '"' | '\\')
 }
 

@@ -365,6 +365,9 @@ pub enum Refusal {
         /// The format that it needs.
         #[n(0)] format: u32,
     },
+    /// Another change of the shared settings has come first.
+    #[error("the settings have changed in the meantime; read them again, and repeat the change")]
+    #[n(81)] SettingsChanged,
     /// A destination is in a domain of the same customer, but no account or alias has the address.
     #[error("no account or alias has the address {text}; {}", advice(suggestion.as_deref()))]
     #[n(58)] UnknownRecipient {
@@ -502,6 +505,7 @@ impl Refusal {
             Refusal::DkimKeyPending { .. } => "dkim-key-pending",
             Refusal::InvalidSelector => "invalid-selector",
             Refusal::FormatNotActive { .. } => "format-not-active",
+            Refusal::SettingsChanged => "settings-changed",
         }
     }
 

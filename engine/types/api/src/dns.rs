@@ -18,6 +18,9 @@ pub struct DomainDns {
     pub zone: String,
     /// The worst status of all checks; `null` if nothing was checked.
     pub status: Option<DnsStatus>,
+    /// Whether the server has published records in the domain's zone.
+    #[serde(default)]
+    pub published: bool,
 }
 
 /// The records of one name, type and purpose.
@@ -132,4 +135,71 @@ pub struct DnsProblem {
     pub message: String,
     /// What to do about it.
     pub fix: String,
+}
+
+/// A request to publish the records of a domain.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DnsPublicationRequest {
+    /// Confirms that the records of somebody else may be replaced for these purposes.
+    pub replace: Vec<DnsPurpose>,
+    /// Compares the records with the zone, but writes nothing.
+    pub dry_run: bool,
+}
+
+/// What has become of a record at the name server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DnsPublicationState {
+    /// The zone had it already.
+    Unchanged,
+    /// It was written and read back. In a dry run, it would be written.
+    Published,
+    /// The zone has a record of somebody else in its place, which was kept.
+    Conflict,
+    /// It is left out on purpose, for the reason in `message`.
+    Skipped,
+    /// It could not be written, for the reason in `message`.
+    Failed,
+}
+
+impl DnsPublicationState {
+    /// The name in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            DnsPublicationState::Unchanged => "unchanged",
+            DnsPublicationState::Published => "published",
+            DnsPublicationState::Conflict => "conflict",
+            DnsPublicationState::Skipped => "skipped",
+            DnsPublicationState::Failed => "failed",
+        }
+    }
+}
+
+/// The result for the records of one name, type and purpose.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PublishedRecord {
+    /// The mechanism that the record belongs to.
+    pub purpose: DnsPurpose,
+    /// The full name, without a final dot.
+    pub name: String,
+    /// `MX`, `TXT`, `CNAME` or `SRV`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// The result.
+    pub state: DnsPublicationState,
+    /// The records of somebody else that are or were in its place, each with its type.
+    pub found: Vec<String>,
+    /// Why it was skipped or has failed, in English.
+    pub message: Option<String>,
+}
+
+/// The result of publishing the records of a domain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DnsPublication {
+    /// The zone that has the domain; `null` if the name server has none, so that only DKIM keys below
+    /// `dns_update.delegation_name` are published.
+    pub zone: Option<String>,
+    /// The result for each record.
+    pub records: Vec<PublishedRecord>,
 }

@@ -27,6 +27,7 @@ mod acl;
 mod activity;
 mod alias;
 pub mod alias_import;
+mod apply;
 mod audit;
 mod backup;
 pub mod batch;
@@ -68,6 +69,7 @@ mod send_as;
 mod sending;
 mod service_mail;
 mod session;
+mod settings;
 mod shaping;
 mod sign_in;
 mod signing;
@@ -93,6 +95,10 @@ pub use activity::{
 };
 pub use alias::{AliasUpdate, GroupPolicy, GroupPolicyUpdate, NewAlias};
 pub use alias_import::{AliasExport, AliasImport, AliasImportResult, AliasImportRow};
+pub use apply::{
+    Amount, AppliedAction, AppliedChange, AppliedField, AppliedState, CustomerUsage, DeclaredAccount,
+    DeclaredAlias, DeclaredCustomer, DeclaredDomain, DeclaredKind, DeclaredPlan, DeclaredState,
+};
 pub use audit::{AuditEntry, AuditQuery};
 pub use backup::{
     Backup, BackupBrowse, BackupFolder, BackupJob, BackupJobKind, BackupJobState, BackupList, BackupLocation,
@@ -117,7 +123,10 @@ pub use credential::{
     SecondFactorSecret, SingleUseLink, SingleUseToken, TakenBack,
 };
 pub use deleted::{DeletedAccount, DeletedDomain, DeletionSettings, DomainRestore};
-pub use dns::{DnsCheck, DnsHost, DnsProblem, DnsPurpose, DnsRecord, DomainDns};
+pub use dns::{
+    DnsCheck, DnsHost, DnsProblem, DnsPublication, DnsPublicationRequest, DnsPublicationState, DnsPurpose,
+    DnsRecord, DomainDns, PublishedRecord,
+};
 pub use domain::{
     CatchAll, CreatedDomain, DomainUpdate, NewAdministrator, NewDomain, ProofQuery, RemovedDomainAlias,
 };
@@ -195,6 +204,11 @@ pub use service_mail::{ServiceMail, ServiceMailUpdate};
 pub use session::{
     CustomerConnections, EndSessionsQuery, EndedSessions, LiftedBlocks, LoginBlock, LoginBlockQuery,
     LoginBlockScope, NodeConnections, Session, SessionPage, SessionQuery,
+};
+pub use settings::{
+    BackupKey, FileValue, NodeNote, NodeTestResult, REDACTED, Setting, SettingChange, SettingDeclaration,
+    SettingDifference, SettingOrigin, SettingType, Settings, SettingsComparison, SettingsHistory,
+    SettingsResult, SettingsRevision, SettingsTest, SettingsTestResults, SettingsUpdate, TestedService,
 };
 pub use shaping::{QueueDestination, QueueDestinations, QueueSlowDown, QueueSuspension};
 pub use sign_in::{

@@ -13,6 +13,8 @@ pub struct CustomerInfo {
     pub id: u64,
     /// The name, unique regardless of case.
     pub name: String,
+    /// Its identifier in a billing system.
+    pub external_id: Option<String>,
     /// The name of its plan. It is empty if the plan and all domains of the customer were deleted.
     pub plan: String,
     /// The storage in addition to that of the plan, in bytes.
@@ -88,6 +90,9 @@ pub struct NewCustomer {
     pub extra_storage_bytes: Option<u64>,
     /// The mailboxes in addition to those of the plan. The default is none.
     pub extra_mailboxes: Option<u32>,
+    /// Its identifier in a billing system.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
 }
 
 /// The body of `PATCH /customers/{customer}`. Omitted fields are unchanged.
@@ -96,6 +101,9 @@ pub struct NewCustomer {
 pub struct CustomerUpdate {
     /// The new name.
     pub name: Option<String>,
+    /// Its identifier in a billing system; an empty one removes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
     /// The name of the new plan.
     pub plan: Option<String>,
     /// The storage in addition to that of the plan, in bytes.

@@ -12,6 +12,7 @@ pub use rules::{ReplyRule, ReplyRuleError, ReplyRules};
 
 use BounceClass::{Authentication, Connection, Other, Policy, Quota, Recipient, Reputation, Size, Tls};
 use estafette_types::EnhancedStatus;
+use estafette_types::setting::{Kind, SettingValue};
 use serde::{Deserialize, Serialize};
 
 /// The number of characters of a reply that are examined.
@@ -138,6 +139,28 @@ fn status_of(status: Option<EnhancedStatus>, text: &str) -> Option<(u16, u16)> {
     let mut candidates = candidates.flat_map(tokens).flat_map(|token| token.split('-'));
     let status = status.or_else(|| candidates.find_map(EnhancedStatus::parse))?;
     Some((status.subject, status.detail))
+}
+
+impl SettingValue for BounceClass {
+    fn kind() -> Kind {
+        Kind::Choice(&[
+            "recipient",
+            "quota",
+            "size",
+            "policy",
+            "reputation",
+            "authentication",
+            "tls",
+            "connection",
+            "other",
+        ])
+    }
+}
+
+impl SettingValue for ReplyScope {
+    fn kind() -> Kind {
+        Kind::Choice(&["mailbox", "sender", "source", "provider"])
+    }
 }
 
 #[cfg(test)]

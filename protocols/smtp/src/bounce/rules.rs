@@ -4,7 +4,7 @@
 
 use super::{BounceClass, ReplyScope, status_of, words};
 use estafette_types::EnhancedStatus;
-use serde::{Deserialize, Serialize};
+use estafette_types::settings;
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, PoisonError, RwLock};
 
@@ -15,18 +15,25 @@ static SHIPPED: LazyLock<ReplyRules> = LazyLock::new(|| {
 });
 static INSTALLED: RwLock<ReplyRules> = RwLock::new(ReplyRules(Vec::new()));
 
-/// A rule as it is written. It matches a reply that has one of its codes and one of its phrases.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ReplyRule {
-    /// Enhanced status codes, such as `X.7.28` or `X.7.*`. Empty means any reply.
-    pub status: Vec<String>,
-    /// Phrases that match whole words, whatever their case and punctuation. Empty means any reply.
-    pub text: Vec<String>,
-    /// The class of a matching reply.
-    pub class: Option<BounceClass>,
-    /// The scope of a matching reply.
-    pub scope: Option<ReplyScope>,
+settings! {
+    /// A rule that classifies the replies of other servers, before the shipped rules. It matches a reply
+    /// that has one of its codes and one of its phrases. Repeat the table for each rule.
+    #[section("shaping.replies")]
+    pub struct ReplyRule {
+        /// Enhanced status codes, such as "X.7.28" or "X.7.*". Empty means any reply.
+        #[scope(Cluster), example(["X.7.1"])]
+        pub status: Vec<String> = Vec::new(),
+        /// Phrases that match whole words, whatever their case and punctuation. Empty means any reply.
+        #[scope(Cluster), example(["daily allowance"])]
+        pub text: Vec<String> = Vec::new(),
+        /// The class of the reply: "recipient", "quota", "size", "policy", "reputation",
+        /// "authentication", "tls", "connection" or "other".
+        #[scope(Cluster), example("reputation")]
+        pub class: Option<BounceClass> = None,
+        /// The mail that a reputation deferral is about: "mailbox", "sender", "source" or "provider".
+        #[scope(Cluster), example("sender")]
+        pub scope: Option<ReplyScope> = None,
+    }
 }
 
 /// The fault of a [`ReplyRule`].

@@ -358,7 +358,10 @@ impl Receiver {
     fn grow(&mut self, bytes: usize) -> bool {
         self.total = self.total.saturating_add(bytes as u64);
         if self.total > self.limits.size {
-            self.fault = self.fault.max(Some(Error::MessageTooLarge));
+            // How much of a flood has been read depends on the packets, so it is not reported.
+            let size = self.total.min(self.limits.size.saturating_add(self.limits.swallow));
+            let too_large = Error::MessageTooLarge { size, limit: self.limits.size };
+            self.fault = self.fault.max(Some(too_large));
         }
         let is_kept = self.fault.is_none() && !self.discarding;
         if !is_kept {

@@ -80,7 +80,7 @@ fn bare_line_ends_are_repaired() {
     // The limits apply to the repaired text.
     let lines = |count| format!("a: b\n\n{}\r\n.\r\n", "x\n".repeat(count));
     assert!(data(lines(3000).as_bytes(), 64, REPAIRING).1.is_ok());
-    assert_eq!(data(lines(4000).as_bytes(), 64, REPAIRING).1, Err(Error::MessageTooLarge));
+    assert!(matches!(data(lines(4000).as_bytes(), 64, REPAIRING).1, Err(Error::MessageTooLarge { .. })));
     assert_eq!(data(&[b'\r'; 20_000], 64, REPAIRING).0, Progress::Flood);
 }
 
@@ -177,10 +177,10 @@ fn limits_hold() {
     assert_eq!(case(format!("a: b\r\n\r\n{line}zz")), (Progress::End, Err(Error::BodyLineTooLong)));
     assert_eq!(case("a: b\r\n".repeat(170)), (Progress::End, Err(Error::HeaderTooLarge)));
     assert!(case(format!("\r\n{}", "a: b\r\n".repeat(170))).1.is_ok());
-    assert_eq!(
+    assert!(matches!(
         case(format!("\r\n{}", "a: b\r\n".repeat(1700))),
-        (Progress::End, Err(Error::MessageTooLarge))
-    );
+        (Progress::End, Err(Error::MessageTooLarge { size: 10_202.., limit: 10_000 }))
+    ));
     assert_eq!(case(format!("\r\n{}", "a: b\r\n".repeat(5000))).0, Progress::Flood);
 }
 

@@ -26,8 +26,10 @@ pub(super) fn mail(session: &mut Session, argument: &str, out: &mut Out) -> Outc
             return Ok(());
         }
     };
-    if envelope.declared_size.is_some_and(|size| size > session.config.limits.body.size) {
-        session.reject(Rejected::Mail(Some(envelope)), (Error::MessageTooLarge.reply(), 1), Continue, out);
+    let limit = session.config.limits.body.size;
+    if let Some(size) = envelope.declared_size.filter(|size| *size > limit) {
+        let reply = Error::MessageTooLarge { size, limit }.reply();
+        session.reject(Rejected::Mail(Some(envelope)), (reply, 1), Continue, out);
         return Ok(());
     }
     let envelope = Arc::new(envelope);

@@ -91,7 +91,8 @@ pub(super) fn bdat(session: &mut Session, argument: &str, out: &mut Out) -> Outc
     let (size, last) = codec::chunk(argument)?;
     let limits = session.config.limits.body;
     if size > limits.size.saturating_add(limits.swallow) {
-        reject_message(session, (Error::MessageTooLarge.reply(), 1), Close, out);
+        let reply = Error::MessageTooLarge { size, limit: limits.size }.reply();
+        reject_message(session, (reply, 1), Close, out);
         return Ok(());
     }
     let refusal = session.conditions(true, true).and_then(|()| ready(session)).err();
@@ -296,7 +297,10 @@ fn flood(session: &mut Session, out: &mut Out) {
     let in_data = matches!(session.phase, Phase::Data);
     let recipients = session.transaction.as_ref().map_or(1, |t| t.envelope.recipients.len());
     let replies = if in_data && session.is_lmtp() { recipients } else { 1 };
-    reject_message(session, (Error::MessageTooLarge.reply(), replies), Close, out);
+    let limits = session.config.limits.body;
+    let size = limits.size.saturating_add(limits.swallow);
+    let reply = Error::MessageTooLarge { size, limit: limits.size }.reply();
+    reject_message(session, (reply, replies), Close, out);
 }
 
 /// Ends the transaction, if there is one, with a rejection of its message.

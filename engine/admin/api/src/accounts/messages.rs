@@ -41,7 +41,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// The maximum size of a batch.
 pub(crate) fn batch_max_bytes(api: &Api) -> u64 {
-    api.message_max_bytes.saturating_add(BATCH_MORE_BYTES)
+    api.message_max_bytes.value().saturating_add(BATCH_MORE_BYTES)
 }
 
 /// Handles [`op::ImportMessage`].
@@ -56,7 +56,7 @@ async fn one(
     let name = MailboxName::parse(&params.mailbox)?;
     let id = import_id(&params.id)?;
     let flags = flags(params.flags.split(' ').filter(|flag| !flag.is_empty()))?;
-    let limit = api.message_max_bytes;
+    let limit = api.message_max_bytes.value();
     let (body, _permit) = body(&api, at.account, request, "message/rfc822", limit).await?;
     let message = ImportedMessage { id, flags, date_ms: params.date_ms, body };
     let imported = api.mail.import(at, name, vec![message]).await?;
@@ -75,7 +75,7 @@ async fn batch(
     let at = target(&api, &account)?;
     let name = MailboxName::parse(&params.mailbox)?;
     let (body, _permit) = body(&api, at.account, request, batch::MEDIA_TYPE, batch_max_bytes(&api)).await?;
-    let messages = parse_batch(body, api.message_max_bytes)?;
+    let messages = parse_batch(body, api.message_max_bytes.value())?;
     let imported = api.mail.import(at, name, messages).await?;
     note_import(&api, caller, at);
     Ok(Json(wire::ImportedBatch { items: imported.iter().map(to_wire).collect() }))

@@ -64,7 +64,7 @@ fn failed(error: estafette_cold_tier::Error) -> Coded {
 
 async fn require_usable(api: &ClusterApi) -> Result<(), ApiError> {
     if !api.group.cold_tier.is_configured() {
-        let message = "this node has no cold tier; set cold_tier.bucket on all nodes, and restart them";
+        let message = "this node has no cold tier; set cold_tier.bucket with `estafette config set`";
         return Err(Coded::new(StatusCode::CONFLICT, "cold-tier-not-configured", message).into());
     }
     api.peers.directory_barrier().await?;

@@ -9,6 +9,7 @@ pub(crate) mod jobs;
 pub(crate) mod lost_data;
 pub(crate) mod monitoring;
 pub(crate) mod search_index;
+pub(crate) mod settings;
 pub(crate) mod shard_moves;
 pub(crate) mod status;
 pub(crate) mod store;

@@ -129,7 +129,7 @@ async fn status(State(api): State<ClusterApi>) -> Result<Json<wire::NodeStatus>,
 /// Handles [`op::ShowLimits`].
 async fn limits(State(api): State<Api>) -> Json<wire::Limits> {
     Json(wire::Limits {
-        message_max_bytes: api.message_max_bytes,
+        message_max_bytes: api.message_max_bytes.value(),
         batch_max_messages: wire::batch::MESSAGES_MAX,
         batch_max_bytes: messages::batch_max_bytes(&api),
     })

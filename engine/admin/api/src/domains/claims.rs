@@ -149,9 +149,9 @@ async fn find_proof(
 
 /// The members of a request for a new domain that concern the proof.
 #[derive(Clone, Copy)]
-pub(super) struct Entry {
-    pub(super) waive_proof: Option<bool>,
-    pub(super) contest: bool,
+pub(crate) struct Entry {
+    pub(crate) waive_proof: Option<bool>,
+    pub(crate) contest: bool,
 }
 
 /// Sets the basis of a new domain by what the DNS and the caller say of its name. If that proves the name,
@@ -159,7 +159,7 @@ pub(super) struct Entry {
 ///
 /// # Errors
 /// If the name is reserved, foreign or claimed, or if it is unproven and the domain could not wait.
-pub(super) async fn enter(
+pub(crate) async fn enter(
     api: &Api,
     caller: Caller,
     new: &mut NewDomain,

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 pub(crate) fn routes() -> Vec<Route> {
     routes![
         op::ListCustomers => list,
+        op::ListCustomerUsage => usage,
         op::ShowCustomer => show,
         op::CreateCustomer => create,
         op::ChangeCustomer => change,
@@ -27,12 +28,21 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// The list is paged by ID and name, so that usage is summed only for the customers of one page.
-const CUSTOMERS: ShortList<(CustomerId, String)> = ShortList {
-    id: |(id, _)| id.0.into(),
-    text: |(_, name)| name.clone(),
-    sorts: &[("created", |(id, _)| id.0.into()), ("name", |(_, name)| name.as_str().into())],
+const CUSTOMERS: ShortList<Listed> = ShortList {
+    id: |customer| customer.id.0.into(),
+    text: |customer| format!("{}\n{}", customer.name, customer.external_id.as_deref().unwrap_or_default()),
+    sorts: &[
+        ("created", |customer| customer.id.0.into()),
+        ("name", |customer| customer.name.as_str().into()),
+    ],
     order: wire::Order::Asc,
 };
+
+struct Listed {
+    id: CustomerId,
+    name: String,
+    external_id: Option<String>,
+}
 
 pub(crate) fn details(api: &Api, caller: Caller, id: CustomerId) -> Result<wire::CustomerInfo, ApiError> {
     let directory = api.directory();
@@ -49,15 +59,44 @@ async fn list(
     page(&api, caller, &params).map(Json)
 }
 
+/// Handles [`op::ListCustomerUsage`].
+async fn usage(
+    State(api): State<Api>,
+    caller: Caller,
+    QueryParams(params): QueryParams<wire::ListQuery>,
+) -> Result<Json<wire::Page<wire::CustomerUsage>>, ApiError> {
+    let wire::Page { items, more, next, total } = page(&api, caller, &params)?;
+    let domains_of = |id: u64| -> Vec<_> { api.directory().domains_of_customer(CustomerId(id)).collect() };
+    let domains = items.iter().flat_map(|customer| domains_of(customer.id)).collect();
+    api.lists.refresh_if_few(Some(&domains)).await;
+    let index = api.lists.read().await;
+    let usage = |customer: wire::CustomerInfo| wire::CustomerUsage {
+        id: customer.id,
+        name: customer.name,
+        external_id: customer.external_id,
+        plan: customer.plan,
+        suspended: customer.suspended,
+        domains: customer.domains.used,
+        mailboxes: customer.mailboxes.used,
+        quota_bytes: customer.storage_bytes.used,
+        used_bytes: domains_of(customer.id).into_iter().map(|domain| index.usage(domain).used_bytes).sum(),
+    };
+    Ok(Json(wire::Page { items: items.into_iter().map(usage).collect(), more, next, total }))
+}
+
 /// Selects a page of the customers that the caller may see.
 pub(crate) fn page(
     api: &Api,
     caller: Caller,
     params: &wire::ListQuery,
 ) -> Result<wire::Page<wire::CustomerInfo>, ApiError> {
-    let visible: Vec<(CustomerId, String)> = {
+    let visible: Vec<Listed> = {
         let directory = api.directory();
-        let entry = |customer: &Customer| (customer.id, customer.name.clone());
+        let entry = |customer: &Customer| Listed {
+            id: customer.id,
+            name: customer.name.clone(),
+            external_id: customer.external_id.clone(),
+        };
         match caller.domains_with(&directory, None) {
             None => directory.all_customers().map(entry).collect(),
             Some(own) => {
@@ -75,7 +114,7 @@ pub(crate) fn page(
         }
     };
     let wire::Page { items, more, next, total } = CUSTOMERS.page(visible, params)?;
-    let items = items.into_iter().filter_map(|(id, _)| details(api, caller, id).ok()).collect();
+    let items = items.into_iter().filter_map(|customer| details(api, caller, customer.id).ok()).collect();
     Ok(wire::Page { items, more, next, total })
 }
 
@@ -94,10 +133,16 @@ async fn create(
     caller: Caller,
     JsonBody(input): JsonBody<wire::NewCustomer>,
 ) -> Result<Json<wire::CustomerInfo>, ApiError> {
-    let wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes } = input;
+    let wire::NewCustomer { name, plan, extra_storage_bytes, extra_mailboxes, external_id } = input;
     let plan = Some(caller.plan(&api.directory(), &plan)?.id);
-    let fields =
-        CustomerFields { name: Some(name), plan, extra_storage_bytes, extra_mailboxes, suspended: None };
+    let fields = CustomerFields {
+        name: Some(name),
+        plan,
+        extra_storage_bytes,
+        extra_mailboxes,
+        suspended: None,
+        external_id,
+    };
     let change = Change::Customer(CustomerChange::Create(fields));
     let reply = api.peers.change(caller.actor, caller.origin, change).await?;
     let Reply::Customer(id) = reply else { return Err(ApiError::Unexpected) };
@@ -111,9 +156,10 @@ async fn change(
     Authorized(customer): Authorized<CustomerId>,
     JsonBody(input): JsonBody<wire::CustomerUpdate>,
 ) -> Result<Json<wire::CustomerInfo>, ApiError> {
-    let wire::CustomerUpdate { name, plan, extra_storage_bytes, extra_mailboxes, suspended } = input;
+    let wire::CustomerUpdate { name, plan, extra_storage_bytes, extra_mailboxes, suspended, external_id } =
+        input;
     let plan = plan.map(|plan| caller.plan(&api.directory(), &plan)).transpose()?.map(|plan| plan.id);
-    let update = CustomerFields { name, plan, extra_storage_bytes, extra_mailboxes, suspended };
+    let update = CustomerFields { name, plan, extra_storage_bytes, extra_mailboxes, suspended, external_id };
     let change = Change::Customer(CustomerChange::Update { customer, update });
     api.peers.change(caller.actor, caller.origin, change).await?;
     details(&api, caller, customer).map(Json)

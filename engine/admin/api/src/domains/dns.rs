@@ -1,13 +1,17 @@
 //! Handlers for `/domains/{domain}/dns`.
 
-use crate::http::extract::Authorized;
+use crate::http::caller::Caller;
+use crate::http::error::Coded;
+use crate::http::extract::{Authorized, JsonBody};
 use crate::router::{Route, routes};
 use crate::{ApiError, DomainApi};
 use axum::Json;
 use axum::extract::State;
+use axum::http::StatusCode;
 use estafette_api_types as wire;
 use estafette_api_types::operations as op;
 use estafette_directory::{DkimState, HostedDomain};
+use estafette_dns_publisher::Error;
 use estafette_storage::now_ms;
 use estafette_types::Domain;
 use std::sync::Arc;
@@ -16,6 +20,7 @@ pub(crate) fn routes() -> Vec<Route> {
     routes![
         op::ShowDomainDns => show,
         op::CheckDomainDns => check,
+        op::PublishDomainDns => publish,
     ]
 }
 
@@ -47,4 +52,31 @@ async fn check(
         api.health.note_dns(&domain, began_ms, &checked).await;
     }
     Ok(Json(checked))
+}
+
+/// Handles [`op::PublishDomainDns`].
+async fn publish(
+    State(api): State<DomainApi>,
+    caller: Caller,
+    Authorized(name): Authorized<Domain>,
+    JsonBody(request): JsonBody<wire::DnsPublicationRequest>,
+) -> Result<Json<wire::DnsPublication>, ApiError> {
+    let published = api.group.publisher.publish((caller.actor, caller.origin), &name, &request).await;
+    published.map(Json).map_err(|error| match error {
+        Error::Peers(error) => error.into(),
+        Error::Keys(error) => error.into(),
+        Error::NotProven(_) => Coded::new(StatusCode::CONFLICT, "dns-update-not-proven", error).into(),
+        Error::Server(estafette_dns_update::Error::NotConfigured) => {
+            Coded::new(StatusCode::CONFLICT, "dns-update-not-configured", error).into()
+        }
+        Error::Server(_) => {
+            // The provider's name server is no customer's business.
+            let message = if caller.is_operator(&api.directory()) {
+                error.to_string()
+            } else {
+                "the name server cannot be updated; ask the operator".to_owned()
+            };
+            Coded::new(StatusCode::BAD_GATEWAY, "dns-update-failed", message).into()
+        }
+    })
 }

@@ -30,7 +30,7 @@ pub(super) fn changes(
     for ((service, field), text) in HostService::ALL.into_iter().zip(FIELDS).zip(wanted) {
         let Some(text) = text else { continue };
         match text.map(|text| Domain::parse(&text)).transpose() {
-            Ok(host) if host.as_ref() == directory.own_host(domain, service) => {}
+            Ok(host) if host == directory.own_host(domain, service) => {}
             Ok(host) if host.as_ref().is_none_or(is_available) => {
                 changes.push(HostingChange::Host { domain, host, service });
             }

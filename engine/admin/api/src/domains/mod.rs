@@ -248,7 +248,7 @@ fn srs_domain_in_use(name: &Domain) -> ApiError {
 }
 
 /// Refuses if the domain or one of its aliases is the SRS domain.
-fn require_no_srs_domain(directory: &Directory, id: DomainId) -> Result<(), ApiError> {
+pub(crate) fn require_no_srs_domain(directory: &Directory, id: DomainId) -> Result<(), ApiError> {
     let is_own = |name: &&Domain| directory.domain_named(name).is_some_and(|found| found.id == id);
     directory.srs().domain.as_ref().filter(is_own).map_or(Ok(()), |name| Err(srs_domain_in_use(name)))
 }

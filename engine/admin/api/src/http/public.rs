@@ -18,6 +18,7 @@ use estafette_reactor::tls::{ACME_PROTOCOL, Certificates};
 use estafette_reactor::{
     ConnectionClass, ConnectionLimiter, ConnectionLimits, ConnectionPermit, RevocationSignal, Sessions,
 };
+use estafette_types::Current;
 use estafette_types::Networks;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -56,12 +57,12 @@ pub struct PublicServer {
     secure: Router,
     plain: Router,
     acceptor: TlsAcceptor,
-    /// The value of `Strict-Transport-Security`, which is sent only with TLS (RFC 6797 §7.2).
-    hsts: Option<HeaderValue>,
+    /// The time in `Strict-Transport-Security`, which is sent only with TLS (RFC 6797 §7.2).
+    hsts_max_age: Current<Duration>,
     sessions: ConnectionLimiter,
     connections: ConnectionLimiter,
     logins: Pool,
-    handshake_timeout: Duration,
+    limits: Current<estafette_reactor::Limits>,
     proxy_from: Arc<Networks>,
     forwarded_from: Arc<Networks>,
 }
@@ -90,7 +91,7 @@ impl PublicServer {
         sessions: &Sessions,
         proxy_from: Arc<Networks>,
         forwarded_from: Arc<Networks>,
-        hsts_max_age: Duration,
+        hsts_max_age: Current<Duration>,
     ) -> PublicServer {
         let total = connections_max();
         let limits =
@@ -100,14 +101,22 @@ impl PublicServer {
             plain: estafette_domain_setup::autoconfig::plain_router(&server.public)
                 .merge(server.challenge_router()),
             acceptor: certificates.https_acceptor(),
-            hsts: HeaderValue::try_from(format!("max-age={}", hsts_max_age.as_secs())).ok(),
+            hsts_max_age,
             sessions: sessions.limiter.clone(),
             connections: ConnectionLimiter::new(limits),
             logins: server.https_logins.clone(),
-            handshake_timeout: sessions.limits.handshake_timeout,
+            limits: sessions.limits.clone(),
             proxy_from,
             forwarded_from,
         }
+    }
+
+    fn handshake_timeout(&self) -> Duration {
+        self.limits.value().handshake_timeout
+    }
+
+    fn hsts(&self) -> Option<HeaderValue> {
+        HeaderValue::try_from(format!("max-age={}", self.hsts_max_age.value().as_secs())).ok()
     }
 
     /// Serves a listener until the jobs stop: HTTPS if `tls` is true, and otherwise only ACME
@@ -181,7 +190,7 @@ impl PublicServer {
         Admitted { mut permits, signal }: Admitted,
     ) {
         if proxied {
-            let header = timeout(self.handshake_timeout, read_proxy_header(&mut stream)).await;
+            let header = timeout(self.handshake_timeout(), read_proxy_header(&mut stream)).await;
             let Ok(Ok(source)) = header else { return };
             client = source.unwrap_or(client);
             let is_counted = !self.forwarded_from.contain(client.ip());
@@ -194,14 +203,12 @@ impl PublicServer {
         if !tls {
             return exchange(Box::new(stream), connection, self.plain.clone(), None).await;
         }
-        match timeout(self.handshake_timeout, Box::pin(self.acceptor.accept(stream))).await {
+        match timeout(self.handshake_timeout(), Box::pin(self.acceptor.accept(stream))).await {
             // The handshake itself has answered the challenge (RFC 8737 §4).
             Ok(Ok(mut stream)) if stream.get_ref().1.alpn_protocol() == Some(ACME_PROTOCOL) => {
-                let _ = timeout(self.handshake_timeout, stream.shutdown()).await;
+                let _ = timeout(self.handshake_timeout(), stream.shutdown()).await;
             }
-            Ok(Ok(stream)) => {
-                exchange(Box::new(stream), connection, self.secure.clone(), self.hsts.clone()).await
-            }
+            Ok(Ok(stream)) => exchange(Box::new(stream), connection, self.secure.clone(), self.hsts()).await,
             Ok(Err(error)) => tracing::debug!(%client, %error, "HTTPS handshake failed"),
             Err(_) => tracing::debug!(%client, "HTTPS handshake timed out"),
         }

@@ -58,7 +58,7 @@ fn status(api: &Api, owner: Owner) -> Json<wire::OpenIdStatus> {
         }
     };
     let own = domains.into_iter().filter_map(|id| directory.own_host(id, HostService::Webmail));
-    let hosts = [api.public.hostname().to_owned()].into_iter().chain(own.map(|host| host.to_ascii()));
+    let hosts = [api.public.hostname()].into_iter().chain(own.map(|host| host.to_ascii()));
     let inherited = owner.and_then(|id| directory.openid_provider_in(id)).filter(|_| provider.is_none());
     Json(wire::OpenIdStatus {
         provider: provider.map(|one| one.settings.clone()),
@@ -137,7 +137,7 @@ async fn remove(api: &Api, caller: Caller, owner: Owner) -> Status {
 async fn run_test(api: &Api, owner: Owner, input: wire::OpenIdTest) -> Tested {
     let provider = api.directory().openid_provider(owner).cloned();
     let provider = provider.ok_or(Refusal::OpenId(OpenIdRefusal::NoProvider))?;
-    let origin = url_at(api, api.public.hostname(), "");
+    let origin = url_at(api, &api.public.hostname(), "");
     let token = input.token.unwrap_or_default();
     let found = api.auth.diagnose_provider(provider, origin, token.trim()).await;
     Ok(Json(wire::OpenIdTestResult {

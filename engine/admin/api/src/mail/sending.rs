@@ -39,7 +39,7 @@ pub(crate) fn routes() -> Vec<Route> {
 fn defaults(api: &MailApi, subject: Subject) -> Vec<(SendingLimit, u64)> {
     let settings = api.group.limiter.settings();
     let rates = settings.defaults(&api.directory(), subject);
-    let size = (SendingLimit::MessageSize, api.message_max_bytes);
+    let size = (SendingLimit::MessageSize, api.message_max_bytes.value());
     rates.into_iter().chain(matches!(subject, Subject::Domain(_)).then_some(size)).collect()
 }
 

@@ -22,7 +22,7 @@ use axum::handler::Handler;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use estafette_api_types::operations::{Content, Declaration, Served, Who};
+use estafette_api_types::operations::{self, Content, Declaration, Served, Who};
 use estafette_delivery::user_rules::files::FILE_MAX_BYTES;
 use estafette_node::admission::Claimant;
 use futures_util::future::BoxFuture;
@@ -31,6 +31,8 @@ use std::time::Duration;
 
 /// The timeout for receiving a JSON body.
 const JSON_TIMEOUT: Duration = Duration::from_secs(60);
+/// The most that an operator may send in a long request, such as a declared state.
+const BULK_MAX_BYTES: usize = 64 * 1024 * 1024;
 /// The timeout for receiving a file.
 const FILE_TIMEOUT: Duration = Duration::from_secs(570);
 
@@ -131,9 +133,12 @@ async fn receive(declaration: &Declaration, parts: &mut Parts, body: Body) -> Re
         Content::File(_) => FILE_TIMEOUT,
         Content::Nothing | Content::Form(_) | Content::Stream(_) => return Ok(body),
     };
-    // What goes to a shard may be as large as an attachment.
-    let max_bytes =
-        if declaration.served == Served::OnShard { FILE_MAX_BYTES } else { super::BODY_MAX_BYTES };
+    let max_bytes = match (declaration.served, declaration.who, declaration.duration) {
+        // What goes to a shard may be as large as an attachment.
+        (Served::OnShard, ..) => FILE_MAX_BYTES,
+        (_, Who::Operator, operations::Duration::Long) => BULK_MAX_BYTES,
+        _ => super::BODY_MAX_BYTES,
+    };
     let reading = tokio::time::timeout(timeout, read(body, max_bytes));
     let bytes = reading.await.map_err(|_| ApiError::IncompleteBody)??;
     parts.extensions.insert(ReceivedBody(bytes));

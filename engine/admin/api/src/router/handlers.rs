@@ -2,7 +2,7 @@
 
 use super::Route;
 use crate::{
-    accounts, audit, checks, cluster, domains, erasure, http, listings, login, mail, tickets, webhooks,
+    accounts, apply, audit, checks, cluster, domains, erasure, http, listings, login, mail, tickets, webhooks,
 };
 
 const MODULES: &[fn() -> Vec<Route>] = &[
@@ -35,6 +35,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::services::routes,
     accounts::shares::routes,
     accounts::user_rules::routes,
+    apply::routes,
     audit::routes,
     checks::routes,
     checks::domain::routes,
@@ -49,6 +50,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     cluster::lost_data::routes,
     cluster::monitoring::routes,
     cluster::search_index::routes,
+    cluster::settings::routes,
     cluster::shard_moves::routes,
     cluster::status::routes,
     cluster::store::routes,

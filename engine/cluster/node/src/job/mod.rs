@@ -45,6 +45,7 @@ use futures_util::future::BoxFuture;
 use runner::{NewWorker, Runner, Worker};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
@@ -82,6 +83,8 @@ pub struct Jobs {
     origin: Instant,
     tasks: JoinSet<()>,
     kept: Vec<Arc<dyn Send + Sync>>,
+    /// The names under which the registry lists these jobs.
+    names: Vec<String>,
 }
 
 /// A job's function with its context and its state.
@@ -108,7 +111,7 @@ impl Jobs {
     /// Creates a runner without jobs, which reports to `registry`.
     pub fn new(registry: Registry, leadership: Arc<dyn Leadership>) -> Jobs {
         let origin = estafette_raft::tick_origin();
-        Jobs { registry, leadership, origin, tasks: JoinSet::new(), kept: Vec::new() }
+        Jobs { registry, leadership, origin, tasks: JoinSet::new(), kept: Vec::new(), names: Vec::new() }
     }
 
     /// Starts a job. Each run gets a clone of `context`.
@@ -142,8 +145,32 @@ impl Jobs {
         self.spawn(job.on_shard_leader(), true, bind(context.clone(), run));
     }
 
+    /// Starts the jobs that `start` adds, and replaces them after each `notify_one` of `changed`. This is for
+    /// jobs whose existence or interval depends on the settings. Their runs are aborted as at a shutdown.
+    pub fn restart_on<T: Clone + Send + 'static>(
+        &mut self,
+        changed: &Arc<Notify>,
+        context: &T,
+        start: fn(&T, &mut Jobs),
+    ) {
+        let mut jobs = Jobs::new(self.registry.clone(), Arc::clone(&self.leadership));
+        jobs.origin = self.origin;
+        start(context, &mut jobs);
+        let changed = Arc::clone(changed);
+        let context = context.clone();
+        self.tasks.spawn(async move {
+            loop {
+                changed.notified().await;
+                jobs.shutdown().await;
+                jobs.registry.remove(&std::mem::take(&mut jobs.names));
+                start(&context, &mut jobs);
+            }
+        });
+    }
+
     fn spawn(&mut self, job: Job, is_per_shard: bool, new_worker: NewWorker) {
         let reporter = self.registry.register(&job);
+        self.names.push(reporter.name());
         let leadership = Arc::clone(&self.leadership);
         let name = job.name;
         let runner = Runner { job, is_per_shard, new_worker, leadership, reporter, origin: self.origin };

@@ -32,6 +32,10 @@ impl Registry {
         let _ = status.wait_for(|status| status.state != JobState::Running).await;
     }
 
+    pub(super) fn remove(&self, names: &[String]) {
+        self.0.lock().retain(|name, _| !names.contains(name));
+    }
+
     /// Adds a job. A name that is taken gets a number, as with a listener on several addresses.
     pub(super) fn register(&self, job: &Job) -> Reporter {
         let mut all = self.0.lock();
@@ -70,6 +74,10 @@ pub(super) struct Reporter {
 }
 
 impl Reporter {
+    pub(super) fn name(&self) -> String {
+        self.status.borrow().name.clone()
+    }
+
     pub(super) fn enter(&self, state: JobState, consecutive_failures: u32) {
         self.status.send_modify(|status| {
             status.state = state;
@@ -87,7 +95,7 @@ impl Reporter {
 
     pub(super) fn end(&mut self, began: Instant, failure: Option<Failure>) {
         if let Some(Failure { text: error, is_panic }) = &failure {
-            let job = self.status.borrow().name.clone();
+            let job = self.name();
             if *is_panic {
                 tracing::error!(job, error, "job panicked and will be restarted; report this as a bug");
             } else if self.logged.begin(error.clone(), LOG_INTERVAL) {

@@ -38,7 +38,7 @@ pub(crate) async fn run(tier: Arc<ColdTier>, shard: ShardId, last: &mut LastPass
     }
     let set_running = |running| tier.reports.lock().entry(shard).or_default().running = running;
     set_running(true);
-    let pause = tier.settings.interval.get();
+    let pause = tier.settings.get().interval.get();
     let early = last.map(|(_, _, before)| before).filter(|before| *before < pause);
     let retry_pause = early.map_or(RETRY_INTERVAL, |before| before.saturating_mul(2));
     let mut pass = Pass {
@@ -168,7 +168,7 @@ impl Pass<'_> {
     }
 
     async fn account(&mut self, at: AccountRef) -> Result<(), Error> {
-        let before_ms = now_ms().saturating_sub(millis(self.tier.settings.move_after.get()));
+        let before_ms = now_ms().saturating_sub(millis(self.tier.settings.get().move_after.get()));
         let mut survey =
             Survey::take(self.tier, at, i64::try_from(before_ms).ok().filter(|_| self.may_write)).await?;
         self.report.kept_messages += survey.kept;
@@ -272,7 +272,7 @@ impl Pass<'_> {
     }
 
     fn is_scrub_due(&self, state: &State) -> bool {
-        let interval_ms = millis(self.tier.settings.scrub_interval.get());
+        let interval_ms = millis(self.tier.settings.get().scrub_interval.get());
         state.scrubbed_ms <= self.record.verify_ms
             || (interval_ms > 0 && now_ms().saturating_sub(state.scrubbed_ms) >= interval_ms)
     }
@@ -286,7 +286,7 @@ impl Pass<'_> {
         listed: &mut BTreeMap<PackId, u64>,
     ) -> Result<(), Error> {
         let tier = self.tier;
-        let grace = self.tier.mail.store().settings().gc_grace;
+        let grace = self.tier.mail.store().gc_grace();
         // After a recovery from a stale node, an unknown pack may have the mail of a missing one.
         if !self.may_delete || survey.packs.keys().any(|pack| !listed.contains_key(pack)) {
             return Ok(());

@@ -2,8 +2,7 @@
 
 use crate::autoconfig::MtaStsPolicy;
 use estafette_directory::{Directory, HostService, View};
-use estafette_types::{Domain, DomainId, OutOfRange, check_range};
-use serde::{Deserialize, Serialize};
+use estafette_types::{Current, Domain, DomainId, settings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -11,47 +10,60 @@ const HTTPS_PORT: u16 = 443;
 /// The most MX hosts that the settings may name.
 const MX_MAX: usize = 50;
 
-/// The names and ports under which the internet reaches the server. They should be equal on all
-/// nodes. A port of 0 means that the service is not announced.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Settings {
-    /// The host name for mail clients and HTTPS. If empty, `node.hostname` is used.
-    pub hostname: String,
-    /// The MX hosts of all hosted domains. If empty, `hostname` is used, or else the host names of
-    /// all nodes.
-    pub mx: Vec<String>,
-    /// A name whose SPF record lists all hosts that send for this server. If set, the SPF records of
-    /// hosted domains include it, and need not change when addresses do.
-    pub spf_include: String,
-    /// The port of IMAP with implicit TLS.
-    pub imaps_port: u16,
-    /// The port of POP3 with implicit TLS.
-    pub pop3s_port: u16,
-    /// The port of ManageSieve.
-    pub managesieve_port: u16,
-    /// The port of submission with implicit TLS.
-    pub submissions_port: u16,
-    /// The port of submission with STARTTLS.
-    pub submission_port: u16,
-    /// The port of HTTPS.
-    pub https_port: u16,
+settings! {
+    /// The names and ports under which the internet reaches the server. They appear in DNS records,
+    /// MTA-STS policies and the configuration of mail clients.
+    #[section("public")]
+    pub struct Settings {
+        /// The host name for mail clients and HTTPS. If empty, `node.hostname` is used.
+        #[scope(Cluster), must_be("a host name, or empty", |name| name.is_empty() || is_host_name(name))]
+        pub hostname: String = String::new(),
+        /// The MX hosts of all hosted domains. If empty, `public.hostname` is used, or else the host
+        /// names of all nodes.
+        #[scope(Cluster), must_be("a list of at most 50 host names", |names| are_mx_hosts(names))]
+        pub mx: Vec<String> = Vec::new(),
+        /// A name whose SPF record lists all hosts that send for this server, such as "_spf.example.net".
+        /// If set, `estafette domain dns` includes it in SPF records, which then need not change when
+        /// addresses do. With a relay host, use the name that its provider gives.
+        #[scope(Cluster),
+            must_be("a DNS name in ASCII, or empty", |name| name.is_empty() || is_spf_name(name))]
+        pub spf_include: String = String::new(),
+        /// Whether every domain has the host names `imap.`, `pop.`, `smtp.` and `webmail.`, unless it has
+        /// chosen others. A name is announced to users once it leads here and has a certificate.
+        #[scope(Cluster)]
+        pub domain_host_names: bool = false,
+        /// The announced port of IMAP with implicit TLS. With 0, a service is not announced.
+        #[scope(Cluster)]
+        pub imaps_port: u16 = 993,
+        /// The announced port of POP3 with implicit TLS.
+        #[scope(Cluster)]
+        pub pop3s_port: u16 = 995,
+        /// The announced port of ManageSieve.
+        #[scope(Cluster)]
+        pub managesieve_port: u16 = 4190,
+        /// The announced port of submission with implicit TLS.
+        #[scope(Cluster)]
+        pub submissions_port: u16 = 465,
+        /// The announced port of submission with STARTTLS.
+        #[scope(Cluster)]
+        pub submission_port: u16 = 587,
+        /// The announced port of HTTPS.
+        #[scope(Cluster)]
+        pub https_port: u16 = HTTPS_PORT,
+    }
 }
 
-impl Default for Settings {
-    fn default() -> Self {
-        Settings {
-            hostname: String::new(),
-            mx: Vec::new(),
-            spf_include: String::new(),
-            imaps_port: 993,
-            pop3s_port: 995,
-            managesieve_port: 4190,
-            submissions_port: 465,
-            submission_port: 587,
-            https_port: HTTPS_PORT,
-        }
-    }
+fn is_host_name(name: &str) -> bool {
+    Domain::parse(name).is_ok_and(|name| !name.is_literal())
+}
+
+/// The name often begins with `_spf`, which a host name cannot.
+fn is_spf_name(name: &str) -> bool {
+    name.is_ascii() && is_host_name(&name.replace('_', "x"))
+}
+
+fn are_mx_hosts(names: &[String]) -> bool {
+    names.len() <= MX_MAX && names.iter().all(|name| is_host_name(name))
 }
 
 impl Settings {
@@ -71,29 +83,10 @@ impl Settings {
             }
         }
     }
-
-    /// Checks the names.
-    ///
-    /// # Errors
-    /// [`OutOfRange`] names the invalid setting.
-    pub fn validate(&self) -> Result<(), OutOfRange> {
-        let is_name = |name: &String| Domain::parse(name).is_ok_and(|name| !name.is_literal());
-        let hostname = self.hostname.is_empty() || is_name(&self.hostname);
-        check_range("public.hostname", hostname, "a host name, or empty")?;
-        // The name often begins with `_spf`, which a host name cannot.
-        let include = self.spf_include.is_empty() || is_name(&self.spf_include.replace('_', "x"));
-        check_range(
-            "public.spf_include",
-            include && self.spf_include.is_ascii(),
-            "a DNS name in ASCII, or empty",
-        )?;
-        let mx = self.mx.len() <= MX_MAX && self.mx.iter().all(is_name);
-        check_range("public.mx", mx, "a list of at most 50 host names")
-    }
 }
 
 /// The announced ports; `None` if a service is not offered.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Ports {
     /// IMAP with implicit TLS.
     pub imaps: Option<u16>,
@@ -129,21 +122,26 @@ pub struct ClientHosts {
 #[derive(Debug)]
 pub struct Public {
     node: String,
+    names: Current<Names>,
+    directory: View,
+}
+
+/// What follows from the settings.
+#[derive(Debug)]
+struct Names {
     hostname: String,
     /// Empty if the host names of the nodes are the MX hosts.
     mx: Vec<String>,
     spf_include: String,
     ports: Ports,
-    directory: View,
 }
 
 fn ascii(name: &str) -> String {
     Domain::parse(name).map_or_else(|_| name.to_owned(), |name| name.to_ascii())
 }
 
-impl Public {
-    /// Completes the settings with the node's host name.
-    pub fn new(settings: &Settings, node_hostname: &str, directory: View) -> Arc<Public> {
+impl Names {
+    fn new(settings: &Settings, node: &str) -> Names {
         let hostname = Some(&settings.hostname).filter(|name| !name.is_empty()).map(|name| ascii(name));
         let mut mx: Vec<String> = settings.mx.iter().map(|name| ascii(name)).collect();
         if mx.is_empty() {
@@ -158,42 +156,49 @@ impl Public {
             submission: port(settings.submission_port),
             https: port(settings.https_port),
         };
-        let node = ascii(node_hostname);
         let spf_include = settings.spf_include.trim_end_matches('.').to_ascii_lowercase();
-        Arc::new(Public {
-            hostname: hostname.unwrap_or_else(|| node.clone()),
-            node,
-            mx,
-            spf_include,
-            ports,
-            directory,
-        })
+        Names { hostname: hostname.unwrap_or_else(|| node.to_owned()), mx, spf_include, ports }
+    }
+}
+
+impl Public {
+    /// Completes the settings with the node's host name.
+    pub fn new(settings: &Settings, node_hostname: &str, directory: View) -> Arc<Public> {
+        let node = ascii(node_hostname);
+        Arc::new(Public { names: Current::new(Names::new(settings, &node)), node, directory })
+    }
+
+    /// Applies new settings.
+    pub fn reload(&self, settings: &Settings) {
+        self.names.set(Names::new(settings, &self.node));
     }
 
     /// The host name for IMAP, POP3, submission and HTTPS.
-    pub fn hostname(&self) -> &str {
-        &self.hostname
+    pub fn hostname(&self) -> String {
+        self.names.get().hostname.clone()
     }
 
     /// The name that the SPF records of hosted domains should include, if there is one.
-    pub fn spf_include(&self) -> Option<&str> {
-        Some(self.spf_include.as_str()).filter(|name| !name.is_empty())
+    pub fn spf_include(&self) -> Option<String> {
+        Some(self.names.get().spf_include.clone()).filter(|name| !name.is_empty())
     }
 
     /// The announced ports.
     pub fn ports(&self) -> Ports {
-        self.ports
+        self.names.get().ports
     }
 
     /// The names in this node's settings: its own host name first, then the name for clients and
     /// the MX hosts. The list may contain duplicates.
     pub fn configured_names(&self) -> Vec<String> {
-        [&self.node, &self.hostname].into_iter().chain(&self.mx).cloned().collect()
+        let names = self.names.get();
+        [&self.node, &names.hostname].into_iter().chain(&names.mx).cloned().collect()
     }
 
     /// The MX hosts of every hosted domain.
     pub fn mx_hosts(&self) -> Vec<String> {
-        if self.mx.is_empty() { self.node_hosts() } else { self.mx.clone() }
+        let names = self.names.get();
+        if names.mx.is_empty() { self.node_hosts() } else { names.mx.clone() }
     }
 
     /// The host names of all nodes, in alphabetical order.
@@ -213,12 +218,12 @@ impl Public {
 
     /// The HTTPS URL of an absolute path; `None` if HTTPS is not offered.
     pub fn url(&self, path: &str) -> Option<String> {
-        self.url_at(&self.hostname, path)
+        self.url_at(&self.hostname(), path)
     }
 
     /// Like [`Public::url`], under another host name of this server.
     pub fn url_at(&self, host: &str, path: &str) -> Option<String> {
-        Some(match self.ports.https? {
+        Some(match self.ports().https? {
             HTTPS_PORT => format!("https://{host}{path}"),
             port => format!("https://{host}:{port}{path}"),
         })
@@ -228,7 +233,7 @@ impl Public {
     pub fn client_hosts(&self, directory: &Directory, domain: Option<DomainId>) -> ClientHosts {
         let [web, imap, pop, smtp] = HostService::ALL.map(|service| {
             let own = domain.and_then(|domain| directory.working_host(domain, service));
-            own.map_or_else(|| self.hostname.clone(), |own| own.name.to_ascii())
+            own.map_or_else(|| self.hostname(), |own| own.name.to_ascii())
         });
         let brand = directory.branding(domain.and_then(|domain| directory.customer_of_domain(domain)));
         ClientHosts { imap, pop, smtp, web, service_name: brand.name.map(str::to_owned) }

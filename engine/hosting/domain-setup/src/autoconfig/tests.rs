@@ -6,7 +6,10 @@ use estafette_directory::{MtaSts, MtaStsMode, View};
 fn names_default_to_the_host_name_of_the_node() {
     let public = |settings| Public::new(&settings, "Node1.example.org", View::default());
     let plain = public(Settings::default());
-    assert_eq!((plain.hostname(), plain.mx_hosts()), ("node1.example.org", vec!["node1.example.org".into()]));
+    assert_eq!(
+        (plain.hostname(), plain.mx_hosts()),
+        ("node1.example.org".into(), vec!["node1.example.org".into()])
+    );
     assert_eq!(plain.url("/a").unwrap(), "https://node1.example.org/a");
     let hostname = "mail.bücher.example".to_owned();
     let named = public(Settings { hostname, https_port: 8443, pop3s_port: 0, ..Settings::default() });

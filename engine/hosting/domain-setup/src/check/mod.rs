@@ -138,6 +138,7 @@ impl Checker<'_> {
                 _ if record.later => self.later(record, report).await,
                 DnsPurpose::Mx => self.mx(record, report).await,
                 DnsPurpose::Spf => self.spf(record, report).await,
+                DnsPurpose::Dkim if record.kind == "CNAME" => self.dkim_delegation(record, report).await,
                 DnsPurpose::Dkim => self.dkim(record, report).await,
                 DnsPurpose::Dmarc => self.dmarc(record, report).await,
                 DnsPurpose::MtaSts => self.mta_sts(record, report).await,

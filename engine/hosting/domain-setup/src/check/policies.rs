@@ -4,6 +4,7 @@ use super::{Checker, RECORDS_MAX, Report, kind};
 use crate::DkimState;
 use crate::syntax::{has_version, policy_fields, tag};
 use estafette_api_types::DnsRecord;
+use estafette_api_types::DnsStatus;
 use estafette_egress::{DnsError, HttpError, HttpLimits};
 use estafette_model::{Phrase, phrase};
 use std::time::Duration;
@@ -25,6 +26,33 @@ impl Checker<'_> {
             } else {
                 report.wrong(kind("dkim-invalid").with_detail(&problem), message, REPLACE)
             }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn dkim_delegation(
+        &self,
+        record: &DnsRecord,
+        report: &mut Report,
+    ) -> Result<(), DnsError> {
+        let targets = self.net.resolver().cname(&record.name).await?.records;
+        report.0.found = targets.iter().map(|target| format!("{target}.")).collect();
+        let key = self.setup.keys.iter().find(|key| key.name == record.name);
+        let is_usable = match key {
+            Some(key) => (key.check)(&self.net.resolver().txt(&record.name).await?.records).is_ok(),
+            None => false,
+        };
+        if report.0.found == record.values {
+            if record.required && !is_usable {
+                let message = "The CNAME is right, but the server has not published the key at its target.";
+                report.wrong(kind("dkim-unpublished"), message, "Wait a minute, and then ask the operator.");
+            }
+        } else if targets.is_empty() && !is_usable {
+            report.absent(record);
+        } else {
+            let status = if record.required && !is_usable { DnsStatus::Wrong } else { DnsStatus::Warning };
+            let message = "The name does not lead to the keys that the server publishes.";
+            report.add(status, kind("dkim-not-delegated"), message, REPLACE);
         }
         Ok(())
     }

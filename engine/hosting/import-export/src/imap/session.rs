@@ -68,7 +68,9 @@ impl<'a> Session<'a> {
         let Transfer { importer, source, password, .. } = self.transfer;
         let client = match self.client.take() {
             Some(client) => client,
-            None => Client::log_in(&importer.net, source, password, importer.message_max_bytes).await?,
+            None => {
+                Client::log_in(&importer.net, source, password, importer.message_max_bytes.value()).await?
+            }
         };
         Ok(self.client.insert(client))
     }
@@ -232,7 +234,7 @@ impl<'a> Session<'a> {
     pub(crate) async fn bodies(&mut self, cursor: &Cursor<'_>, batch: &[&Listed]) -> Result<Bodies, Error> {
         let uids: BTreeSet<Uid> = batch.iter().map(|one| one.uid).collect();
         let mut found = BTreeMap::new();
-        let mut room = self.transfer.importer.message_max_bytes.saturating_add(BATCH_MORE_BYTES);
+        let mut room = self.transfer.importer.message_max_bytes.value().saturating_add(BATCH_MORE_BYTES);
         let mut take = |response: &Response| {
             if let Some((uid, items)) = fetched(response).filter(|(uid, _)| uids.contains(uid))
                 && let Some(Value::Text(body)) = items.get("BODY[]")

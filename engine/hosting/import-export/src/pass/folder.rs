@@ -260,7 +260,7 @@ impl Pass<'_> {
         current: &mut Current<'_>,
         mut messages: Vec<&Listed>,
     ) -> Result<(), Error> {
-        let limit = self.transfer.importer.message_max_bytes;
+        let limit = self.transfer.importer.message_max_bytes.value();
         for Listed { uid, .. } in messages.extract_if(.., |one| one.size > limit) {
             let limit = Size::from_bytes(limit);
             self.problem(current.index, &format!("the message with UID {uid} is larger than {limit}"));

@@ -57,7 +57,7 @@ impl Resolver {
         let mut all_answered = true;
         let mut results = Vec::new();
         for server in &self.servers.list {
-            match self.servers.ask_one(server, &query, self.servers.timeout).await {
+            match self.servers.ask_one(server, &query, self.servers.timeout.value()).await {
                 Ok((answer, _)) if answer.secure => results.push((server, Dnssec::Available)),
                 Ok(_) => results.push((server, Dnssec::NotValidating)),
                 Err(_) => all_answered = false,

@@ -148,6 +148,10 @@ impl Resolver {
         Resolver { servers: Arc::new(Servers::new(settings, &system)), cache: Some(Arc::new(cache)) }
     }
 
+    pub(crate) fn set_timeout(&self, timeout: std::time::Duration) {
+        self.servers.timeout.set(timeout);
+    }
+
     /// Returns a resolver that sends every query. The recursive resolver still has its own cache.
     pub fn uncached(&self) -> Resolver {
         Resolver { servers: Arc::clone(&self.servers), cache: None }

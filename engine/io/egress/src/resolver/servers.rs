@@ -5,6 +5,7 @@
 
 use super::{Answer, Dnssec, response, transport};
 use crate::DnsSettings;
+use estafette_types::Current;
 use hickory_proto::op::Query;
 use hickory_proto::rr::RData;
 use parking_lot::Mutex;
@@ -32,7 +33,7 @@ pub(super) struct Servers {
     pub(super) list: Vec<Server>,
     /// Whether the AD bit of the resolvers in `list` counts.
     pub(super) are_trusted: bool,
-    pub(super) timeout: Duration,
+    pub(super) timeout: Current<Duration>,
     queries: Semaphore,
 }
 
@@ -52,17 +53,17 @@ impl Servers {
         Servers {
             list: addresses.into_iter().map(server).collect(),
             are_trusted,
-            timeout: settings.timeout.get(),
+            timeout: Current::new(settings.timeout.get()),
             queries: Semaphore::new(QUERIES_MAX),
         }
     }
 
     /// Returns the first answer with its size on the wire in bytes, or else the reason for failure.
     pub(super) async fn ask(&self, query: &Query) -> Result<(Answer<RData>, usize), String> {
-        let permit = tokio::time::timeout(self.timeout, self.queries.acquire()).await;
+        let permit = tokio::time::timeout(self.timeout.value(), self.queries.acquire()).await;
         let _permit = permit.map_err(|_| "too many look-ups are in progress")?;
         let candidates = self.candidates();
-        let share = self.timeout / u32::try_from(candidates.len()).unwrap_or(u32::MAX).max(1);
+        let share = self.timeout.value() / u32::try_from(candidates.len()).unwrap_or(u32::MAX).max(1);
         let mut reason = String::new();
         for server in candidates {
             match self.ask_one(server, query, share).await {

@@ -14,7 +14,7 @@ use crate::{Acceptor, Author, Incoming, Place, Problem, srs};
 use estafette_directory::{MailboxTarget, Targets, View};
 use estafette_mime::{Kind, Structure, decode_text, field_values, fields, unfolded};
 use estafette_queue::{EntryId, Fallback};
-use estafette_types::{Address, Domain, ForwardPath, Recipient};
+use estafette_types::{Address, ForwardPath, Recipient};
 
 /// The number of bytes of a bounce that are read.
 const READ_MAX_BYTES: u64 = 256 * 1024;
@@ -190,7 +190,7 @@ impl Acceptor {
 
     /// Composes a DSN (RFC 3464), or a plain notice if the address that was written to is unknown.
     fn late_dsn(&self, id: EntryId, sender: &Address, written_to: Option<Address>, message_id: &str) -> Mail {
-        let host = self.hostname().map_or_else(|| "localhost".to_owned(), Domain::to_ascii);
+        let host = self.hostname().map_or_else(|| "localhost".to_owned(), |name| name.to_ascii());
         let language = language_at(&self.directory().read(), sender);
         let words = |id: &str| translate(language, id, &[("host", host.as_str())]);
         let composer = Composer::new(

@@ -21,6 +21,7 @@ mod text;
 mod undelivered;
 
 use digest::{DIGEST_ENTRIES_MAX, DigestEntry};
+use estafette_types::Current;
 pub use quota::QuotaChecks;
 pub(crate) use undelivered::Daily;
 
@@ -69,8 +70,8 @@ pub struct Notice {
 pub struct Notifier {
     mail: Arc<MailStore>,
     acceptor: Acceptor,
-    hostname: String,
-    https_port: u16,
+    hostname: Current<String>,
+    https_port: Current<u16>,
     quota_checks: Arc<QuotaChecks>,
     /// Limits the reports of quota levels. Each customer is counted under its administrator.
     quota_reports: estafette_node::admission::RateLimit,
@@ -91,11 +92,18 @@ impl Notifier {
         Arc::new(Notifier {
             acceptor: acceptor.with_hostname(hostname).with_filter(filter),
             mail: Arc::clone(mail),
-            hostname: hostname.to_owned(),
-            https_port: https_port.unwrap_or(HTTPS_PORT),
+            hostname: Current::new(hostname.to_owned()),
+            https_port: Current::new(https_port.unwrap_or(HTTPS_PORT)),
             quota_checks,
             quota_reports: quota_events::rate_limit(),
         })
+    }
+
+    /// Changes the public address of the manager.
+    pub fn reload(&self, hostname: &str, https_port: Option<u16>) {
+        self.acceptor.set_hostname(hostname);
+        self.hostname.set(hostname.to_owned());
+        self.https_port.set(https_port.unwrap_or(HTTPS_PORT));
     }
 
     /// Starts the jobs that send quota warnings and digests, and that announce changes to credentials and
@@ -114,7 +122,7 @@ impl Notifier {
 
     /// Returns the provider's sender of notices.
     pub fn sender(&self, directory: &Directory) -> ServiceSender {
-        ServiceSender::of(directory, &self.hostname)
+        ServiceSender::of(directory, &self.hostname.get())
     }
 
     /// Returns the URL of an absolute path of the manager, under the domain's own host name if that
@@ -123,8 +131,8 @@ impl Notifier {
         let own = domain.and_then(|domain| {
             Some(self.mail.directory().read().working_host(domain, HostService::Webmail)?.name.to_ascii())
         });
-        let host = own.as_deref().unwrap_or(&self.hostname);
-        match self.https_port {
+        let host = own.unwrap_or_else(|| self.hostname.value());
+        match self.https_port.value() {
             HTTPS_PORT => format!("https://{host}{path}"),
             port => format!("https://{host}:{port}{path}"),
         }

@@ -77,7 +77,8 @@ impl Acceptor {
         let domain = account.domain;
         let notice = Notice { to, about, domain, template, values };
         let language = language(&directory, about, domain);
-        let from = ServiceSender::of(&directory, &self.hostname().unwrap_or(&notice.to.domain).to_ascii());
+        let from =
+            ServiceSender::of(&directory, &self.hostname().as_ref().unwrap_or(&notice.to.domain).to_ascii());
         let from = from.for_reader(&directory, about);
         Some(NewBlob::of(text::compose(&notice, language, &from, id).1))
     }

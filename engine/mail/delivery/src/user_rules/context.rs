@@ -85,6 +85,7 @@ impl Runner<'_> {
     ) -> (Outcome, Vec<SeenId>) {
         let mut answers = Answers::new();
         let naming = self.acceptor.directory().read().folder_naming(account).clone();
+        let host = self.acceptor.hostname();
         // The runs share one allowance, so that repetitions do not spend that of other recipients.
         let mut allowance = estafette_sieve::WORK_MAX.min(*work);
         for _ in 0..RUNS_MAX {
@@ -93,7 +94,7 @@ impl Runner<'_> {
                     scripts,
                     naming: &naming,
                     facts: self.facts,
-                    host: self.acceptor.hostname(),
+                    host: host.as_ref(),
                     answers: &answers,
                     open: RefCell::default(),
                     may_parse,

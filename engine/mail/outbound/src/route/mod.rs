@@ -254,9 +254,7 @@ impl Router {
             (None, Some(host)) => {
                 Err(Undeliverable::own(451, (4, 4, 4), format!("Invalid reroute host '{host}'")))
             }
-            (None, None) if self.delivery().direct == Some(false) => {
-                Err(Undeliverable::own(451, (4, 4, 4), UNROUTED))
-            }
+            (None, None) if !self.delivery().direct => Err(Undeliverable::own(451, (4, 4, 4), UNROUTED)),
             (None, None) => Box::pin(self.direct(domain, transcript)).await,
         };
         found.inspect_err(|failure| transcript.note(&failure.reply))
@@ -284,6 +282,32 @@ impl Router {
         transcript: &mut Transcript,
     ) -> Result<Connection, Undeliverable> {
         Box::pin(dial::Dialer::new(self, route, source, requirement, tried).run(transcript)).await
+    }
+
+    /// Whether a relay host takes the mail that no route names.
+    pub fn has_relay(&self) -> bool {
+        self.table.routing.relay.is_some()
+    }
+
+    /// Opens a session with the relay host of `routing`, logs in and quits. It sends no mail. Returns what
+    /// has worked, in a sentence.
+    ///
+    /// # Errors
+    /// A sentence that says what has failed.
+    #[crate::boxed]
+    pub async fn test_relay(net: Net, routing: Routing) -> Result<String, String> {
+        let relay = routing.relay.clone().ok_or("relay.host is empty")?;
+        let login = if relay.login.is_some() { "The login was accepted." } else { "No login was tried." };
+        let route = Route::relay(&net, relay).map_err(|error| error.to_string())?;
+        let router = Router::new(net, routing).map_err(|error| error.to_string())?;
+        let source = Source::default();
+        let mut tried = Tried::default();
+        let mut transcript = Transcript::default();
+        let connected = router.connect(&route, &source, TlsRequirement::Default, &mut tried, &mut transcript);
+        let connection = connected.await.map_err(|failure| failure.reply.to_string())?;
+        let result = format!("Connected to {} (TLS: {}). {login}", route.site(), connection.tls());
+        connection.quit().await;
+        Ok(result)
     }
 
     fn delivery(&self) -> &DeliverySettings {

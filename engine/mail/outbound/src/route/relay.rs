@@ -9,6 +9,7 @@ use crate::{Error, tls};
 use estafette_smtp::Secret;
 use estafette_smtp::client::{ClientConfig, ClientTimes, Login, TlsPolicy};
 use estafette_types::Domain;
+use estafette_types::setting::{Kind, SettingValue};
 use rustls_pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -193,6 +194,12 @@ impl RelayRule {
                 || domain.is_some_and(|domain| patterns.iter().any(|pattern| pattern.matches(domain)))
         };
         lists(&self.recipients, Some(recipient)) && lists(&self.senders, sender)
+    }
+}
+
+impl SettingValue for RelayTls {
+    fn kind() -> Kind {
+        Kind::Choice(&["none", "starttls", "required", "implicit"])
     }
 }
 

@@ -3,90 +3,80 @@
 use super::relay::{DomainPattern, RelayRule, RelayTarget, RelayTls};
 use crate::Error;
 use estafette_smtp::client::ClientTimes;
-use estafette_types::{OutOfRange, TimeSpan, check_range};
+use estafette_types::setting::{Kind, SettingValue};
+use estafette_types::{Secret, TimeSpan, settings};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
-/// The relay host (smarthost) for outgoing mail, and exceptions by domain.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct RelaySettings {
-    /// The relay host as "host:port". If empty, mail is delivered directly to the MX hosts of each
-    /// domain.
-    pub host: String,
-    /// The use of TLS: "none", "starttls" (opportunistic), "required" (mandatory STARTTLS) or
-    /// "implicit".
-    pub tls: RelayTls,
-    /// The PEM file with the certificate authorities that are trusted if `tls` is "required" or
-    /// "implicit". If empty, the certificate of the relay host is not verified.
-    pub ca: PathBuf,
-    /// The username for SMTP AUTH. If empty, the node does not authenticate.
-    pub username: String,
-    /// The password for SMTP AUTH.
-    pub password: String,
-    /// A file that holds the password, such as a systemd credential. It takes precedence over
-    /// `password`.
-    pub password_file: PathBuf,
-    /// The maximum number of concurrent connections to the relay host.
-    pub max_connections: usize,
-    /// Exceptions by domain. The first that matches applies.
-    pub routes: Vec<RouteSettings>,
-}
-
-/// A route for the mail to or from certain domains. It inherits nothing from `[relay]`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct RouteSettings {
-    /// The recipient domains, each a name or `*.name` for all its subdomains. Empty means any.
-    pub recipient_domains: Vec<String>,
-    /// The domains of the envelope sender, in the same form. Empty means any.
-    pub sender_domains: Vec<String>,
-    /// The relay host as "host:port". If empty, this mail is delivered directly.
-    pub host: String,
-    /// As [`RelaySettings::tls`].
-    pub tls: RelayTls,
-    /// As [`RelaySettings::ca`].
-    pub ca: PathBuf,
-    /// As [`RelaySettings::username`].
-    pub username: String,
-    /// As [`RelaySettings::password`].
-    pub password: String,
-    /// As [`RelaySettings::password_file`].
-    pub password_file: PathBuf,
-    /// As [`RelaySettings::max_connections`].
-    pub max_connections: usize,
-}
-
-impl Default for RouteSettings {
-    fn default() -> Self {
-        RouteSettings {
-            recipient_domains: Vec::new(),
-            sender_domains: Vec::new(),
-            host: String::new(),
-            tls: RelayTls::StartTls,
-            ca: PathBuf::new(),
-            username: String::new(),
-            password: String::new(),
-            password_file: PathBuf::new(),
-            max_connections: RelayTarget::CONNECTIONS_DEFAULT,
-        }
+settings! {
+    /// The relay host (smarthost) for outgoing mail, and exceptions by domain.
+    #[section("relay")]
+    pub struct RelaySettings {
+        /// The relay host as "host:port". If empty, mail is delivered directly to the MX hosts of each
+        /// domain.
+        #[scope(Cluster)]
+        pub host: String = String::new(),
+        /// The use of TLS: "none", "starttls" (opportunistic), "required" (mandatory STARTTLS) or
+        /// "implicit".
+        #[scope(Cluster)]
+        pub tls: RelayTls = RelayTls::StartTls,
+        /// The PEM file with the certificate authorities that are trusted if `tls` is "required" or
+        /// "implicit". If empty, the certificate of the relay host is not verified.
+        #[scope(Node)]
+        pub ca: PathBuf = PathBuf::new(),
+        /// The username for SMTP AUTH. If empty, the node does not authenticate.
+        #[scope(Cluster)]
+        pub username: String = String::new(),
+        /// The password for SMTP AUTH.
+        #[scope(Cluster), sent_to("host")]
+        pub password: Secret = Secret::default(),
+        /// A file that holds the password, such as a systemd credential. It takes precedence over
+        /// `password`.
+        #[scope(Node)]
+        pub password_file: PathBuf = PathBuf::new(),
+        /// The maximum number of concurrent connections to the relay host.
+        #[scope(Cluster)]
+        pub max_connections: usize = RelayTarget::CONNECTIONS_DEFAULT,
+        /// The exceptions by domain.
+        #[scope(Cluster)]
+        pub routes: Vec<RouteSettings> = Vec::new(),
     }
 }
 
-impl Default for RelaySettings {
-    fn default() -> Self {
-        let RouteSettings { host, tls, ca, username, password, password_file, max_connections, .. } =
-            RouteSettings::default();
-        RelaySettings {
-            host,
-            tls,
-            ca,
-            username,
-            password,
-            password_file,
-            max_connections,
-            routes: Vec::new(),
-        }
+settings! {
+    /// A route for the mail to or from certain domains. Repeat the table for each route. The first one
+    /// whose recipient and sender domains both match applies. It inherits nothing from `[relay]`.
+    #[section("relay.routes")]
+    pub struct RouteSettings {
+        /// The recipient domains, each a name or "*.name" for all its subdomains. Empty means any. For a
+        /// hosted domain, a route takes only the unknown recipients, and only if it has the domain's own
+        /// name here and no `sender_domains`.
+        #[scope(Cluster), example(["example.net"])]
+        pub recipient_domains: Vec<String> = Vec::new(),
+        /// The domains of the envelope sender, in the same form. Empty means any.
+        #[scope(Cluster)]
+        pub sender_domains: Vec<String> = Vec::new(),
+        /// The relay host as "host:port". If empty, this mail is delivered directly.
+        #[scope(Cluster)]
+        pub host: String = String::new(),
+        /// The use of TLS, as in `relay.tls`.
+        #[scope(Cluster)]
+        pub tls: RelayTls = RelayTls::StartTls,
+        /// The trusted certificate authorities, as in `relay.ca`.
+        #[scope(Node)]
+        pub ca: PathBuf = PathBuf::new(),
+        /// The username for SMTP AUTH. If empty, the node does not authenticate.
+        #[scope(Cluster)]
+        pub username: String = String::new(),
+        /// The password for SMTP AUTH.
+        #[scope(Cluster), sent_to("host")]
+        pub password: Secret = Secret::default(),
+        /// A file that holds the password, as in `relay.password_file`.
+        #[scope(Node)]
+        pub password_file: PathBuf = PathBuf::new(),
+        /// The maximum number of concurrent connections to this relay host.
+        #[scope(Cluster)]
+        pub max_connections: usize = RelayTarget::CONNECTIONS_DEFAULT,
     }
 }
 
@@ -103,69 +93,47 @@ pub enum IpVersion {
     Ipv6,
 }
 
-/// Direct delivery, and the timeouts of all outgoing SMTP sessions.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct DeliverySettings {
-    /// Whether mail without a relay host is sent to the MX hosts of its domain. Otherwise it stays in
-    /// the queue. If unset, it is, except on a demo server.
-    pub direct: Option<bool>,
-    /// The IP versions to use.
-    pub ip_version: IpVersion,
-    /// The maximum number of addresses that one attempt connects to.
-    pub max_addresses: usize,
-    /// Whether TLSA records are honoured (RFC 7672).
-    pub dane: bool,
-    /// Whether MTA-STS policies are honoured (RFC 8461).
-    pub mta_sts: bool,
-    /// The timeout for fetching an MTA-STS policy.
-    pub mta_sts_timeout: TimeSpan,
-    /// The timeout for establishing a TCP connection.
-    pub connect_timeout: TimeSpan,
-    /// The timeout for the server's greeting.
-    pub greeting_timeout: TimeSpan,
-    /// The timeout for the reply to a command, and for writing 256 KiB of a message. A TLS
-    /// handshake gets this time too, but at most a minute.
-    pub command_timeout: TimeSpan,
-    /// The timeout for the reply to the end of a message. A low value causes duplicates.
-    pub data_done_timeout: TimeSpan,
-}
-
-impl Default for DeliverySettings {
-    fn default() -> Self {
-        DeliverySettings {
-            direct: None,
-            ip_version: IpVersion::Any,
-            max_addresses: 6,
-            dane: true,
-            mta_sts: true,
-            mta_sts_timeout: TimeSpan::seconds(30),
-            connect_timeout: TimeSpan::seconds(30),
-            greeting_timeout: TimeSpan::minutes(5),
-            command_timeout: TimeSpan::minutes(5),
-            data_done_timeout: TimeSpan::minutes(10),
-        }
+settings! {
+    /// Direct delivery to MX hosts, and the timeouts of all outgoing SMTP sessions.
+    #[section("delivery")]
+    pub struct DeliverySettings {
+        /// Whether mail without a relay host is sent to the MX hosts of its domain. Otherwise it is
+        /// deferred. With `serve --demo`, the default is false.
+        #[scope(Cluster)]
+        pub direct: bool = true,
+        /// The IP versions for direct delivery: "any" (IPv4 first), "ipv4" or "ipv6".
+        #[scope(Cluster)]
+        pub ip_version: IpVersion = IpVersion::Any,
+        /// The maximum number of addresses that one attempt connects to.
+        #[scope(Cluster), between(1, 50)]
+        pub max_addresses: usize = 6,
+        /// Whether TLSA records are honoured (DANE, RFC 7672). This needs a validating resolver; see
+        /// `[dns]`.
+        #[scope(Cluster)]
+        pub dane: bool = true,
+        /// Whether MTA-STS policies are honoured (RFC 8461).
+        #[scope(Cluster)]
+        pub mta_sts: bool = true,
+        /// The timeout for fetching an MTA-STS policy.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub mta_sts_timeout: TimeSpan = TimeSpan::seconds(30),
+        /// The timeout for establishing a TCP connection.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub connect_timeout: TimeSpan = TimeSpan::seconds(30),
+        /// The timeout for the server's greeting.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub greeting_timeout: TimeSpan = TimeSpan::minutes(5),
+        /// The timeout for the reply to a command, and for writing 256 KiB of a message. A TLS handshake
+        /// gets this time too, but at most a minute.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub command_timeout: TimeSpan = TimeSpan::minutes(5),
+        /// The timeout for the reply to the end of a message. A low value causes duplicates.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub data_done_timeout: TimeSpan = TimeSpan::minutes(10),
     }
 }
 
 impl DeliverySettings {
-    /// Checks the ranges of all values.
-    ///
-    /// # Errors
-    /// [`OutOfRange`] for the first setting that is out of range.
-    pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("delivery.max_addresses", (1..=50).contains(&self.max_addresses), "from 1 to 50")?;
-        [
-            ("delivery.mta_sts_timeout", self.mta_sts_timeout),
-            ("delivery.connect_timeout", self.connect_timeout),
-            ("delivery.greeting_timeout", self.greeting_timeout),
-            ("delivery.command_timeout", self.command_timeout),
-            ("delivery.data_done_timeout", self.data_done_timeout),
-        ]
-        .into_iter()
-        .try_for_each(|(key, time)| check_range(key, time >= TimeSpan::seconds(1), "at least 1s"))
-    }
-
     pub(super) fn times(&self) -> ClientTimes {
         let command = self.command_timeout.get();
         ClientTimes {
@@ -219,13 +187,9 @@ impl Routing {
         if route.host.is_empty() {
             return Ok(None);
         }
-        let password = match route.password_file {
-            path if path.as_os_str().is_empty() => route.password,
-            path => std::fs::read_to_string(&path)
-                .map_err(|source| Error::RelayPassword { path, source })?
-                .trim_end_matches(['\r', '\n'])
-                .to_owned(),
-        };
+        let password = route.password.or_file(&route.password_file);
+        let password =
+            password.map_err(|source| Error::RelayPassword { path: route.password_file, source })?;
         Ok(Some(RelayTarget {
             tls: route.tls,
             authorities: Some(route.ca).filter(|path| !path.as_os_str().is_empty()),
@@ -281,6 +245,12 @@ impl RelaySettings {
             routing.rules.push(RelayRule { recipients, senders, relay });
         }
         Ok(routing)
+    }
+}
+
+impl SettingValue for IpVersion {
+    fn kind() -> Kind {
+        Kind::Choice(&["any", "ipv4", "ipv6"])
     }
 }
 

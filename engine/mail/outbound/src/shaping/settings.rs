@@ -1,73 +1,97 @@
 //! The `[shaping]` section of the settings file, and the rules that follow from it.
 
 use crate::{Route, Source};
-use estafette_smtp::{BounceClass, ReplyRule, ReplyRules, ReplyScope};
-use estafette_types::{Domain, TimeSpan};
-use serde::{Deserialize, Serialize};
+use estafette_smtp::{ReplyRule, ReplyRules};
+use estafette_types::{Domain, TimeSpan, settings};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 const SHIPPED: &str = include_str!("providers.toml");
 /// The highest `max_connections`. The node reserves this many file descriptors.
 const CONNECTIONS_MAX: usize = 500;
 
-/// Limits for direct delivery, and source addresses.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ShapingSettings {
-    /// The maximum number of connections from this node to all MX hosts together. Range: 1 to 500.
-    pub max_connections: usize,
-    /// The maximum number of connections from the whole cluster to one destination.
-    pub connections: u32,
-    /// The number of messages after which a connection is closed.
-    pub messages_per_connection: u32,
-    /// The maximum rate from the whole cluster to one destination. 0 means no limit.
-    pub messages_per_minute: u32,
-    /// The time after the last reputation deferral at which a slow-down ends, unless deliveries have
-    /// ended it before. 0 disables slow-downs.
-    pub slow_down: TimeSpan,
-    /// The lowest rate of a slow-down. The highest is 64 times as much.
-    pub slow_down_messages_per_minute: u32,
-    /// The pool for domains that name none. If empty, the system chooses the source address.
-    pub default_pool: String,
-    /// The pool for forwarded mail. If empty, it uses the pool of the forwarding domain.
-    pub forward_pool: String,
-    /// Further providers, and overrides of the shipped ones.
-    pub providers: Vec<ProviderSettings>,
-    /// The source addresses of this node.
-    pub pools: Vec<PoolSettings>,
-    /// Rules that classify the replies of other servers, before the shipped ones.
-    pub replies: Vec<ReplyRule>,
+settings! {
+    /// Limits for direct delivery, and source addresses. A destination is a mailbox provider, or else a
+    /// set of MX hosts.
+    #[section("shaping")]
+    pub struct ShapingSettings {
+        /// The maximum number of connections from this node to all MX hosts together.
+        #[scope(Cluster), between(1, CONNECTIONS_MAX)]
+        pub max_connections: usize = 400,
+        /// The maximum number of connections from the whole cluster to one destination.
+        #[scope(Cluster), at_least(1)]
+        pub connections: u32 = 10,
+        /// The number of messages after which a connection is closed.
+        #[scope(Cluster), at_least(1)]
+        pub messages_per_connection: u32 = 100,
+        /// The maximum rate from the whole cluster to one destination. 0 means no limit.
+        #[scope(Cluster)]
+        pub messages_per_minute: u32 = 0,
+        /// The time after the last reputation deferral at which a slow-down ends, unless deliveries have
+        /// ended it before. 0 disables slow-downs.
+        #[scope(Cluster)]
+        pub slow_down: TimeSpan = TimeSpan::minutes(90),
+        /// The lowest rate of a slow-down. The highest is 64 times as much.
+        #[scope(Cluster), at_least(1)]
+        pub slow_down_messages_per_minute: u32 = 1,
+        /// The pool for domains that name none. If empty, the system chooses the source address.
+        #[scope(Cluster)]
+        pub default_pool: String = String::new(),
+        /// The pool for forwarded mail. If empty, it uses the pool of the forwarding domain.
+        #[scope(Cluster)]
+        pub forward_pool: String = String::new(),
+        /// Further providers, and overrides of the shipped ones.
+        #[scope(Cluster)]
+        pub providers: Vec<ProviderSettings> = Vec::new(),
+        /// The source addresses of this node.
+        #[scope(Node)]
+        pub pools: Vec<PoolSettings> = Vec::new(),
+        /// Further rules for the replies of other servers.
+        #[scope(Cluster)]
+        pub replies: Vec<ReplyRule> = Vec::new(),
+    }
 }
 
-/// A mailbox provider, all of whose domains share one set of limits.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct ProviderSettings {
-    /// The name in logs and listings. The name of a shipped provider overrides that provider.
-    pub name: String,
-    /// A domain belongs to the provider if all its MX hosts are in these domains.
-    pub mx: Vec<String>,
-    /// Overrides `shaping.connections`.
-    pub connections: Option<u32>,
-    /// Overrides `shaping.messages_per_connection`.
-    pub messages_per_connection: Option<u32>,
-    /// Overrides `shaping.messages_per_minute`.
-    pub messages_per_minute: Option<u32>,
+settings! {
+    /// A mailbox provider, all of whose domains share one set of limits. Repeat the table for each.
+    #[section("shaping.providers")]
+    pub struct ProviderSettings {
+        /// The name in logs and listings. "google", "microsoft", "apple", "orange" and "yahoo" override
+        /// the keys that they set in the shipped providers.
+        #[scope(Cluster), example("example")]
+        pub name: String = String::new(),
+        /// A domain belongs to the provider if all its MX hosts are in these domains.
+        #[scope(Cluster), example(["mx.example.net"])]
+        pub mx: Vec<String> = Vec::new(),
+        /// Overrides `shaping.connections`.
+        #[scope(Cluster), example(5)]
+        pub connections: Option<u32> = None,
+        /// Overrides `shaping.messages_per_connection`.
+        #[scope(Cluster), example(50)]
+        pub messages_per_connection: Option<u32> = None,
+        /// Overrides `shaping.messages_per_minute`.
+        #[scope(Cluster), example(600)]
+        pub messages_per_minute: Option<u32> = None,
+    }
 }
 
-/// One source of a pool. Sources with the same name form a pool, and are used in turn.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct PoolSettings {
-    /// The name of the pool.
-    pub name: String,
-    /// The local IPv4 address. If only one address is set, only its family is used.
-    pub ipv4: Option<Ipv4Addr>,
-    /// The local IPv6 address.
-    pub ipv6: Option<Ipv6Addr>,
-    /// The name to send in EHLO, which should match the reverse DNS of the addresses. If empty,
-    /// `node.hostname` is used.
-    pub ehlo: String,
+settings! {
+    /// A source address of this node. Tables with the same name form a pool, and are used in turn.
+    #[section("shaping.pools")]
+    pub struct PoolSettings {
+        /// The name of the pool.
+        #[scope(Node), example("example")]
+        pub name: String = String::new(),
+        /// The local IPv4 address. If only one address is set, only its family is used.
+        #[scope(Node), example("192.0.2.25")]
+        pub ipv4: Option<Ipv4Addr> = None,
+        /// The local IPv6 address.
+        #[scope(Node), example("2001:db8::25")]
+        pub ipv6: Option<Ipv6Addr> = None,
+        /// The name to send in EHLO, which should match the reverse DNS of the addresses. If empty,
+        /// `node.hostname` is used.
+        #[scope(Node), example("out.example.org")]
+        pub ehlo: String = String::new(),
+    }
 }
 
 /// An invalid setting in `[shaping]`.
@@ -76,24 +100,6 @@ pub struct PoolSettings {
 pub struct ShapingError {
     key: &'static str,
     problem: String,
-}
-
-impl Default for ShapingSettings {
-    fn default() -> Self {
-        ShapingSettings {
-            max_connections: 400,
-            connections: 10,
-            messages_per_connection: 100,
-            messages_per_minute: 0,
-            slow_down: TimeSpan::minutes(90),
-            slow_down_messages_per_minute: 1,
-            default_pool: String::new(),
-            forward_pool: String::new(),
-            providers: Vec::new(),
-            pools: Vec::new(),
-            replies: Vec::new(),
-        }
-    }
 }
 
 /// The limits of a site, for the whole cluster.
@@ -116,23 +122,6 @@ fn host_name(text: &str, key: &'static str) -> Result<String, ShapingError> {
 }
 
 impl ShapingSettings {
-    /// Returns settings in which every key is present, for detecting unknown keys.
-    pub fn with_all_keys() -> ShapingSettings {
-        let provider = ProviderSettings {
-            connections: Some(1),
-            messages_per_connection: Some(1),
-            messages_per_minute: Some(1),
-            ..ProviderSettings::default()
-        };
-        let ipv4 = Some(Ipv4Addr::LOCALHOST);
-        let ipv6 = Some(Ipv6Addr::LOCALHOST);
-        let pools = vec![PoolSettings { ipv4, ipv6, ..PoolSettings::default() }];
-        let class = Some(BounceClass::Other);
-        let scope = Some(ReplyScope::Provider);
-        let replies = vec![ReplyRule { class, scope, ..ReplyRule::default() }];
-        ShapingSettings { providers: vec![provider], pools, replies, ..ShapingSettings::default() }
-    }
-
     /// Checks the settings.
     ///
     /// # Errors
@@ -148,15 +137,6 @@ impl ShapingSettings {
 
     /// Checks the settings, and returns them with the shipped providers and with canonical names.
     pub(super) fn completed(&self) -> Result<ShapingSettings, ShapingError> {
-        let in_range = (1..=CONNECTIONS_MAX).contains(&self.max_connections);
-        require(in_range, "max_connections", format!("must be from 1 to {CONNECTIONS_MAX}"))?;
-        for (key, value) in [
-            ("connections", self.connections),
-            ("messages_per_connection", self.messages_per_connection),
-            ("slow_down_messages_per_minute", self.slow_down_messages_per_minute),
-        ] {
-            require(value > 0, key, "must be at least 1")?;
-        }
         for (key, name) in [("default_pool", &self.default_pool), ("forward_pool", &self.forward_pool)] {
             let exists = name.is_empty() || self.pools.iter().any(|pool| pool.name == *name);
             require(exists, key, format!("'{name}' is not the name of an entry in shaping.pools"))?;
@@ -280,7 +260,6 @@ mod tests {
     #[test]
     fn invalid_settings_are_named() {
         for (text, message) in [
-            ("connections = 0", "shaping.connections must be at least 1"),
             ("forward_pool = 'x'", "shaping.forward_pool 'x' is not the name of an entry in shaping.pools"),
             ("[[providers]]\nname = 'x'", "shaping.providers.mx must be set for 'x'"),
             ("[[pools]]\nname = 'x'\nehlo = 'a b'", "shaping.pools.ehlo 'a b' is not a host name"),

@@ -141,14 +141,17 @@ impl Keyring {
         Ok(stored(self.directory().data_key(), selector, &key))
     }
 
-    /// A selector such as `rsa-20270131`, with a number appended if that is taken.
+    /// A delegated selector if one is free. Otherwise one such as `rsa-20270131`, with a number appended if
+    /// that is taken.
     fn free_selector(&self, name: &Domain, algorithm: DkimAlgorithm) -> String {
         let (year, month, day) = time::OffsetDateTime::now_utc().to_calendar_date();
         let base = format!("{}-{year}{:02}{day:02}", algorithm.as_str(), u8::from(month));
         let directory = self.directory().read();
         let keys = directory.dkim_keys(name);
         let numbered = (2..keys.len() + 2).map(|number| format!("{base}-{number}"));
-        let mut candidates = std::iter::once(base.clone()).chain(numbered);
+        let delegated =
+            super::delegated_selectors(algorithm).into_iter().filter(|_| self.is_delegated.value());
+        let mut candidates = delegated.chain([base.clone()]).chain(numbered);
         candidates.find(|selector| keys.iter().all(|key| key.selector != *selector)).unwrap_or_default()
     }
 }

@@ -15,45 +15,33 @@ mod rotation;
 mod srs;
 
 pub use estafette_dkim::RecordProblem;
-pub use rotation::{Checked, check_record, is_removable, record_name, record_value, removable_ms};
+pub use rotation::{
+    Checked, check_record, delegated_selectors, is_removable, record_name, record_value, removable_ms,
+};
 
 use estafette_dkim::PrivateKey;
 use estafette_egress::Resolver;
 use estafette_node::Peers;
 use estafette_node::admission::{Pool, Shares};
-use estafette_types::{OutOfRange, TimeSpan, check_range};
+use estafette_types::{Current, TimeSpan, settings};
 use quick_cache::sync::Cache;
-use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Weak};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Notify};
 use tokio::task::JoinSet;
 
 /// The number of parsed keys that a node keeps. Each takes about 4 KiB.
 const PARSED_KEYS_MAX: usize = 4096;
 
-/// The `[dkim]` section of the settings file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Settings {
-    /// Whether outgoing mail is signed. Turn this off only if a relay host signs it.
-    pub sign: bool,
-    /// The interval at which the DNS is searched for the records of pending keys. Minimum: 1s.
-    pub check_interval: TimeSpan,
-}
-
-impl Default for Settings {
-    fn default() -> Settings {
-        Settings { sign: true, check_interval: TimeSpan::minutes(10) }
-    }
-}
-
-impl Settings {
-    /// Checks the ranges of all values.
-    ///
-    /// # Errors
-    /// [`OutOfRange`] for the first setting that is out of range.
-    pub fn validate(&self) -> Result<(), OutOfRange> {
-        check_range("dkim.check_interval", self.check_interval >= TimeSpan::seconds(1), "at least 1s")
+settings! {
+    /// The signing of outgoing mail (RFC 6376).
+    #[section("dkim")]
+    pub struct Settings {
+        /// Whether outgoing mail is signed. Turn this off only if a relay host signs it.
+        #[scope(Cluster)]
+        pub sign: bool = true,
+        /// The interval at which the DNS is searched for the records of pending keys.
+        #[scope(Cluster), at_least(TimeSpan::seconds(1))]
+        pub check_interval: TimeSpan = TimeSpan::minutes(10),
     }
 }
 
@@ -89,7 +77,11 @@ impl From<estafette_directory::Refusal> for Error {
 /// A node's access to the DKIM keys and the SRS secret.
 pub struct Keyring {
     this: Weak<Keyring>,
-    settings: Settings,
+    settings: Current<Settings>,
+    /// Whether new keys get the selectors that domains delegate by CNAME.
+    is_delegated: Current<bool>,
+    /// Restarts the jobs after a change of the settings.
+    reloaded: Arc<Notify>,
     peers: Arc<Peers>,
     resolver: Resolver,
     /// Private keys by their public half.
@@ -106,7 +98,9 @@ impl Keyring {
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Arc::new_cyclic(|this| Keyring {
             this: Weak::clone(this),
-            settings,
+            settings: Current::new(settings),
+            is_delegated: Current::default(),
+            reloaded: Arc::default(),
             peers,
             // A cached absence would hide a record that has just been published.
             resolver: resolver.uncached(),
@@ -119,7 +113,15 @@ impl Keyring {
 
     /// Whether outgoing mail is to be signed.
     pub fn signs(&self) -> bool {
-        self.settings.sign
+        self.settings.get().sign
+    }
+
+    /// Applies new settings. `is_delegated` says that new keys get the [`delegated_selectors`].
+    pub fn reload(&self, settings: Settings, is_delegated: bool) {
+        self.is_delegated.set(is_delegated);
+        if self.settings.update(settings) {
+            self.reloaded.notify_one();
+        }
     }
 
     /// The local replica of the directory.

@@ -4,7 +4,7 @@
 
 use crate::signing::keys::algorithm_of;
 use crate::signing::{Error, Keyring};
-use estafette_directory::{Change, DkimChange, DkimKey, DkimState, Refusal};
+use estafette_directory::{Change, DkimAlgorithm, DkimChange, DkimKey, DkimState, Refusal};
 use estafette_dkim::RecordProblem;
 use estafette_node::job::{Done, Job, JobResult, Jobs};
 use estafette_types::Domain;
@@ -29,6 +29,12 @@ pub struct Checked {
 /// The name of a key's TXT record, in A-labels and without the final dot.
 pub fn record_name(key: &DkimKey, domain: &Domain) -> String {
     format!("{}._domainkey.{}", key.selector, domain.to_ascii())
+}
+
+/// The two selectors that the keys of an algorithm take in turn, so that a domain can delegate their
+/// records once (decision 157).
+pub fn delegated_selectors(algorithm: DkimAlgorithm) -> [String; 2] {
+    ["a", "b"].map(|letter| format!("{}-{letter}", algorithm.as_str()))
 }
 
 /// The text of a key's TXT record. For RSA it is longer than one string of 255 bytes.
@@ -98,8 +104,10 @@ impl Keyring {
 
     /// Starts activating published keys at each `dkim.check_interval`.
     pub fn start(self: &Arc<Keyring>, jobs: &mut Jobs) {
-        let job = Job::every("dkim-activation", self.settings.check_interval.get()).on_control_leader();
-        jobs.add(job, self, Keyring::check_all_pending);
+        jobs.restart_on(&self.reloaded, self, |keyring, jobs| {
+            let job = Job::every("dkim-activation", keyring.settings.get().check_interval.get());
+            jobs.add(job.on_control_leader(), keyring, Keyring::check_all_pending);
+        });
     }
 
     async fn check_all_pending(self: Arc<Keyring>) -> JobResult {
@@ -135,7 +143,7 @@ impl Keyring {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use estafette_directory::{DkimAlgorithm, Sealed};
+    use estafette_directory::Sealed;
 
     #[test]
     fn only_a_retired_key_becomes_removable_and_only_after_a_week() {

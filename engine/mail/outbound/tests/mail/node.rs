@@ -306,7 +306,7 @@ pub(crate) fn router(relay: Option<RelayTarget>) -> Router {
 
 pub(crate) fn try_router(relay: Option<RelayTarget>) -> Result<Router, estafette_outbound::Error> {
     let mut routing = Routing { relay, ..Routing::new("mx.example.org") };
-    routing.delivery.direct = Some(false);
+    routing.delivery.direct = false;
     Router::new(estafette_egress::Net::new(&Default::default(), &Default::default()).unwrap(), routing)
 }
 

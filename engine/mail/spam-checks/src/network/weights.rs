@@ -4,6 +4,7 @@
 //! Invariant: a code by which lists refuse queries never counts, whatever the weights say.
 
 use crate::evidence::ListResponse;
+use estafette_types::setting::{Kind, SettingValue};
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -150,6 +151,12 @@ impl Blocklist {
             _ => return None,
         };
         Some(score.map_or(ListResponse::Refused(code), |score| ListResponse::Listed(code, score)))
+    }
+}
+
+impl SettingValue for Weight {
+    fn kind() -> Kind {
+        Kind::Text
     }
 }
 

@@ -12,8 +12,9 @@ use estafette_mailbox::AccountRef;
 use estafette_node::StreamTask;
 use estafette_node::admission::Permit;
 use estafette_raft::NodeId;
-use estafette_reactor::{Current, Error, Injector, Reloading};
+use estafette_reactor::{Error, Injector, Reloading};
 use estafette_types::AccountId;
+use estafette_types::Current;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
 //! The `[[smtp.milters]]` tables of the settings.
 
-use estafette_types::{OutOfRange, TimeSpan, check_range};
+use estafette_types::setting::{Kind, SettingValue};
+use estafette_types::{OutOfRange, TimeSpan, check_range, settings};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -18,28 +19,29 @@ pub(super) enum DefaultAction {
     Quarantine,
 }
 
-/// An external filter that speaks the milter protocol. The example settings describe the fields.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Milter {
-    pub(super) name: String,
-    pub(super) address: String,
-    pub(super) timeout: TimeSpan,
-    pub(super) default_action: DefaultAction,
-    pub(super) incoming: bool,
-    pub(super) submitted: bool,
-}
-
-impl Default for Milter {
-    fn default() -> Self {
-        Milter {
-            name: String::new(),
-            address: String::new(),
-            timeout: TimeSpan::seconds(30),
-            default_action: DefaultAction::Tempfail,
-            incoming: true,
-            submitted: true,
-        }
+settings! {
+    /// An external filter that speaks the milter protocol. Repeat the table for each. They see a message
+    /// in this order. The name and the address are examples.
+    #[section("smtp.milters")]
+    pub struct Milter {
+        /// The name in traces, logs and metrics.
+        #[scope(Node), example("rspamd")]
+        pub(super) name: String = String::new(),
+        /// The path of the milter's socket, or "host:port".
+        #[scope(Node), example("127.0.0.1:11332")]
+        pub(super) address: String = String::new(),
+        /// The time limit for one message. Maximum: 5m for all milters together.
+        #[scope(Node)]
+        pub(super) timeout: TimeSpan = TimeSpan::seconds(30),
+        /// The action if the milter fails or times out: "tempfail", "accept", "reject" or "quarantine".
+        #[scope(Node)]
+        pub(super) default_action: DefaultAction = DefaultAction::Tempfail,
+        /// Whether the milter sees mail from other servers. LMTP counts only with `filter.lmtp`.
+        #[scope(Node)]
+        pub(super) incoming: bool = true,
+        /// Whether the milter sees the mail that users send.
+        #[scope(Node)]
+        pub(super) submitted: bool = true,
     }
 }
 
@@ -64,5 +66,11 @@ impl Milter {
             )?;
         }
         Ok(())
+    }
+}
+
+impl SettingValue for DefaultAction {
+    fn kind() -> Kind {
+        Kind::Choice(&["accept", "tempfail", "reject", "quarantine"])
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod cold_tier;
 pub(crate) mod decide;
 mod margins;
 pub(crate) mod placement;
+pub(crate) mod shared_settings;
 
 use crate::seal::Sealed;
 use crate::store::membership_tables;

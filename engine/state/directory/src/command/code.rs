@@ -10,6 +10,23 @@ impl Change {
         matches!(self, Change::Owner { change: OwnerChange::ChangeWebmail(_), .. })
     }
 
+    /// Whether the audit log leaves the change out, because it only records progress or a finding.
+    pub(crate) fn is_bookkeeping(&self) -> bool {
+        match self {
+            Change::Hosting(change) => change.is_bookkeeping(),
+            Change::Certificate(change) => change.is_bookkeeping(),
+            Change::Erasure(_, step) => step.is_bookkeeping(),
+            Change::Credential(change) => change.is_bookkeeping(),
+            Change::Migration(change) => change.is_bookkeeping(),
+            Change::ImapImport { change, .. } => change.is_bookkeeping(),
+            Change::Webhook(change) => change.is_bookkeeping(),
+            Change::SharedSettings(change) => change.is_bookkeeping(),
+            Change::PublishDns(change) => change.replaced.is_empty(),
+            Change::Claim(crate::ClaimChange::NoteMx { .. }) => true,
+            _ => self.is_webmail_preference(),
+        }
+    }
+
     /// A stable action name for the audit log, such as `account.create`.
     pub fn code(&self) -> &'static str {
         match self {
@@ -93,6 +110,8 @@ impl Change {
             Change::SetRebalancing(_) => "cluster.rebalancing",
             Change::ColdTier(change) => change.code(),
             Change::Claim(change) => change.code(),
+            Change::SharedSettings(change) => change.code(),
+            Change::PublishDns(_) => "domain.dns.replace",
         }
     }
 }

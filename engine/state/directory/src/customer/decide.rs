@@ -63,6 +63,7 @@ impl Draft<'_> {
             created_ms: self.time_ms,
             created_by: self.actor.clone(),
             pool: None,
+            external_id: None,
         })
     }
 
@@ -92,6 +93,15 @@ impl Draft<'_> {
             }
             new.automatic &= *name == new.name;
             new.name.clone_from(name);
+        }
+        if let Some(id) = &fields.external_id {
+            if directory.format() < crate::FORMAT_V0_2 {
+                return Err(Refusal::FormatNotActive { format: crate::FORMAT_V0_2 });
+            }
+            crate::decide::check_text("external_id", id, true)?;
+            let given = Some(id.clone()).filter(|id| !id.is_empty());
+            self.audit.changed("external-id", new.external_id.as_ref(), given.as_ref());
+            new.external_id = given;
         }
         new.plan = fields.plan.unwrap_or(new.plan);
         new.extra_storage_bytes = fields.extra_storage_bytes.unwrap_or(new.extra_storage_bytes);

@@ -44,6 +44,8 @@ pub struct Customer {
     #[n(9)] pub created_by: String,
     /// The source address pool of all its mail, which overrides every other choice of a pool.
     #[n(10)] pub pool: Option<String>,
+    /// Its identifier in a billing system. Several customers may have the same one.
+    #[n(11)] pub external_id: Option<String>,
 }
 
 /// The argument of [`crate::Change::Customer`]. Only operators and resellers may make these changes.
@@ -91,6 +93,8 @@ pub struct CustomerFields {
     #[n(3)] pub extra_mailboxes: Option<u32>,
     /// Whether the customer is suspended.
     #[n(4)] pub suspended: Option<bool>,
+    /// The identifier in a billing system; an empty one removes it. It needs the format of version 0.2.
+    #[n(5)] pub external_id: Option<String>,
 }
 
 /// Why a change that concerns a customer was refused.

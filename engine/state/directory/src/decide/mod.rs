@@ -136,6 +136,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) time_ms: u64,
     /// See [`At::time_in_doubt`].
     pub(crate) time_in_doubt: bool,
+    pub(crate) author: Actor,
+    /// The name of the author.
     pub(crate) actor: String,
     /// Whether the actor has the permissions of an operator.
     pub(crate) by_operator: bool,
@@ -224,29 +226,7 @@ impl Directory {
                 self.drop_references(one.account, rows)?;
             }
         }
-        if matches!(&command.change, Change::Hosting(change) if change.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::Certificate(change) if change.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::Erasure(_, step) if step.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::Credential(change) if change.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::Migration(change) if change.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::ImapImport { change, .. } if change.is_bookkeeping()) {
-            return Ok(Ok(reply));
-        }
-        if matches!(&command.change, Change::Claim(crate::ClaimChange::NoteMx { .. })) {
-            return Ok(Ok(reply));
-        }
-        let is_progress = matches!(&command.change, Change::Webhook(change) if change.is_bookkeeping());
-        if is_progress || command.change.is_webmail_preference() {
+        if command.change.is_bookkeeping() {
             return Ok(Ok(reply));
         }
         let entry = AuditEntry {
@@ -329,6 +309,7 @@ impl Directory {
             directory: self,
             time_ms,
             time_in_doubt,
+            author: command.actor,
             actor,
             by_operator,
             reseller,
@@ -504,6 +485,8 @@ impl Draft<'_> {
             Change::SetShardMoveRate { kib_per_second } => self.set_shard_move_rate(*kib_per_second),
             Change::ActivateFormat { format } => Ok(self.activate_format(*format)),
             Change::SetRebalancing(rebalancing) => self.set_rebalancing(rebalancing),
+            Change::SharedSettings(change) => self.change_shared_settings(change),
+            Change::PublishDns(change) => self.publish_dns(change),
             Change::ColdTier(change) => self.change_cold_tier(*change),
             Change::ChangeFilter { scope, change } => self.change_filter(*scope, change),
             Change::SetBcc { account, local, to } => self.set_bcc(*account, local, to),

@@ -5,4 +5,5 @@ pub(crate) mod claims;
 pub(crate) mod decide;
 pub(crate) mod dkim;
 pub(crate) mod prefix;
+pub(crate) mod published;
 pub(crate) mod srs;

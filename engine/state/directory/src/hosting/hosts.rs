@@ -3,6 +3,7 @@
 //! Invariants:
 //! - A stored name counts only while the domain controls it, so no rename, deletion or restore
 //!   leaves one customer with the name of another.
+//! - With `public.domain_host_names`, a service without a stored name has the customary one.
 //! - A name is announced only while its last check has found that it works.
 
 use crate::command::Reply;
@@ -31,27 +32,45 @@ impl HostedDomain {
         self.manager_host.iter().chain(self.mail_hosts.values())
     }
 
-    /// Replaces the working names by those of `found` that the domain has.
-    fn with_working_hosts(self, found: &[WorkingHost]) -> HostedDomain {
-        let kept = found.iter().filter(|host| self.stored_hosts().any(|name| *name == host.name));
-        let working_hosts = kept.take(HostService::ALL.len()).cloned().collect();
-        HostedDomain { working_hosts, ..self }
+    fn stored_host(&self, service: HostService) -> Option<&Domain> {
+        match service {
+            HostService::Webmail => self.manager_host.as_ref(),
+            _ => self.mail_hosts.get(&service),
+        }
     }
 }
 
 impl Directory {
-    /// A domain's own host name for a service, whether or not it works.
-    pub fn own_host(&self, domain: DomainId, service: HostService) -> Option<&Domain> {
-        let record = self.domain(domain)?;
-        let stored = match service {
-            HostService::Webmail => record.manager_host.as_ref(),
-            _ => record.mail_hosts.get(&service),
+    /// The stored name of a service, or else the one that the settings give to every domain.
+    fn host_of(&self, record: &HostedDomain, service: HostService) -> Option<Domain> {
+        if let Some(stored) = record.stored_host(service) {
+            return Some(stored.clone());
+        }
+        let label = match service {
+            _ if !self.gives_host_names() => return None,
+            HostService::Webmail => "webmail",
+            HostService::Imap => "imap",
+            HostService::Pop => "pop",
+            HostService::Smtp => "smtp",
         };
-        stored.filter(|host| self.controls_host(domain, host))
+        Domain::parse(&format!("{label}.{}", record.name)).ok()
+    }
+
+    /// Replaces the working names of a domain by those of `found` that it has.
+    fn with_working_hosts(&self, record: HostedDomain, found: &[WorkingHost]) -> HostedDomain {
+        let names = HostService::ALL.map(|service| self.host_of(&record, service));
+        let kept = found.iter().filter(|host| names.iter().flatten().any(|name| *name == host.name));
+        let working_hosts = kept.take(HostService::ALL.len()).cloned().collect();
+        HostedDomain { working_hosts, ..record }
+    }
+
+    /// A domain's own host name for a service, whether or not it works.
+    pub fn own_host(&self, domain: DomainId, service: HostService) -> Option<Domain> {
+        self.host_of(self.domain(domain)?, service).filter(|host| self.controls_host(domain, host))
     }
 
     /// The own host names of a domain for all services, sorted and without duplicates.
-    pub fn own_hosts(&self, domain: DomainId) -> Vec<&Domain> {
+    pub fn own_hosts(&self, domain: DomainId) -> Vec<Domain> {
         let mut hosts: Vec<_> =
             HostService::ALL.into_iter().filter_map(|of| self.own_host(domain, of)).collect();
         hosts.sort_by(|one, other| one.as_str().cmp(other.as_str()));
@@ -59,23 +78,26 @@ impl Directory {
         hosts
     }
 
-    /// The domains that have stored host names.
+    /// The domains that may have host names of their own.
     pub fn domains_with_hosts(&self) -> Vec<DomainId> {
+        if self.gives_host_names() {
+            return self.domains.keys().copied().collect();
+        }
         self.domains_with_hosts.iter().copied().collect()
     }
 
     /// Those own host names of a domain that passed their last check.
     pub fn working_hosts(&self, domain: DomainId) -> impl Iterator<Item = &WorkingHost> {
         let found = self.domain(domain).into_iter().flat_map(|record| &record.working_hosts);
-        found.filter(move |host| self.controls_host(domain, &host.name))
+        found.filter(move |host| self.own_hosts(domain).contains(&host.name))
     }
 
     /// The own host name that a domain's users are given for a service. The customer controls where
     /// it leads.
     pub fn working_host(&self, domain: DomainId, service: HostService) -> Option<&WorkingHost> {
         let name = self.own_host(domain, service)?;
-        self.working_hosts(domain)
-            .find(|host| host.name == *name && host.only_for.is_none_or(|of| of == service))
+        let mut found = self.domain(domain)?.working_hosts.iter();
+        found.find(|host| host.name == name && host.only_for.is_none_or(|of| of == service))
     }
 
     /// Whether `host` is directly below one of the domain's names, and is no other hosted domain. A claim
@@ -87,7 +109,7 @@ impl Directory {
 
     /// Whether `host` is an own host name of any domain.
     pub(crate) fn is_own_host(&self, host: &Domain) -> bool {
-        self.zone_of_host(host).is_some_and(|domain| self.own_hosts(domain).contains(&host))
+        self.zone_of_host(host).is_some_and(|domain| self.own_hosts(domain).contains(host))
     }
 
     fn zone_of_host(&self, host: &Domain) -> Option<DomainId> {
@@ -106,7 +128,7 @@ impl Draft<'_> {
         if let Some(host) = host.filter(|host| !self.directory.controls_host(domain, host)) {
             return Err(Refusal::InvalidDomain { name: host.to_string() });
         }
-        let before = self.directory.own_host(domain, service);
+        let before = record.stored_host(service).filter(|host| self.directory.controls_host(domain, host));
         match service {
             HostService::Webmail => self.audit.changed("manager-host", before, host),
             HostService::Imap => self.audit.changed("imap-host", before, host),
@@ -120,7 +142,7 @@ impl Draft<'_> {
             record.mail_hosts.extend(host.map(|host| (service, host.clone())));
         }
         let found = std::mem::take(&mut record.working_hosts);
-        self.put(record.with_working_hosts(&found));
+        self.put(self.directory.with_working_hosts(record, &found));
         Ok(Reply::Done)
     }
 
@@ -130,7 +152,7 @@ impl Draft<'_> {
         found: &[WorkingHost],
     ) -> Result<Reply, Refusal> {
         let record = self.edit_domain(domain)?;
-        self.put(record.with_working_hosts(found));
+        self.put(self.directory.with_working_hosts(record, found));
         Ok(Reply::Done)
     }
 }

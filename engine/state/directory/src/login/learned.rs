@@ -40,7 +40,7 @@ impl Directory {
         let customer = server_name.filter(|_| migrating.peek().is_some()).and_then(|name| {
             let (_, domain) = self.closest_hosted(name)?;
             let host = Domain::parse(name).ok()?;
-            self.customer_of_domain(domain).filter(|_| self.own_hosts(domain).contains(&&host))
+            self.customer_of_domain(domain).filter(|_| self.own_hosts(domain).contains(&host))
         });
         migrating.any(|id| customer.is_none() || self.customer_of_domain(id) == customer)
     }

@@ -215,7 +215,7 @@ impl Directory {
     pub fn openid_customer_at(&self, host: &str) -> Option<CustomerId> {
         let host = Domain::parse(host).ok()?;
         let domain = self.domain_named(&Domain::parse(host.as_str().split_once('.')?.1).ok()?)?;
-        self.own_hosts(domain.id).contains(&&host).then_some(domain.customer)
+        self.own_hosts(domain.id).contains(&host).then_some(domain.customer)
     }
 
     /// Whether any provider's access tokens are accepted.

@@ -39,6 +39,7 @@ impl Directory {
             | Change::SetShardMoveRate { .. }
             | Change::ActivateFormat { .. }
             | Change::ColdTier(_)
+            | Change::SharedSettings(_)
             | Change::SetRebalancing(_) => None,
             Change::CreateDomain(NewDomain { plan_source, .. }) => match plan_source {
                 PlanSource::Plan(_) | PlanSource::Customer(_) => None,
@@ -57,6 +58,7 @@ impl Directory {
             Change::Claim(ClaimChange::Prove { domain, .. } | ClaimChange::NoteMx { domain, .. }) => {
                 Some(*domain)
             }
+            Change::PublishDns(change) => self.names.get(&change.name).copied(),
             Change::Claim(ClaimChange::Displace(name)) => self.names.get(name).copied(),
             Change::Hosting(change) => self.domain_of_hosting(change),
             Change::Migration(change) if change.account().is_none() => change.domain(),
@@ -375,6 +377,7 @@ fn administrator_may(change: &Change) -> bool {
         | Change::ChangeMembers { .. }
         | Change::CreateAlias(_)
         | Change::Dkim { .. }
+        | Change::PublishDns(_)
         | Change::SignIn { .. }
         | Change::ChangeAlias { .. }
         | Change::DeleteAlias { .. }

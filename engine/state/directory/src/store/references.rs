@@ -81,7 +81,7 @@ macro_rules! references {
 }
 
 references! {
-    (), String, Domain, [u8; 32], NodeId, PlanId, ShardId => |_, _| true;
+    (), u64, String, Domain, [u8; 32], NodeId, PlanId, ShardId => |_, _| true;
     AccountId => |id, ids| ids.account(*id).map(|new| *id = new).is_some();
     DomainId => |id, ids| ids.domain(*id).map(|new| *id = new).is_some();
     AliasId => |id, ids| ids.alias(*id).map(|new| *id = new).is_some();

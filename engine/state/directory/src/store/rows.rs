@@ -36,6 +36,23 @@ pub trait Rows {
     fn delete_range(&mut self, range: Range<Vec<u8>>) -> Result<(), Error>;
 }
 
+/// Discards all rows, for changes to a copy of the directory that is only in memory.
+pub struct NoRows;
+
+impl Rows for NoRows {
+    fn put(&mut self, _: Vec<u8>, _: Vec<u8>) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn delete(&mut self, _: Vec<u8>) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn delete_range(&mut self, _: Range<Vec<u8>>) -> Result<(), Error> {
+        Ok(())
+    }
+}
+
 /// A callback that gets a key and a value, and returns whether to continue.
 pub type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<bool, Error> + 'a;
 
@@ -111,6 +128,7 @@ macro_rules! keys {
 keys! {
     (): |()| &[], |bytes| bytes.is_empty().then_some(());
     [u8; 32]: |hash| hash, |bytes| bytes.try_into().ok();
+    u64: |number| &number.to_be_bytes(), |bytes| bytes.try_into().ok().map(u64::from_be_bytes);
     String: |text| text.as_bytes(), |bytes| String::from_utf8(bytes.to_vec()).ok();
     Domain: |name| name.as_str().as_bytes(), |bytes| String::from_key(bytes)?.try_into().ok();
 }

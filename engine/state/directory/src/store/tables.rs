@@ -17,12 +17,14 @@ use crate::account::user_rules::UserRules;
 use crate::authorship::Authors;
 use crate::authorship::servers::ServerAuthors;
 use crate::budget::CustomerBudgets;
+use crate::cluster::shared_settings::{SettingsRevision, SettingsState, SharedSetting};
 use crate::cluster::{Cluster, ClusterNode, ClusterOptions, FormerNode, JoinToken, Placement, ShardMove};
 use crate::customer::Customer;
 use crate::destinations::names::{self, FormerName, FormerNamesByAge, LocalName};
 use crate::destinations::redirects::{self, Redirects};
 use crate::domain::certificates::{CertifiedHost, NodeNames};
 use crate::domain::dkim::DkimKey;
+use crate::domain::published::PublishedRecords;
 use crate::domain::srs::SrsSettings;
 use crate::erasure::Erasure;
 use crate::error::Error;
@@ -160,9 +162,18 @@ tables! {
         5 Srs(SrsSettings) in srs;
         6 ClusterCredentials(ClusterCredentials) in cluster_credentials;
         7 ProviderBranding(Branding) in provider_branding;
+        8 SettingsState(SettingsState) in settings_state;
     }
 
     tables {
+        17 SharedSetting(String => SharedSetting) in shared_settings: BTreeMap<String, SharedSetting> {
+            ..Table::SERVER
+        }
+        18 SettingsRevision(u64 => SettingsRevision) in settings_history: BTreeMap<u64, SettingsRevision> {
+            ..Table::SERVER
+        }
+        19 PublishedRecords(Domain => PublishedRecords)
+        in published_records: BTreeMap<Domain, PublishedRecords> { ..Table::SERVER }
         20 Cluster(() => Cluster) in cluster: BTreeMap<(), Cluster> { ..Table::MEMBERSHIP }
         21 Node(NodeId => ClusterNode) by id in nodes: BTreeMap<NodeId, ClusterNode> { ..Table::MEMBERSHIP }
         22 FormerNode(NodeId => FormerNode) by id in former_nodes: BTreeMap<NodeId, FormerNode> {

@@ -18,6 +18,7 @@ mod migration;
 mod openid;
 mod responses;
 mod roles;
+mod shared_settings;
 mod webhooks;
 
 use super::*;
@@ -413,6 +414,7 @@ fn all_records() -> Vec<Record> {
         openid::records(),
         budgets::records(),
         cut_offs::records(),
+        shared_settings::records(),
     ]
     .concat()
 }
@@ -696,6 +698,7 @@ fn commands() {
         cold_tier::changes(),
         claims::changes(),
         budgets::changes(),
+        shared_settings::changes(),
     ]
     .concat();
     let kinds: HashSet<_> = changes.iter().map(discriminant).collect();

@@ -22,6 +22,41 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Lists what the customers use, for a billing system. The sort keys are `created` (the default) and
+    /// `name`. The search also finds an external ID.
+    ListCustomerUsage() {
+        route: GET "/customer-usage",
+        query: ListQuery,
+        request: none,
+        response: 200 page(CustomerUsage),
+        subject: None,
+        who: Seller,
+        token: Area(Domains),
+        open_to: [BillingToken],
+        recent_sign_in: Never,
+        audit: Nothing,
+        duration: Short,
+        served: AfterBarrier,
+    }
+
+    /// Brings plans, customers, domains, accounts and aliases to a declared state, and returns the
+    /// difference. A state with an error changes nothing; the error's field names the entry, as in
+    /// `accounts[7]`.
+    ApplyState() {
+        route: POST "/apply",
+        query: none,
+        request: json(DeclaredState),
+        response: 200 json(AppliedState),
+        subject: None,
+        who: Operator,
+        token: AllAreas,
+        open_to: [],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: AfterBarrier,
+    }
+
     /// Creates a customer without domains. A customer that a reseller creates belongs to that
     /// reseller.
     CreateCustomer() {

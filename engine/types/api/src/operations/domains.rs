@@ -191,6 +191,23 @@ operations! {
         served: AfterBarrier,
     }
 
+    /// Publishes the records of a domain or domain alias at `dns_update.server` now, and says what has
+    /// become of each. The server also does this by itself, but then replaces no record of somebody else.
+    PublishDomainDns(domain: String) {
+        route: POST "/domains/{domain}/dns/publication",
+        query: none,
+        request: json(DnsPublicationRequest),
+        response: 200 json(DnsPublication),
+        subject: Domain,
+        who: Administrator,
+        token: Area(Domains),
+        open_to: [DomainToken],
+        recent_sign_in: Always,
+        audit: Directory,
+        duration: Long,
+        served: AfterBarrier,
+    }
+
     /// Looks up the published records, and returns what is wrong with them. A pending DKIM key
     /// whose record is found becomes active, and the domain's own host names are announced if they
     /// work.

@@ -47,6 +47,7 @@ mod queue;
 mod reports;
 mod sending;
 mod sessions;
+mod settings;
 mod sign_in;
 mod signing;
 mod support;
@@ -73,6 +74,6 @@ macro_rules! export {
 export! {
     access, accounts, aliases, audit, backups, branding, certificates, cluster, credentials,
     customers, deleted, domains, erasures, filter, leavers, mailboxes, message_log, monitoring,
-    operators, plans, quarantine, queue, reports, sending, sessions, sign_in, signing, support,
+    operators, plans, quarantine, queue, reports, sending, sessions, settings, sign_in, signing, support,
     user_rules, webhooks,
 }

@@ -13,12 +13,16 @@ fn small(kind: Kind) -> ServerConfig {
     config
 }
 
+fn too_large(size: u64) -> String {
+    format!("552 5.3.4 Message size exceeds fixed limit of 1000 bytes: it has at least {size}")
+}
+
 #[test]
 fn messages_over_a_limit() {
     let cases = [
         (format!("\r\n{}", "x".repeat(101)), "554 5.6.0 Error: message contains a line that is too long"),
         ("Header: x\r\n".repeat(30), "552 5.3.4 Error: message header size exceeds limit"),
-        (format!("\r\n{}", "line of text\r\n".repeat(80)), "552 5.3.4 Message size exceeds fixed limit"),
+        (format!("\r\n{}", "line of text\r\n".repeat(80)), &too_large(1124)),
         ("\r\n\0.".to_owned(), "554 5.6.0 Error: message contains a line of only dots and NUL characters"),
     ];
     for (body, reply) in cases {
@@ -45,7 +49,7 @@ fn lmtp_reports_errors_per_recipient() {
     assert!(driver.text().ends_with(&"550 5.6.11 Error: message contains bare <CR> or <LF>\r\n".repeat(2)));
     let input = format!("LHLO c\r\n{}DATA\r\n\r\n{}", &START[8..], "many\r\n".repeat(1000));
     let driver = run(&small(Kind::Lmtp), input.as_bytes(), 10_000);
-    assert!(driver.text().ends_with(&"552 5.3.4 Message size exceeds fixed limit\r\n".repeat(2)));
+    assert!(driver.text().ends_with(&format!("{}\r\n", too_large(1500)).repeat(2)));
     assert!(driver.closed);
 }
 
@@ -54,14 +58,10 @@ fn floods_are_cut_off() {
     for step in [1, 100, 10_000] {
         let input = format!("{START}DATA\r\n\r\n{}", "many\r\n".repeat(1000));
         let driver = run(&small(Kind::Mx), input.as_bytes(), step);
-        assert!(
-            driver.closed
-                && driver.text().ends_with(
-                    "354 End data with <CR><LF>.<CR><LF>\r\n552 5.3.4 Message size exceeds fixed limit\r\n"
-                )
-        );
+        let end = format!("354 End data with <CR><LF>.<CR><LF>\r\n{}\r\n", too_large(1500));
+        assert!(driver.closed && driver.text().ends_with(&end));
         let driver = run(&small(Kind::Mx), format!("{START}BDAT 4294967296 LAST\r\n").as_bytes(), step);
-        assert!(driver.closed && driver.text().ends_with("552 5.3.4 Message size exceeds fixed limit\r\n"));
+        assert!(driver.closed && driver.text().ends_with(&format!("{}\r\n", too_large(4_294_967_296))));
         let driver = run(&small(Kind::Mx), format!("{START}BDAT x\r\n").as_bytes(), step);
         assert!(driver.closed && driver.text().ends_with("521 5.5.4 Syntax: BDAT count [LAST]\r\n"));
     }

@@ -336,7 +336,7 @@ fn pipelined_data_without_recipients() {
         C: MAIL FROM:<full@example.org>
         S: 452 4.3.1 insufficient system storage
         C: MAIL FROM:<a@example.org> SIZE=52428801
-        S: 552 5.3.4 Message size exceeds fixed limit
+        S: 552 5.3.4 Message size exceeds fixed limit of 52428800 bytes: it has at least 52428801
         C: MAIL FROM:<a@example.org>
         S: 250 2.1.0 Ok
         C: RCPT TO:<nodisk@example.org>

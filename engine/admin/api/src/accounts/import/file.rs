@@ -103,7 +103,7 @@ struct FileImport {
 impl FileImport {
     fn run(mut self, body: Body, naming: &Naming) -> Result<wire::ImportedFile, ApiError> {
         let limits = Limits {
-            message_bytes: usize::try_from(self.api.message_max_bytes).unwrap_or(usize::MAX),
+            message_bytes: usize::try_from(self.api.message_max_bytes.value()).unwrap_or(usize::MAX),
             batch_messages: wire::batch::MESSAGES_MAX,
             batch_bytes: import::BATCH_BYTES,
         };

@@ -122,7 +122,7 @@ async fn add(
     let (body, _permit) =
         messages::body(&api, account, request, batch::MEDIA_TYPE, messages::batch_max_bytes(&api)).await?;
     let mut messages = Vec::new();
-    for (header, body) in batch::parse(body, api.message_max_bytes)? {
+    for (header, body) in batch::parse(body, api.message_max_bytes.value())? {
         messages.push(SourceMessage {
             key: key(&header.id)?,
             uid: header.uid.and_then(Uid::new),

@@ -192,12 +192,11 @@ async fn show_client_settings(
         && if ports.imaps.is_some() { permitted.imap } else { permitted.pop3 };
     let escaped = utf8_percent_encode(&address, NON_ALPHANUMERIC).to_string();
     let limits = &directory.domain_sending(domain).limits;
+    let server_limit = api.message_max_bytes.value();
     Ok(Json(wire::ClientSettings {
         username: account.username.to_string(),
         servers: servers.collect(),
-        message_max_bytes: limits
-            .effective(SendingLimit::MessageSize, api.message_max_bytes)
-            .min(api.message_max_bytes),
+        message_max_bytes: limits.effective(SendingLimit::MessageSize, server_limit).min(server_limit),
         needs_app_password: directory.has_second_factor(account.id),
         apple_profile_path: has_profile.then(|| format!("/mail/profile.mobileconfig?emailaddress={escaped}")),
         dav_url: api.public.url_at(&hosts.web, estafette_dav_server::ROOT).filter(|_| permitted.dav),

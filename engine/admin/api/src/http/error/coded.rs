@@ -29,6 +29,11 @@ impl Coded {
         Coded::new(StatusCode::UNPROCESSABLE_ENTITY, code, message).field(field)
     }
 
+    /// Begins the message with what it is about.
+    pub(crate) fn about(self, subject: &str) -> Coded {
+        Coded { message: format!("{subject}: {}", self.message), ..self }
+    }
+
     /// Names the field or query parameter that is at fault.
     pub(crate) fn field(self, field: impl Into<String>) -> Coded {
         Coded { field: Some(field.into()), ..self }

@@ -22,7 +22,7 @@ impl ApiError {
     }
 
     /// Describes the error for the client. The cause of an internal error is logged instead.
-    pub(super) fn into_coded(self) -> Coded {
+    pub(crate) fn into_coded(self) -> Coded {
         let (status, code) = self.status_and_code();
         if status == StatusCode::INTERNAL_SERVER_ERROR {
             tracing::error!(error = %self, "API request failed");

@@ -35,7 +35,7 @@ async fn new_secret(
     let login = login_name(&api.directory(), &account);
     let directory = api.directory();
     let brand = directory.branding(directory.customer_of_account(account.id));
-    let uri = totp::uri(&secret, brand.name.unwrap_or(api.public.hostname()), &login)
+    let uri = totp::uri(&secret, brand.name.unwrap_or(&api.public.hostname()), &login)
         .ok_or(ApiError::Unexpected)?;
     Ok(Json(wire::SecondFactorSecret { secret: totp::encode(&secret), uri }))
 }

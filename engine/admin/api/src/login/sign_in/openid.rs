@@ -67,13 +67,13 @@ fn check_origin(api: &Api, origin: &str, account: &Account) -> Result<(), ApiErr
     let directory = api.directory();
     let host = origin.split("://").nth(1).and_then(|rest| rest.split(':').next()).unwrap_or_default();
     let is_safe = directory.openid_provider_of(account).is_some_and(|one| one.customer.is_some())
-        || [api.public.hostname(), "localhost"].iter().any(|own| own.eq_ignore_ascii_case(host))
+        || [&api.public.hostname(), "localhost"].iter().any(|own| own.eq_ignore_ascii_case(host))
         || directory.openid_customer_at(host).is_some_and(|id| directory.is_confined_to(account, id));
     if is_safe {
         return Ok(());
     }
     let code = "oidc-foreign-host";
-    let own = api.public.hostname();
+    let own = &api.public.hostname();
     let message = format!("this account cannot use single sign-on under this host name; sign in at {own}");
     Err(Coded::new(StatusCode::FORBIDDEN, code, message).value("host", own.to_owned()).into())
 }

@@ -89,6 +89,11 @@ export default function Backups() {
         ),
     },
   ];
+  const setUp = (
+    <Button variant="primary" to="/operator/configuration/backup">
+      {t('health-set-up')}
+    </Button>
+  );
   const actions = query.data?.repository && (
     <>
       <Button
@@ -129,7 +134,7 @@ export default function Backups() {
             </>
           ) : (
             <Card>
-              <Empty icon={ArchiveRestore} title={t('backups-unset')}>
+              <Empty icon={ArchiveRestore} title={t('backups-unset')} action={setUp}>
                 {t('backups-unset-help')}
               </Empty>
             </Card>

@@ -1,7 +1,7 @@
 backups-help = Backups of the whole cluster. Each one is complete, and stores only what has changed.
 backups-own-help = Bring back messages, a folder or everything from one of the server’s backups.
 backups-unset = Backups are not set up
-backups-unset-help = Replication does not protect against deletion. Make a key with “estafette backup key”, set backup.repository and backup.key_file in the settings, and restart the node.
+backups-unset-help = Replication does not protect against deletion. Choose a repository for the backups.
 backups-none = No backups
 backups-none-help = The server has no backup from which you can restore mail.
 backups-unreadable = The repository cannot be read

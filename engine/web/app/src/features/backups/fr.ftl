@@ -1,7 +1,7 @@
 backups-help = Les sauvegardes de tout le cluster. Chacune est complète et n’enregistre que ce qui a changé.
 backups-own-help = Récupérez des messages, un dossier ou tout le compte depuis une sauvegarde du serveur.
 backups-unset = Les sauvegardes ne sont pas configurées
-backups-unset-help = La réplication ne protège pas d’une suppression. Créez une clé avec « estafette backup key », renseignez backup.repository et backup.key_file dans les réglages, puis redémarrez le nœud.
+backups-unset-help = La réplication ne protège pas d’une suppression. Choisissez un dépôt pour les sauvegardes.
 backups-none = Aucune sauvegarde
 backups-none-help = Le serveur n’a aucune sauvegarde depuis laquelle restaurer du courrier.
 backups-unreadable = Le dépôt est illisible

@@ -1,4 +1,4 @@
-import { api, call, type Schemas } from '@/api';
+import { api, call, useGet, type Schemas } from '@/api';
 import { useT } from '@/i18n';
 import {
   Badge,
@@ -33,6 +33,8 @@ export default function Certificates() {
   const t = useT();
   const [dialog, setDialog] = useState<'request' | 'upload'>();
   const close = () => setDialog(undefined);
+  const settings = useGet('/settings').data?.items;
+  const isAcmeOff = settings?.some(({ key, value }) => key === 'acme.enabled' && !value);
   const renew = (row: Certificate) =>
     call(api.POST('/certificate-requests', { body: { name: row.id, renew: true } }));
   const rollOver = async ({ id: name }: Certificate) => {
@@ -94,9 +96,15 @@ export default function Certificates() {
       <Button icon={Upload} onPress={() => setDialog('upload')}>
         {t('certificates-upload')}
       </Button>
-      <Button variant="primary" icon={Plus} onPress={() => setDialog('request')}>
-        {t('certificates-request')}
-      </Button>
+      {isAcmeOff ? (
+        <Button variant="primary" to="/operator/configuration/acme">
+          {t('certificates-set-up')}
+        </Button>
+      ) : (
+        <Button variant="primary" icon={Plus} onPress={() => setDialog('request')}>
+          {t('certificates-request')}
+        </Button>
+      )}
     </>
   );
   return (

@@ -15,6 +15,7 @@ certificates-source-imported = Uploaded
 certificates-source-acme = Automatic (ACME)
 certificates-empty = No certificates
 certificates-empty-help = Request one for a host name that points at this server, or upload your own.
+certificates-set-up = Set up automatic certificates
 certificates-request = Request a certificate
 certificates-request-submit = Request
 certificates-requested = Requested. The result will appear in the list.
@@ -35,7 +36,7 @@ certificates-delete-title = { $count ->
    *[other] Delete { $count } certificates?
 }
 certificates-delete-body = The private key is deleted too. Until there is a new certificate, clients will see a warning for: { $names }. Withdraw any TLSA records of the key first.
-error-acme-disabled = Automatic certificates are switched off. Enable them in the [acme] section of the settings file, or upload a certificate.
+error-acme-disabled = Automatic certificates are switched off. The operator can switch them on under Configuration, or upload a certificate.
 error-rollover-refused = The key cannot be replaced now. If the host has TLSA records, they must include the next key. After failed orders or DNS errors, try again later.
 error-unknown-certificate = The server manages no certificate for this name. Use one of its host names, or a hosted domain.
 error-unusable-certificate = These files cannot be used. Both must be in PEM format, the certificate must be current and name a host, and the key must belong to it.

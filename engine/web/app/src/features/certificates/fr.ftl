@@ -15,6 +15,7 @@ certificates-source-imported = Importé
 certificates-source-acme = Automatique (ACME)
 certificates-empty = Aucun certificat
 certificates-empty-help = Demandez-en un pour un nom d’hôte qui pointe vers ce serveur, ou importez le vôtre.
+certificates-set-up = Configurer les certificats automatiques
 certificates-request = Demander un certificat
 certificates-request-submit = Demander
 certificates-requested = Demande envoyée. Le résultat apparaîtra dans la liste.
@@ -35,7 +36,7 @@ certificates-delete-title = { $count ->
    *[other] Supprimer { $count } certificats ?
 }
 certificates-delete-body = La clé privée est également supprimée. En attendant un nouveau certificat, les clients verront un avertissement pour : { $names }. Retirez d’abord les éventuels enregistrements TLSA de cette clé.
-error-acme-disabled = Les certificats automatiques sont désactivés. Activez-les dans la section [acme] du fichier de configuration, ou importez un certificat.
+error-acme-disabled = Les certificats automatiques sont désactivés. L’opérateur peut les activer sous Configuration, ou importer un certificat.
 error-rollover-refused = La clé ne peut pas être remplacée maintenant. Si l’hôte a des enregistrements TLSA, ils doivent contenir la prochaine clé. Après des demandes échouées ou une erreur DNS, réessayez plus tard.
 error-unknown-certificate = Le serveur ne gère aucun certificat pour ce nom. Indiquez l’un de ses noms d’hôte ou un domaine hébergé.
 error-unusable-certificate = Ces fichiers sont inutilisables. Ils doivent être au format PEM, le certificat doit être en cours de validité et désigner un hôte, et la clé doit lui correspondre.

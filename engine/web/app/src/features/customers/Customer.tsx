@@ -97,6 +97,7 @@ function Usage({ customer }: { customer: Customer }) {
           items={[
             [t('customers-extra-storage'), f.size(customer.extra_storage_bytes)],
             [t('customers-extra-mailboxes'), f.number(customer.extra_mailboxes)],
+            Boolean(customer.external_id) && [t('customers-external-id'), customer.external_id],
             [t('domains-administrator'), customer.administrator ?? t('none')],
             Boolean(customer.reseller) && [t('resellers-reseller'), customer.reseller],
           ]}

@@ -4,6 +4,7 @@ customers-create = New customer
 customers-empty = No customers yet
 customers-empty-help = Create a customer, then add its domains.
 customers-extra-storage = Extra storage
+customers-external-id = External ID
 customers-extra-mailboxes = Extra mailboxes
 customers-no-plan = The plan was deleted
 customers-suspended-help = Nobody can sign in to this customer’s domains, and senders are told to try again later.

@@ -4,6 +4,7 @@ customers-create = Nouveau client
 customers-empty = Aucun client pour l’instant
 customers-empty-help = Créez un client, puis ajoutez ses domaines.
 customers-extra-storage = Stockage supplémentaire
+customers-external-id = Identifiant externe
 customers-extra-mailboxes = Boîtes aux lettres supplémentaires
 customers-no-plan = L’offre a été supprimée
 customers-suspended-help = Personne ne peut se connecter aux domaines de ce client, et les expéditeurs sont invités à réessayer plus tard.

@@ -149,7 +149,7 @@ health-domains-dns-failed = { $count ->
 }
 health-backup-configured = Backups are set up.
 health-backup-configured-step = Set up backups
-health-backup-configured-failed = No backups are taken. Set backup.repository in the settings file.
+health-backup-configured-failed = No backups are taken. Replication does not protect against deletion.
 health-backup-readable = The backup repository can be read.
 health-backup-readable-failed = The backup repository cannot be read.
 health-backup-succeeded = No backup is failing.
@@ -171,13 +171,33 @@ health-cold-mail-failed = { $count ->
 health-scanner-configured = A virus scanner is set up.
 health-scanner-configured-step = Set up a virus scanner
 health-scanner-configured-failed = { $count ->
-    [one] No virus scanner is set up on node { $names }. Set filter.antivirus in its settings file.
-   *[other] No virus scanner is set up on nodes { $names }. Set filter.antivirus in their settings files.
+    [one] No virus scanner is set up on node { $names }. Its mail is not scanned.
+   *[other] No virus scanner is set up on nodes { $names }. Their mail is not scanned.
 }
 health-scanner-responding = The virus scanner responds.
 health-scanner-responding-failed = { $count ->
     [one] The virus scanner of node { $names } does not respond. Check that clamd is running.
    *[other] The virus scanners of nodes { $names } do not respond. Check that clamd is running.
+}
+health-settings-files = No settings file differs from the cluster.
+health-settings-files-failed = { $count ->
+    [one] The settings file of node { $names } differs in a shared setting. Make the files agree, or remove the key from them.
+   *[other] The settings files of nodes { $names } differ in a shared setting. Make the files agree, or remove the key from them.
+}
+health-settings-usable = Every node can use the shared settings.
+health-settings-usable-failed = { $count ->
+    [one] Node { $names } cannot use a shared setting. Correct the value, or the node’s settings file.
+   *[other] Nodes { $names } cannot use a shared setting. Correct the value, or their settings files.
+}
+health-settings-restart = No setting waits for a restart.
+health-settings-restart-failed = { $count ->
+    [one] A change in the settings file of node { $names } takes effect only when the node is restarted.
+   *[other] Changes in the settings files of nodes { $names } take effect only when the nodes are restarted.
+}
+health-client-addresses = The nodes see the addresses of other mail servers.
+health-client-addresses-failed = { $count ->
+    [one] Most incoming mail reaches node { $names } from private addresses, which the spam filter trusts. If a load balancer hides the senders’ addresses, make it keep them or use the PROXY protocol.
+   *[other] Most incoming mail reaches nodes { $names } from private addresses, which the spam filter trusts. If a load balancer hides the senders’ addresses, make it keep them or use the PROXY protocol.
 }
 health-jobs = No background job is failing.
 health-jobs-failed = { $count ->

@@ -148,7 +148,7 @@ health-domains-dns-failed = { $count ->
 }
 health-backup-configured = Les sauvegardes sont configurées.
 health-backup-configured-step = Configurer les sauvegardes
-health-backup-configured-failed = Aucune sauvegarde n’est faite. Renseignez backup.repository dans le fichier de configuration.
+health-backup-configured-failed = Aucune sauvegarde n’est faite. La réplication ne protège pas d’une suppression.
 health-backup-readable = Le dépôt des sauvegardes est lisible.
 health-backup-readable-failed = Le dépôt des sauvegardes est illisible.
 health-backup-succeeded = Aucune sauvegarde n’est en échec.
@@ -170,13 +170,33 @@ health-cold-mail-failed = { $count ->
 health-scanner-configured = Un antivirus est configuré.
 health-scanner-configured-step = Configurer un antivirus
 health-scanner-configured-failed = { $count ->
-    [one] Aucun antivirus n’est configuré sur le nœud { $names }. Renseignez filter.antivirus dans son fichier de configuration.
-   *[other] Aucun antivirus n’est configuré sur les nœuds { $names }. Renseignez filter.antivirus dans leurs fichiers de configuration.
+    [one] Aucun antivirus n’est configuré sur le nœud { $names }. Son courrier n’est pas analysé.
+   *[other] Aucun antivirus n’est configuré sur les nœuds { $names }. Leur courrier n’est pas analysé.
 }
 health-scanner-responding = L’antivirus répond.
 health-scanner-responding-failed = { $count ->
     [one] L’antivirus du nœud { $names } ne répond pas. Vérifiez que clamd fonctionne.
    *[other] Les antivirus des nœuds { $names } ne répondent pas. Vérifiez que clamd fonctionne.
+}
+health-settings-files = Aucun fichier de configuration ne diffère du cluster.
+health-settings-files-failed = { $count ->
+    [one] Le fichier de configuration du nœud { $names } diffère sur un réglage partagé. Accordez les fichiers, ou retirez-en la clé.
+   *[other] Les fichiers de configuration des nœuds { $names } diffèrent sur un réglage partagé. Accordez les fichiers, ou retirez-en la clé.
+}
+health-settings-usable = Chaque nœud peut utiliser les réglages partagés.
+health-settings-usable-failed = { $count ->
+    [one] Le nœud { $names } ne peut pas utiliser un réglage partagé. Corrigez la valeur, ou le fichier de configuration du nœud.
+   *[other] Les nœuds { $names } ne peuvent pas utiliser un réglage partagé. Corrigez la valeur, ou leurs fichiers de configuration.
+}
+health-settings-restart = Aucun réglage n’attend un redémarrage.
+health-settings-restart-failed = { $count ->
+    [one] Une modification du fichier de configuration du nœud { $names } ne prendra effet qu’à son redémarrage.
+   *[other] Des modifications des fichiers de configuration des nœuds { $names } ne prendront effet qu’à leur redémarrage.
+}
+health-client-addresses = Les nœuds voient les adresses des autres serveurs de messagerie.
+health-client-addresses-failed = { $count ->
+    [one] L’essentiel du courrier entrant parvient au nœud { $names } depuis des adresses privées, auxquelles le filtre antispam se fie. Si un répartiteur de charge masque les adresses des expéditeurs, faites-les-lui conserver ou utilisez le protocole PROXY.
+   *[other] L’essentiel du courrier entrant parvient aux nœuds { $names } depuis des adresses privées, auxquelles le filtre antispam se fie. Si un répartiteur de charge masque les adresses des expéditeurs, faites-les-lui conserver ou utilisez le protocole PROXY.
 }
 health-jobs = Aucune tâche de fond n’est en échec.
 health-jobs-failed = { $count ->

@@ -23,6 +23,7 @@ const OPERATOR_GROUPS = [
   'support',
   'certificate',
   'cluster',
+  'settings',
 ];
 
 /** The beginning of the day that follows a date by `days`, in milliseconds. */

@@ -29,7 +29,14 @@ const TONES = {
 } as const;
 const ALGORITHMS = { rsa: 'RSA', ed25519: 'Ed25519' };
 
-function RotateDialog({ domain, onClose }: { domain: string; onClose: () => void }) {
+interface RotateProps {
+  domain: string;
+  /** Whether the server publishes the keys. */
+  isAutomatic: boolean;
+  onClose: () => void;
+}
+
+function RotateDialog({ domain, isAutomatic, onClose }: RotateProps) {
   const t = useT();
   const form = useForm({
     initial: { algorithm: 'rsa' },
@@ -37,7 +44,7 @@ function RotateDialog({ domain, onClose }: { domain: string; onClose: () => void
       const body = { algorithm: algorithm as Key['algorithm'] };
       await call(api.POST('/domains/{domain}/dkim/rotate', { params: { path: { domain } }, body }));
     },
-    success: t('dkim-created'),
+    success: t(isAutomatic ? 'dkim-created-automatic' : 'dkim-created'),
     onDone: onClose,
   });
   return (
@@ -63,6 +70,12 @@ export function Dkim({ domain }: { domain: string }) {
   const [rotating, setRotating] = useState(false);
   const params = { path: { domain } };
   const query = useGet('/domains/{domain}/dkim', { params });
+  const dns = useGet('/domains/{domain}/dns', { params }).data;
+  const delegations = (dns?.records ?? []).filter(
+    ({ purpose, type }) => purpose === 'dkim' && type === 'CNAME',
+  );
+  const isDelegated = (key: Key) => delegations.some(({ name }) => name === key.record_name);
+  const isAutomatic = Boolean(dns?.published) || delegations.length > 0;
   const of = ({ selector }: Key) => ({ params: { path: { domain, selector } } });
   const check = async () => {
     const { items } = await call(api.POST('/domains/{domain}/dkim/check', { params }));
@@ -98,7 +111,12 @@ export function Dkim({ domain }: { domain: string }) {
     </Row>
   );
   return (
-    <Card title={t('dkim-title')} description={t('dkim-help')} actions={actions} flush>
+    <Card
+      title={t('dkim-title')}
+      description={t(isAutomatic ? 'dkim-help-automatic' : 'dkim-help')}
+      actions={actions}
+      flush
+    >
       <Loaded query={query}>
         {({ items }) => (
           <Table
@@ -129,7 +147,12 @@ export function Dkim({ domain }: { domain: string }) {
               {
                 id: 'record',
                 header: t('dns-value'),
-                cell: (key) => <CopyButton text={key.record_value} label={t('dkim-record')} />,
+                cell: (key) =>
+                  isDelegated(key) ? (
+                    'CNAME'
+                  ) : (
+                    <CopyButton text={key.record_value} label={t('dkim-record')} />
+                  ),
               },
             ]}
             rowActions={(key) => [
@@ -150,7 +173,13 @@ export function Dkim({ domain }: { domain: string }) {
           />
         )}
       </Loaded>
-      {rotating && <RotateDialog domain={domain} onClose={() => setRotating(false)} />}
+      {rotating && (
+        <RotateDialog
+          domain={domain}
+          isAutomatic={isAutomatic}
+          onClose={() => setRotating(false)}
+        />
+      )}
     </Card>
   );
 }

@@ -18,6 +18,7 @@ import {
 import { useQuery } from '@tanstack/react-query';
 import { RefreshCw } from 'lucide-react';
 import type { ReactNode } from 'react';
+import { DnsPublication } from './DnsPublication';
 import { NUMBERS, rowsOf, type DnsRow } from './dnsRows';
 import './roles.css';
 
@@ -37,6 +38,10 @@ const isAbsent = ({ problems, status }: Check) =>
 const isUnused = ({ problems }: Check) => problems.some(({ code }) => code === 'tlsa-unused');
 /** A record for later has nothing to report while it is not published. */
 const checkOf = ({ later, check }: DnsRecord) => (later && check?.status === 'ok' ? null : check);
+const helpOf = ({ purpose, type }: DnsRecord) =>
+  purpose === 'dkim' && type === 'CNAME'
+    ? 'dns-purpose-dkim-delegated-help'
+    : `dns-purpose-${purpose}-help`;
 
 function State({ check }: { check?: Check | null }) {
   const t = useT();
@@ -103,7 +108,7 @@ function RecordTable({ label, records }: { label: string; records: DnsRecord[] }
           <div>
             <Copyable text={value} />
             {isLast && record.purpose !== 'srv' && (
-              <p className="muted dns-help">{t(`dns-purpose-${record.purpose}-help`)}</p>
+              <p className="muted dns-help">{t(helpOf(record))}</p>
             )}
           </div>
           {isLast && <Problems check={checkOf(record)} />}
@@ -231,6 +236,9 @@ export default function DnsPanel({ domain }: { domain: string }) {
             <Alert tone={status ? TONES[status] : 'info'} action={again}>
               {checked.error ? errorText(checked.error) : t(`dns-summary-${summary}`)}
             </Alert>
+            {unchecked.published && (
+              <DnsPublication key={domain} domain={domain} onDone={() => checked.refetch()} />
+            )}
             <Card title={t('dns-required')} description={t('dns-required-help')} flush>
               <RecordTable
                 label={t('dns-required')}

@@ -1,9 +1,15 @@
-//! The value types of the settings file: sizes, durations and listen addresses.
+//! The declaration of settings, and their value types: sizes, durations and listen addresses.
 //!
 //! Parsing bounds a [`Size`] by [`Size::MAX`] and a [`TimeSpan`] by [`TimeSpan::MAX`]. Both limits
 //! are far below the range of `u64`, so callers can add such values to each other or to a clock
 //! reading without overflow. A `TimeSpan` is a whole number of milliseconds, so only zero converts
 //! to 0 ms.
+
+mod current;
+mod declaration;
+
+pub use current::Current;
+pub use declaration::{Declaration, Kind, Rules, Scope, Secret, Section, SettingValue, join_lines};
 
 use bytesize::ByteSize;
 use serde::{Deserialize, Deserializer, Serialize, de};
@@ -14,21 +20,21 @@ use std::str::FromStr;
 use std::time::Duration;
 
 /// A setting whose value is outside its allowed range.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the setting '{key}' must be {allowed}")]
 pub struct OutOfRange {
     /// The key with its section, such as `smtp.max_recipients`.
     pub key: &'static str,
     /// The allowed values, such as `at least 100`.
-    pub allowed: &'static str,
+    pub allowed: String,
 }
 
 /// Checks one setting.
 ///
 /// # Errors
 /// [`OutOfRange`] unless `is_valid`.
-pub fn check_range(key: &'static str, is_valid: bool, allowed: &'static str) -> Result<(), OutOfRange> {
-    if is_valid { Ok(()) } else { Err(OutOfRange { key, allowed }) }
+pub fn check_range(key: &'static str, is_valid: bool, allowed: &str) -> Result<(), OutOfRange> {
+    if is_valid { Ok(()) } else { Err(OutOfRange { key, allowed: allowed.to_owned() }) }
 }
 
 /// A number of bytes, written as `"256MiB"`, `"1.5G"` or a bare integer.
