@@ -33,9 +33,8 @@ def test_missing_blobs_are_fetched_on_demand(tmp_path_factory, tmp_path):
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n"
     cluster = Cluster(tmp_path_factory.mktemp("fetch"), nodes=3, accounts=2, config=config).start()
     late = Node(tmp_path, accounts=1, config=config, number=4)
-    slow = f"[cluster]\nrepair_rate = {SLOW_BYTES_PER_SECOND}\n"
-    late.config_file.write_text(late.config_file.read_text().replace("[cluster]\n", slow))
     try:
+        cluster.command("config", "set", f"cluster.repair_rate={SLOW_BYTES_PER_SECOND}")
         account = cluster.accounts[1]
         messages = [text(number, b"A line of some length, for a body of its own\r\n" * 100) for number in range(MESSAGES)]
         deliver(cluster.any(), account, *messages)
@@ -75,7 +74,8 @@ def after_snapshot(folder, **environment):
     config = CONFIG + "\n[raft]\nsnapshot_after_entries = 100\n" + FILTER.replace("bulk_recipients = 5", "")
     cluster = Cluster(folder, nodes=3, accounts=1, shards=1, config=config)
     first, second, late = cluster.nodes
-    configure(late, "repair_rate = '64KiB'")
+    for node in cluster.nodes:
+        configure(node, "repair_rate = '64KiB'")
     try:
         tenant = Tenant(cluster.start().nodes[0])
         accounts = {name: tenant.create(name) for name in READERS}

@@ -164,7 +164,7 @@ def test_an_old_copy_is_rebuilt_although_nodes_have_joined_since(three):
 def test_an_old_copy_neither_votes_nor_serves_until_it_is_rebuilt(three):
     """Only `intact` still has an acknowledged message. The other two must not form a quorum without it."""
     (intact, lagging, old), account = three.nodes, three.accounts[1]
-    configure(old, "read_only_without_quorum = '1h'")
+    old.command("config", "set", "cluster.read_only_without_quorum=1h")
     old.stop()
     copy_disk(old)
     old.start()

@@ -82,7 +82,8 @@ def test_a_node_that_starts_without_a_quorum_says_what_it_waits_for(own_cluster)
 
 def test_a_node_without_a_quorum_serves_reads_for_a_limited_time(own_cluster):
     last, *others = own_cluster.nodes
-    configure(last, f"read_only_without_quorum = '{READ_ONLY_SECONDS}s'")
+    for node in own_cluster.nodes:
+        configure(node, f"read_only_without_quorum = '{READ_ONLY_SECONDS}s'")
     own_cluster.start()
     account = own_cluster.accounts[1]
     deliver(last, account, text("before"))
