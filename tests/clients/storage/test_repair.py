@@ -8,6 +8,7 @@ import tarfile
 
 import pytest
 
+import clustered
 import mail
 import runbooks
 from backups import Repository, append, flip, folders, message
@@ -221,11 +222,15 @@ def test_a_node_catches_up_past_a_message_that_is_corrupt_on_all_others(tmp_path
 def test_a_cluster_repairs_through_the_node_with_the_repository(tmp_path):
     cluster, repository = Cluster(tmp_path, nodes=3, shards=2, demo=False, config=NO_SCRUB), Repository(tmp_path)
     configure(cluster.nodes[1], repository)
-    # Only in a cluster that comes from version 0.1.0 can one node alone have a repository.
-    for node in cluster.nodes:
-        node.config_file.write_text(node.config_file.read_text().replace("[cluster]\n", "[cluster]\nmax_format = 3\n"))
     try:
-        ann, _, before = fill(cluster.start())
+        # Only in a cluster that comes from an older format can one node alone have a repository.
+        for newest in (3, 0):
+            cluster.stop()
+            for node in cluster.nodes:
+                clustered.configure(node, f"max_format = {newest}")
+            cluster.start()
+        wait_for(lambda: cluster.status()["format"] > 3, "the new format")
+        ann, _, before = fill(cluster)
         cluster.command("backup", "create")
         corrupt(cluster)
         wait_for(lambda: fetch(cluster.nodes[0], ann) == ([1, 2, 3], None), "the repair")
