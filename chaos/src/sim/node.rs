@@ -219,6 +219,7 @@ async fn start_services(
         repair_bytes_per_second: REPAIR_RATE,
         scrub_bytes_per_second: SCRUB_RATE,
         scrub_period: Duration::ZERO,
+        stop_delay: Duration::ZERO,
     };
     let controller = ClusterController::new(settings, Arc::clone(&mail));
     controller.open_shards().await?;

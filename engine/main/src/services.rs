@@ -441,6 +441,7 @@ fn cluster_settings(config: &Config) -> estafette_controller::Settings {
         repair_bytes_per_second: config.cluster.repair_rate.bytes(),
         scrub_bytes_per_second: config.storage.scrub_rate.bytes(),
         scrub_period: config.storage.scrub_period.get(),
+        stop_delay: config.sessions.stop_delay.get(),
     }
 }
 

@@ -142,7 +142,7 @@ class Clients:
 
 
 @needs("haproxy")
-def test_a_restart_of_each_node_behind_a_balancer_refuses_nothing(tmp_path):
+def test_restarts_and_a_removal_behind_a_balancer_refuse_nothing(tmp_path):
     cluster = Cluster(tmp_path, nodes=NODES, accounts=12, config=CONFIG + "[filter]\ngreylist = false\n")
     for node in cluster.nodes:
         settings = re.sub(r'\["127\.0\.0\.1:0"\]', lambda _: f'["127.0.0.1:{free_port("127.0.0.1")}"]', node.config_file.read_text())
@@ -159,6 +159,11 @@ def test_a_restart_of_each_node_behind_a_balancer_refuses_nothing(tmp_path):
                 clients.more()
                 node.start()
                 cluster.settle()
+            clients.more()
+            # The first node is likely to lead the control group, and thus to remove itself.
+            leaving = cluster.nodes.pop(0)
+            leaving.command("cluster", "leave")
+            assert leaving.process.wait(STOP_SECONDS_MAX) == 0
             clients.more()
     assert not failures, failures
     cluster.stop()
@@ -203,6 +208,22 @@ def test_an_interrupt_does_not_wait_for_the_balancer(cluster):
 
 def test_a_node_that_nobody_probes_does_not_wait(cluster):
     cluster.nodes[1].stop()
+
+
+def test_a_leaving_node_is_unready_and_serves_for_the_delay(tmp_path):
+    delay_seconds = 20
+    cluster = Cluster(tmp_path, nodes=NODES, config=CONFIG + f'[sessions]\nstop_delay = "{delay_seconds}s"\n').start()
+    node = cluster.nodes.pop()
+    with probed(node):
+        end = time.monotonic() + delay_seconds * 3 / 4
+        node.command("cluster", "leave", "--no-wait")
+        assert not is_ready(node)
+        while time.monotonic() < end:
+            with mail.lmtp(node) as client:
+                client.sendmail("a@elsewhere.test", [cluster.accounts[0]["address"]], text("late"))
+            time.sleep(PROBE_SECONDS)
+        assert node.process.wait(RECONCILE_SECONDS_MAX) == 0
+    cluster.stop()
 
 
 def test_a_standalone_node_does_not_wait_for_the_balancer(tmp_path):

@@ -16,6 +16,7 @@ import tempfile
 import pytest
 
 import programs
+from machines import has_namespaces
 
 CLIENTS = pathlib.Path(__file__).parents[1]
 ROOT = CLIENTS.parents[1]
@@ -60,13 +61,21 @@ def unpack_from_release(source, folder):
 
 def install_in_cache(source, folder):
     """Fills `folder` anew, unless it has a complete installation of the same packages."""
-    wanted = (CLIENTS / source.pip).read_text() if source.pip else source.conda or f"{source.unpacked} {source.release}".strip()
+    packages = source.conda or source.system or f"{source.unpacked} {source.release}".strip()
+    wanted = (CLIENTS / source.pip).read_text() if source.pip else packages
     stamp = folder / "installed"
     if not wanted or (stamp.exists() and stamp.read_text() == wanted):
         return
+    if source.system and not has_namespaces():
+        # The tests that need the system are then skipped.
+        return
     shutil.rmtree(folder, ignore_errors=True)
     if source.conda:
-        run("micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", source.conda)
+        run("micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *source.conda.split())
+    elif source.system:
+        # The mounts of debootstrap must not outlast it, because the folder may be deleted.
+        folder.mkdir(parents=True)
+        run("unshare", "--mount", "debootstrap", "--variant=minbase", source.system, folder / "root")
     elif source.pip:
         run(sys.executable, "-m", "venv", folder)
         run(folder / "bin/pip", "install", "-q", "-r", CLIENTS / source.pip)

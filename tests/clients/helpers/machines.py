@@ -1,6 +1,6 @@
 """Disposable copies of this machine, for tests that install software or use fixed paths and ports.
 
-A `Machine` has its own mount, network and UTS namespaces. Its changes to /etc, /usr and /var are
+A `Machine` has its own mount, network and UTS namespaces. Its changes to /etc, /opt, /usr and /var are
 kept in memory, its /run is empty, and its network has only a loopback interface. It needs root.
 """
 
@@ -23,7 +23,7 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # The namespaces last until the standard input is closed, so they never outlive the test process.
 SET_UP = """
 mount -t tmpfs -o mode=755 none /run
-for folder in etc usr var; do
+for folder in etc opt usr var; do
   mkdir -p /run/overlay/$folder/upper /run/overlay/$folder/work
   mount -t overlay -o lowerdir=/$folder,upperdir=/run/overlay/$folder/upper,workdir=/run/overlay/$folder/work none /$folder
 done
@@ -34,20 +34,34 @@ read -r line
 """
 
 
-class Machine:
-    """The namespaces, and the processes that were started in them. Use it as a context manager."""
+def has_namespaces():
+    return os.geteuid() == 0 and subprocess.run(["unshare", "--mount", "--net", "true"]).returncode == 0
 
-    def __init__(self, hostname):
-        if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "--net", "true"]).returncode != 0:
-            pytest.skip("namespaces need root")
+
+def skip_without_namespaces():
+    if not has_namespaces():
+        pytest.skip("namespaces need root")
+
+
+class Machine:
+    """The namespaces, and the processes that were started in them. Use it as a context manager.
+
+    With `has_own_pids`, it also has a PID namespace, so that no daemon survives it.
+    """
+
+    def __init__(self, hostname, has_own_pids=False):
+        skip_without_namespaces()
         for program in ("ip", "mount"):
             programs.require(program)
         self.processes = []
-        self.holder = subprocess.Popen(["unshare", "--mount", "--net", "--uts", "sh", "-ec", SET_UP, hostname],
+        pids = ["--pid", "--fork", "--kill-child", "--mount-proc"] if has_own_pids else []
+        self.holder = subprocess.Popen(["unshare", "--mount", "--net", "--uts", *pids, "sh", "-ec", SET_UP, hostname],
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
         assert self.holder.stdout.readline() == b"ready\n", "the namespaces could not be set up"
         self.pid = self.holder.pid
         self.enter = ["nsenter", f"--target={self.pid}", "--mount", "--net", "--uts"]
+        if has_own_pids:
+            self.enter.append(f"--pid=/proc/{self.pid}/ns/pid_for_children")
 
     def __enter__(self):
         return self
@@ -68,11 +82,11 @@ class Machine:
         """Returns the name under which the test reaches a file of this machine."""
         return pathlib.Path(f"/proc/{self.pid}/root{path}")
 
-    def run(self, *command, check=True, env=None, **options):
+    def run(self, *command, check=True, env=None, timeout=COMMAND_SECONDS_MAX, **options):
         """Runs a command as root."""
         programs.check(command[0])
         done = subprocess.run([*self.enter, *map(str, command)], capture_output=True, text=True,
-                              env={"PATH": PATH} | (env or {}), timeout=COMMAND_SECONDS_MAX, **options)
+                              env={"PATH": PATH} | (env or {}), timeout=timeout, **options)
         assert not check or done.returncode == 0, (command, done.stdout, done.stderr)
         return done
 

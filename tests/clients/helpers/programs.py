@@ -30,7 +30,7 @@ class Source:
     """The way to install a program. Lists are separated by spaces."""
 
     debian: str = ""
-    # One package of conda-forge, as NAME=VERSION.
+    # Packages of conda-forge, each as NAME=VERSION.
     conda: str = ""
     # A requirements file, for a Python environment of its own.
     pip: str = ""
@@ -40,6 +40,8 @@ class Source:
     with_libraries: bool = False
     # The Debian release from which they are unpacked, with all dependencies, if it is not the installed one.
     release: str = ""
+    # A Debian release, of which debootstrap makes a minimal system in the subfolder `root`.
+    system: str = ""
     # A shell command, which runs at the root of the repository.
     script: str = ""
     # A program of this workspace, which `deploy/test` builds.
@@ -54,13 +56,19 @@ SOURCES = {name: source for names, source in {
     "aerc": Source("debian-archive-keyring", unpacked="aerc", release="trixie"),
     # Debian's age is too old for post-quantum keys.
     "age": Source(conda="age=1.3.1"),
+    "buildah": Source("buildah"),
     "clamav-milter": Source("clamav-milter"),
     "clamd": Source("clamav-daemon"),
+    "containerd crun ctr": Source("containerd containernetworking-plugins crun iptables nftables"),
     # Courier and Cyrus conflict with Dovecot.
     "courier": Source(unpacked="courier-authlib courier-imap courier-pop", with_libraries=True, is_command=False),
     "curl": Source("curl"),
     "cyrus": Source(unpacked="cyrus-common cyrus-imapd cyrus-pop3d sasl2-bin", with_libraries=True, is_command=False),
     "dav-clients": Source(pip="requirements-dav.txt", is_command=False),
+    "debian-system": Source("debootstrap", system="bookworm", is_command=False),
+    # Installing Docker would replace another edition of it.
+    "docker": Source(unpacked="docker.io", with_libraries=True, is_command=False),
+    "docker-compose": Source(conda="docker-compose=5.5.1"),
     "doveadm /usr/sbin/dovecot": Source("dovecot-core"),
     "/usr/lib/dovecot/imap": Source("dovecot-imapd"),
     "/usr/lib/dovecot/pop3": Source("dovecot-pop3d"),
@@ -69,6 +77,7 @@ SOURCES = {name: source for names, source in {
     "fetchmail": Source("fetchmail"),
     "gcc": Source("gcc libc6-dev"),
     "getmail": Source("getmail6"),
+    "git": Source("git"),
     "gsasl": Source("gsasl"),
     # Installing HAProxy or nginx would enable a service.
     "haproxy": Source("liblua5.3-0 libopentracing-c-wrapper0", unpacked="haproxy", is_command=False),
@@ -77,6 +86,8 @@ SOURCES = {name: source for names, source in {
     "ip tc": Source("iproute2"),
     "kill sysctl": Source("procps"),
     "knotd": Source("knot"),
+    "kubernetes": Source(conda="kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 coredns=1.8.4",
+                         is_command=False),
     "ldapmodify ldapsearch": Source("ldap-utils"),
     "ldns-keygen ldns-signzone": Source("ldnsutils"),
     "lintian": Source("lintian"),

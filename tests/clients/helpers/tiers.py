@@ -21,6 +21,7 @@ TRAITS = {
     "serial": "measures memory or time, so no other test runs beside it",
     "slow": "takes far longer than most tests, so its file is started first",
     "cluster": "starts a cluster of its own, so it is not repeated for each I/O driver",
+    "containers": "runs a real Docker or Kubernetes, in a step of its own in the tier long",
     "any_driver": "does not depend on the I/O driver, so only the tier long repeats it on epoll",
     "smoke": "the default tier repeats it on epoll and on three nodes",
     "three_nodes": "depends on the number of nodes, so the tiers full and long repeat it on three",

@@ -1,82 +1,99 @@
-"""Runs the commands of the Compose file with the variables of the image, but without a container engine."""
+"""Runs the Compose file and the container image on a real Docker engine."""
 
+import contextlib
+import imaplib
 import json
-import os
-import pathlib
 import re
-import shutil
+import smtplib
+import ssl
 
 import pytest
-import yaml
 
+import containers
+import programs
+from clustered import text
 from conftest import needs
-from machines import Machine
-from mail import wait_for
-from nodes import PROGRAM, SETTLE_SECONDS_MAX, STOP_SECONDS_MAX
+from containers import IMAGE, ROOT, RUNTIME, Host, Images, previous_release
+from mail import bodies, wait_for
+from nodes import PROGRAM, is_whole
 
-pytestmark = [pytest.mark.tier("full", "cluster"), needs("ip", "mount")]
+pytestmark = [pytest.mark.tier("long", "containers"), needs(*containers.PROGRAMS, "docker", "docker-compose"), pytest.mark.timeout(1200)]
 
-DEPLOY = pathlib.Path(__file__).parents[3] / "deploy"
-COMPOSE = yaml.safe_load((DEPLOY / "compose.yaml").read_text())
-LAST_STAGE = (DEPLOY / "Containerfile").read_text().rpartition("\nFROM ")[2]
-VARIABLES = dict(re.findall(r"^ENV (\w+)=(\S+)$", LAST_STAGE, re.MULTILINE))
+SETTLE_SECONDS_MAX = 300
+NODES = (1, 2, 3)
 
 
-def instruction(name):
-    return json.loads(re.search(rf"^{name} .*?(\[.*\])$", LAST_STAGE, re.MULTILINE)[1])
+class Docker:
+    """An engine on `host`."""
+
+    def __init__(self, host):
+        self.host = host
+        self.folder = programs.folder("docker") / "usr"
+        host.daemon(self.folder / "sbin/dockerd", f"--add-runtime=plain={RUNTIME}", "--default-runtime=plain", "--oom-score-adjust=0",
+                    f"--userland-proxy-path={self.folder}/sbin/docker-proxy")
+        wait_for(lambda: self.run("info", check=False).returncode == 0, "the start of Docker", SETTLE_SECONDS_MAX)
+
+    def run(self, *arguments, **options):
+        return self.host.run(self.folder / "bin/docker", *arguments, **options)
+
+    def compose(self, source, *arguments):
+        program = programs.folder("docker-compose") / "bin/docker-compose"
+        return self.host.run(program, "--file", source / "deploy/compose.yaml", *arguments, timeout=SETTLE_SECONDS_MAX).stdout
+
+    def up(self, source, archive, tag):
+        """Starts the Compose file of the tree `source`, and waits until Docker calls its nodes healthy."""
+        self.run("load", "--input", archive)
+        self.run("tag", f"{IMAGE}:{tag}", IMAGE)
+        self.compose(source, "up", "--detach", "--no-build")
+        health = ["inspect", "--format={{.State.Health.Status}}", *(f"estafette-node{number}-1" for number in NODES)]
+        wait_for(lambda: set(self.run(*health).stdout.split()) == {"healthy"}, "the health of the nodes", SETTLE_SECONDS_MAX)
+
+    def estafette(self, number, *arguments):
+        return json.loads(self.run("exec", f"estafette-node{number}-1", "estafette", "--json", *arguments).stdout)
+
+    def settle(self):
+        wait_for(lambda: is_whole(self.estafette(1, "cluster", "status"), len(NODES)), "replication", SETTLE_SECONDS_MAX)
+        return [self.estafette(number, "cluster", "status") for number in NODES]
 
 
-def launch(machine, name, folder):
-    """Starts a service on a machine. Its volumes and its log are in `folder`."""
-    service = COMPOSE["services"][name]
-    for volume, path, *_ in (item.split(":") for item in service["volumes"]):
-        (folder / volume).mkdir(exist_ok=True)
-        machine.run("install", "-d", path)
-        machine.run("mount", "--bind", folder / volume, path)
-    for config in service.get("configs", []):
-        machine.path(config["target"]).write_text(COMPOSE["configs"][config["source"]]["content"])
-    command = [word.replace("$$", "$") for word in service.get("entrypoint", instruction("ENTRYPOINT")) + service["command"]]
-    return machine.start([], command, VARIABLES | service.get("environment", {}), folder / f"{name}.log")
+@pytest.fixture(scope="module")
+def images(tmp_path_factory):
+    return Images(tmp_path_factory.mktemp("images"))
 
 
-def execute(machine, *command):
-    """Runs a command as `docker exec` does."""
-    return machine.run(*command, env=VARIABLES, check=False)
+@pytest.fixture(scope="module")
+def archive(images):
+    return images.estafette("current", PROGRAM)
 
 
-def wait_until_healthy(machine):
-    wait_for(lambda: execute(machine, *instruction("HEALTHCHECK")).returncode == 0, "health", SETTLE_SECONDS_MAX)
+@pytest.fixture
+def docker(tmp_path):
+    with Host("machine", tmp_path) as host:
+        yield Docker(host)
 
 
-def test_commands_need_no_data_option_and_older_volumes_keep_their_node(tmp_path):
-    (tmp_path / "hosts").write_text("127.0.0.1 localhost\n10.0.0.1 node1\n10.0.0.2 node2\n")
-    with Machine("node1") as first, Machine("node2") as second, Machine("admit2") as admit:
-        first.run("ip", "link", "add", "eth0", "type", "veth", "peer", "eth0", "netns", second.pid)
-        for number, machine in enumerate((first, second), 1):
-            machine.run("ip", "-batch", "-", input=f"link set eth0 up\naddress add 10.0.0.{number}/24 dev eth0\n")
-            machine.run("mount", "--bind", tmp_path / "hosts", "/etc/hosts")
-        for machine in (first, second, admit):
-            machine.path("/usr/local/bin/estafette").touch()
-            machine.run("mount", "--bind", os.path.abspath(shutil.which(PROGRAM)), "/usr/local/bin/estafette")
+def test_the_demo_forms_a_cluster_that_survives_down_and_up(docker, archive):
+    docker.up(ROOT, archive, "current")
+    before = docker.settle()
+    address, password = re.search(r"(\w+@demo\.test) +(\S+)", docker.compose(ROOT, "logs", "node1")).groups()
+    with docker.host.network(), contextlib.closing(smtplib.SMTP("127.0.0.2", 10025, "client.example.net", timeout=30)) as client:
+        client.sendmail("joe@example.net", address, text("composed"))
 
-        def start_second():
-            assert launch(admit, "admit2", tmp_path).wait(SETTLE_SECONDS_MAX) == 0
-            server = launch(second, "node2", tmp_path)
-            wait_until_healthy(second)
-            for number, machine in enumerate((first, second), 1):
-                status = json.loads(execute(machine, "estafette", "--json", "cluster", "status").stdout)
-                assert (status["node"], len(status["nodes"])) == (number, 2)
-            return server
+    docker.compose(ROOT, "down")
+    docker.up(ROOT, archive, "current")
+    assert [(status["cluster"], status["node"]) for status in docker.settle()] == [(before[0]["cluster"], number) for number in NODES]
+    tls = ssl.create_default_context()
+    tls.check_hostname = False
+    tls.verify_mode = ssl.CERT_NONE
+    with docker.host.network(), imaplib.IMAP4_SSL("127.0.0.3", 10993, ssl_context=tls, timeout=30) as client:
+        client.login(address, password)
+        assert b"Subject: composed" in bodies(client)[-1]
 
-        launch(first, "node1", tmp_path)
-        server = start_second()
-        server.terminate()
-        server.wait(STOP_SECONDS_MAX)
 
-        # This is the layout of version 0.1.0.
-        volume = tmp_path / "node2"
-        entries = list(volume.iterdir())
-        (volume / "node").mkdir()
-        for entry in entries:
-            entry.rename(volume / "node" / entry.name)
-        start_second()
+def test_the_volumes_of_the_previous_release_keep_their_nodes(docker, images, archive, tmp_path):
+    program = previous_release(tmp_path)
+    docker.up(tmp_path, images.estafette("previous", program, source=tmp_path), "previous")
+    cluster = docker.estafette(1, "cluster", "status", "--data=/var/lib/estafette")["cluster"]
+    docker.compose(tmp_path, "down")
+    docker.up(ROOT, archive, "current")
+    assert [(status["cluster"], status["node"]) for status in docker.settle()] == [(cluster, number) for number in NODES]

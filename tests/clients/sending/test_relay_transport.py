@@ -13,6 +13,7 @@ import threading
 import pytest
 
 import mail
+from internet_hosts import Authority
 from nodes import Server
 from test_filter import await_directory
 from test_user_rules import rules, subjects
@@ -147,6 +148,21 @@ def test_opportunistic_tls_accepts_a_version_1_certificate(node, relay, tmp_path
     relay.tls.load_cert_chain(tmp_path / "certificate", tmp_path / "key")
     relay.tls.maximum_version = version
     assert relayed(node, relay, b"Subject: secret\r\n\r\ntext\r\n")["tls"] == version.name.replace("_", ".")
+
+
+def test_verify_certificate_accepts_only_the_trusted_authorities(new_server, relay, tmp_path):
+    trusted = Authority(tmp_path / "trusted")
+    server = new_server(config=f'[egress]\nca = "{trusted.path}"\n')
+    verified = [f"relay.host=localhost:{relay.server_address[1]}", "relay.verify_certificate=true"]
+
+    def passes(certificate):
+        relay.tls = certificate.context()
+        return server.command("config", "test", "relay", *verified, "relay.tls=required", check=False).returncode == 0
+
+    assert passes(trusted.issue("localhost"))
+    assert not passes(trusted.issue("other.test"))
+    assert not passes(Authority(tmp_path / "unknown").issue("localhost"))
+    assert "verify_certificate needs tls" in server.command("config", "set", *verified, check=False).stderr
 
 
 def deliver(node, to, text):

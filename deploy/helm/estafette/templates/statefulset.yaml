@@ -81,12 +81,12 @@ spec:
           livenessProbe:
             {{- include "estafette.live" . | nindent 12 }}
             failureThreshold: 6
-          # An election does not last long enough to make a node unready.
+          # Four failures take longer than an election, and less than sessions.stop_delay.
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
-            periodSeconds: 3
+            periodSeconds: 2
             timeoutSeconds: 3
-            failureThreshold: 3
+            failureThreshold: 4
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/estafette }

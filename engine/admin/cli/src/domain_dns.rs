@@ -90,9 +90,10 @@ fn print_publication(output: Output, publication: &wire::DnsPublication) -> Resu
     let is_open = |record: &&wire::PublishedRecord| {
         matches!(record.state, DnsPublicationState::Conflict | DnsPublicationState::Failed)
     };
+    let has_conflict = publication.records.iter().any(|record| record.state == DnsPublicationState::Conflict);
     match publication.records.iter().filter(is_open).count() {
         0 => Ok(()),
-        count => Err(CliError::NotPublished { count }),
+        count => Err(CliError::NotPublished { count, has_conflict }),
     }
 }
 

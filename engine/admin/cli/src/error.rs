@@ -157,10 +157,15 @@ pub enum CliError {
         nodes: String,
     },
     /// Some DNS records were not published.
-    #[error("records were not published ({count} in all); --replace PURPOSE replaces those of somebody else")]
+    #[error(
+        "records were not published ({count} in all){}",
+        if *has_conflict { "; --replace PURPOSE replaces those of somebody else" } else { "" }
+    )]
     NotPublished {
         /// The number of sets of records.
         count: usize,
+        /// Whether a record of somebody else is in the way.
+        has_conflict: bool,
     },
     /// A consistency check found differences or damage.
     #[error("{count} problems were found")]

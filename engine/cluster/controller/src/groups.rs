@@ -9,7 +9,7 @@
 //! - A replica is deleted only after the group's leader confirms that this node is not a member.
 
 use crate::{ClusterController, Error};
-use estafette_directory::{NodeState, ShardMove};
+use estafette_directory::ShardMove;
 use estafette_node::job::{Done, Due, Job, JobResult, Jobs, NotDue};
 use estafette_raft::{GroupId, NodeId};
 use estafette_types::ShardId;
@@ -114,12 +114,10 @@ const REMOVED_FOR: Duration = Duration::from_secs(15);
 /// Whether this node is leaving and all others reject it as removed. A node that has just joined
 /// may be rejected briefly too, but it is not leaving.
 fn looks_removed(cluster: &ClusterController) -> bool {
-    let own = cluster.peers.id();
-    let leaving =
-        cluster.peers.directory().read().node(own).is_some_and(|node| node.state == NodeState::Leaving);
-    if !leaving {
+    if !cluster.peers.is_leaving() {
         return false;
     }
+    let own = cluster.peers.id();
     let peers = cluster.peers.network().links();
     let refused = |peer: &estafette_mesh::PeerStatus| {
         peer.links.iter().all(|link| link.connected_for.is_none())

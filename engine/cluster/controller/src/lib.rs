@@ -22,6 +22,7 @@
 //!     repair_bytes_per_second: 32 << 20,
 //!     scrub_bytes_per_second: 0,
 //!     scrub_period: std::time::Duration::ZERO,
+//!     stop_delay: std::time::Duration::from_secs(10),
 //! };
 //! let mut jobs = mail.job_runner();
 //! ClusterController::new(settings, mail).start(&mut jobs);
@@ -89,6 +90,8 @@ pub struct Settings {
     pub scrub_bytes_per_second: u64,
     /// The time in which the scrub verifies all blobs, if necessary at a higher rate. Zero sets no such time.
     pub scrub_period: std::time::Duration,
+    /// The time in which a load balancer notices that a node is unready.
+    pub stop_delay: std::time::Duration,
 }
 
 /// The controllers of one node.

@@ -7,6 +7,8 @@
 //!   any point.
 //! - An unreachable node is replaced after the configured time, if another node can take its
 //!   replicas.
+//! - A leaving node keeps its directory, and thus serves, until its load balancer has had the time to
+//!   notice that it is unready.
 
 use super::members::{Confirmation, Desired, Progress, step};
 use crate::ClusterController;
@@ -36,6 +38,8 @@ const BALANCE_INTERVAL: Duration = Duration::from_secs(5);
 struct State {
     /// Since when each unreachable node has been unreachable.
     unreachable: BTreeMap<NodeId, Instant>,
+    /// Until when each leaving node keeps its directory.
+    leaving: BTreeMap<NodeId, Instant>,
     balanced: Option<Instant>,
     /// The groups whose leaders have confirmed the desired membership.
     confirmed: BTreeMap<GroupId, Confirmation>,
@@ -109,11 +113,11 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     let nodes: Vec<ClusterNode> = cluster.peers.directory().read().nodes().cloned().collect();
     update_node_states(cluster, &nodes, reconciler).await;
     place(cluster, &nodes, reconciler).await;
-    let active = nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.id).collect();
-    let everywhere = Desired { voters: voters_of_all(&nodes), members: active };
+    let withdrawing = withdrawing_nodes(cluster, &nodes, reconciler).await;
     let mut moved = false;
     for group in [GroupId::CONTROL, GroupId::SHARED_STATE] {
-        moved |= reconcile_group(cluster, group, &everywhere, reconciler).await;
+        let desired = desired_everywhere(cluster, group, &nodes, &withdrawing);
+        moved |= reconcile_group(cluster, group, &desired, reconciler).await;
     }
     let placements = cluster.peers.directory().read().placements();
     let moving = cluster.shards_with_moves();
@@ -136,10 +140,39 @@ async fn round(cluster: &ClusterController, reconciler: &mut State) -> bool {
     false
 }
 
-/// The voters of the groups that every node has: the active nodes with the lowest ids.
-fn voters_of_all(nodes: &[ClusterNode]) -> BTreeSet<NodeId> {
+/// The desired membership of a group that every node has, in which the nodes with the lowest IDs vote.
+/// A `withdrawing` node stays as it is, but is not added again once it is out.
+fn desired_everywhere(
+    cluster: &ClusterController,
+    group: GroupId,
+    nodes: &[ClusterNode],
+    withdrawing: &BTreeSet<NodeId>,
+) -> Desired {
+    let present = cluster.peers.raft().group(group).map(|here| here.status().members).unwrap_or_default();
+    let staying = present.iter().map(|member| member.node).filter(|node| withdrawing.contains(node));
     let active = nodes.iter().filter(|node| node.state == NodeState::Active).map(|node| node.id);
-    active.take(CONTROL_VOTERS_MAX).collect()
+    let members: BTreeSet<NodeId> = active.chain(staying).collect();
+    Desired { voters: members.iter().copied().take(CONTROL_VOTERS_MAX).collect(), members }
+}
+
+/// Returns the leaving nodes to which a load balancer may still send connections.
+async fn withdrawing_nodes(
+    cluster: &ClusterController,
+    nodes: &[ClusterNode],
+    reconciler: &mut State,
+) -> BTreeSet<NodeId> {
+    let known = std::mem::take(&mut reconciler.leaving);
+    for node in nodes.iter().filter(|node| node.state == NodeState::Leaving) {
+        let until = match known.get(&node.id) {
+            Some(until) => *until,
+            None if cluster.peers.reaches(node.id) && cluster.peers.is_probed_at(node.id).await => {
+                Instant::now() + cluster.settings.get().stop_delay
+            }
+            None => Instant::now(),
+        };
+        reconciler.leaving.insert(node.id, until);
+    }
+    reconciler.leaving.iter().filter(|(_, until)| **until > Instant::now()).map(|(node, _)| *node).collect()
 }
 
 /// Marks nodes as dead that have been unreachable for too long, and as active when they return.

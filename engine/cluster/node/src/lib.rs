@@ -133,6 +133,7 @@ impl Peers {
         addresses::serve(&peers);
         old_server::serve(&peers);
         readiness::serve(&peers);
+        stop::serve(&peers);
         // The caller does not wait for a node that cannot catch up.
         peers.serve(CATCH_UP, &peers, |peers, _, ()| async move { drop(peers.directory_barrier().await) });
         peers.serve(format::FORMAT, &peers, |peers, _, ()| async move { peers.format });

@@ -1,9 +1,13 @@
 //! What a stopping node waits for: its load balancer, and the HTTP requests in progress (decision 150).
 //!
 //! A balancer keeps sending connections until some of its probes have failed. The node cannot see that
-//! moment, so it waits for a configured time, but only while its readiness is being probed.
+//! moment, so it waits for a configured time, but only while its readiness is being probed. A node that
+//! leaves the cluster is given the same time before it loses its directory.
 
+use crate::{Channel, NodeId, PeerCall, Peers};
+use estafette_directory::NodeState;
 use parking_lot::Mutex;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -14,6 +18,9 @@ const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// Probing has ended when this many intervals and the margin have passed without a probe.
 const MISSED_PROBES: u32 = 2;
 const PROBE_MARGIN: Duration = Duration::from_secs(1);
+
+/// Asks a node whether a load balancer probes its readiness.
+const IS_PROBED: PeerCall<(), bool> = PeerCall::new("is-probed", Channel::Urgent, Duration::from_secs(1));
 
 /// The state of a node's orderly stop. Use [`crate::Peers::stop`].
 #[derive(Default)]
@@ -83,7 +90,7 @@ impl Stop {
     }
 }
 
-impl crate::Peers {
+impl Peers {
     /// The state of this node's orderly stop.
     pub fn stop(&self) -> &Stop {
         &self.stop
@@ -94,6 +101,28 @@ impl crate::Peers {
         self.stop.has_begun.store(true, Ordering::Relaxed);
         self.raft.begin_stop();
     }
+
+    /// Whether this node is being removed from the cluster, or has been.
+    ///
+    /// The caller must not hold the directory's lock.
+    pub fn is_leaving(&self) -> bool {
+        let directory = self.directory.read();
+        // A leader of the control group may still apply its own removal.
+        directory.former_node(self.id()).is_some()
+            || directory.node(self.id()).is_some_and(|node| node.state == NodeState::Leaving)
+    }
+
+    /// Whether a load balancer probes the readiness of `node`. The answer is no if the call fails.
+    #[crate::boxed]
+    pub async fn is_probed_at(&self, node: NodeId) -> bool {
+        matches!(self.call(IS_PROBED, node, &()).await, Ok(true))
+    }
+}
+
+pub(crate) fn serve(peers: &Arc<Peers>) {
+    peers.serve(IS_PROBED, peers, |peers, _, ()| async move {
+        peers.stop.probed_until().is_some_and(|until| until > Instant::now())
+    });
 }
 
 #[cfg(test)]

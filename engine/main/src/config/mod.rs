@@ -235,9 +235,9 @@ settings! {
         /// The timeout for a client to read the data that is sent to it.
         #[scope(NodeAtStart)]
         pub(crate) write_timeout: TimeSpan = TimeSpan::minutes(5),
-        /// How long a node of a cluster still accepts connections after SIGTERM has made it unready. It
-        /// should exceed the time in which the load balancer notices that. The node waits only while
-        /// `/health/ready` is being probed.
+        /// How long a node of a cluster still accepts connections after SIGTERM or `cluster leave` has
+        /// made it unready. It should exceed the time in which the load balancer notices that. The node
+        /// waits only while `/health/ready` is being probed.
         #[scope(Cluster)]
         pub(crate) stop_delay: TimeSpan = TimeSpan::seconds(10),
         /// The time that sessions and HTTP requests are given to finish when the server shuts down.

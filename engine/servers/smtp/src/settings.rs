@@ -30,7 +30,7 @@ settings! {
         #[scope(Cluster)]
         pub min_data_rate: Size = Size::from_bytes(512),
         /// The maximum number of Received headers. A message with more is rejected as a mail loop.
-        #[scope(Cluster)]
+        #[scope(Cluster), at_least(1)]
         pub max_hops: usize = 50,
         /// Leave the IP address and the HELO name of authenticated users out of the Received header. The
         /// message log keeps them. Mail from the webmail, JMAP and CalDAV never has them.

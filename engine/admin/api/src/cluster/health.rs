@@ -27,9 +27,11 @@ async fn ready(State(api): State<ClusterApi>) -> (StatusCode, Json<wire::Readine
     let health = api.mail.store().health();
     let obstacle = api.health.waiting_for();
     let led = obstacle.is_none();
-    let ready = led && health != Health::Failed && stall.is_none();
+    let removal = api.peers.is_leaving().then(|| "its removal, because it is leaving the cluster".to_owned());
+    let ready = led && health != Health::Failed && stall.is_none() && removal.is_none();
     let accepts_mail = led && api.mail.accepts_mail();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let failure = (health == Health::Failed).then(|| "an operator, because its store has failed".to_owned());
-    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for: failure.or(obstacle).or(stall) }))
+    let waiting_for = failure.or(removal).or(obstacle).or(stall);
+    (status, Json(wire::Readiness { ready, accepts_mail, waiting_for }))
 }

@@ -42,8 +42,9 @@ pub struct RelayTarget {
     pub port: u16,
     /// The use of TLS.
     pub tls: RelayTls,
-    /// The PEM file of trusted CAs for [`RelayTls::Required`] and [`RelayTls::Implicit`]. With
-    /// `None`, the certificate is not verified.
+    /// Whether [`RelayTls::Required`] and [`RelayTls::Implicit`] verify the certificate with the system's CAs.
+    pub verify_certificate: bool,
+    /// The PEM file of the CAs with which they verify it instead, whatever `verify_certificate` says.
     pub authorities: Option<PathBuf>,
     /// The username and password for SMTP AUTH.
     pub login: Option<(String, String)>,
@@ -66,6 +67,7 @@ impl fmt::Debug for RelayTarget {
             .field("host", &self.host)
             .field("port", &self.port)
             .field("tls", &self.tls)
+            .field("verify_certificate", &self.verify_certificate)
             .field("authorities", &self.authorities)
             .field("login", &self.login.as_ref().map(|(name, _)| name))
             .field("connections_max", &self.connections_max)
@@ -83,6 +85,7 @@ impl RelayTarget {
             host: host.into(),
             port,
             tls: RelayTls::StartTls,
+            verify_certificate: false,
             authorities: None,
             login: None,
             connections_max: RelayTarget::CONNECTIONS_DEFAULT,
@@ -124,10 +127,11 @@ impl RelayTarget {
 
     /// Returns what the operator demands of a session.
     pub(super) fn level(&self) -> Level {
+        let is_verified = self.verify_certificate || self.authorities.is_some();
         match self.tls {
             // An unverified certificate is still better than plaintext.
             RelayTls::None | RelayTls::StartTls => Level::Opportunistic,
-            RelayTls::Required | RelayTls::Implicit if self.authorities.is_some() => Level::Authenticated,
+            RelayTls::Required | RelayTls::Implicit if is_verified => Level::Authenticated,
             RelayTls::Required | RelayTls::Implicit => Level::Encrypted,
         }
     }

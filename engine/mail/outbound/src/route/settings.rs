@@ -20,8 +20,12 @@ settings! {
         /// "implicit".
         #[scope(Cluster)]
         pub tls: RelayTls = RelayTls::StartTls,
-        /// The PEM file with the certificate authorities that are trusted if `tls` is "required" or
-        /// "implicit". If empty, the certificate of the relay host is not verified.
+        /// Whether the certificate of the relay host must come from one of the system's certificate
+        /// authorities. This needs `tls` to be "required" or "implicit".
+        #[scope(Cluster)]
+        pub verify_certificate: bool = false,
+        /// A PEM file with other certificate authorities. If it is set, and `tls` is "required" or
+        /// "implicit", the certificate of the relay host must come from one of these.
         #[scope(Node)]
         pub ca: PathBuf = PathBuf::new(),
         /// The username for SMTP AUTH. If empty, the node does not authenticate.
@@ -62,6 +66,9 @@ settings! {
         /// The use of TLS, as in `relay.tls`.
         #[scope(Cluster)]
         pub tls: RelayTls = RelayTls::StartTls,
+        /// Whether the certificate is verified, as in `relay.verify_certificate`.
+        #[scope(Cluster)]
+        pub verify_certificate: bool = false,
         /// The trusted certificate authorities, as in `relay.ca`.
         #[scope(Node)]
         pub ca: PathBuf = PathBuf::new(),
@@ -187,11 +194,15 @@ impl Routing {
         if route.host.is_empty() {
             return Ok(None);
         }
+        if route.verify_certificate && matches!(route.tls, RelayTls::None | RelayTls::StartTls) {
+            return Err(Error::RelayVerification(route.host));
+        }
         let password = route.password.or_file(&route.password_file);
         let password =
             password.map_err(|source| Error::RelayPassword { path: route.password_file, source })?;
         Ok(Some(RelayTarget {
             tls: route.tls,
+            verify_certificate: route.verify_certificate,
             authorities: Some(route.ca).filter(|path| !path.as_os_str().is_empty()),
             login: Some((route.username, password)).filter(|(user, _)| !user.is_empty()),
             connections_max: route.max_connections,
@@ -216,14 +227,25 @@ impl RelaySettings {
     /// # Errors
     /// [`Error::RelayPort`] if a host has no valid port, and [`Error::RelayDomain`] or
     /// [`Error::RelayRoute`] if the domains of a route are invalid or missing. [`Error::RelayPassword`]
-    /// if a password file cannot be read.
+    /// if a password file cannot be read. [`Error::RelayVerification`] if a certificate is to be verified
+    /// although TLS is optional.
     pub fn routing(&self, hostname: &str, delivery: &DeliverySettings) -> Result<Routing, Error> {
         let mut routing = Routing { delivery: delivery.clone(), ..Routing::new(hostname) };
-        let RelaySettings { host, tls, ca, username, password, password_file, max_connections, routes } =
-            self.clone();
+        let RelaySettings {
+            host,
+            tls,
+            verify_certificate,
+            ca,
+            username,
+            password,
+            password_file,
+            max_connections,
+            routes,
+        } = self.clone();
         let rest = RouteSettings {
             host,
             tls,
+            verify_certificate,
             ca,
             username,
             password,

@@ -43,6 +43,7 @@ impl Fixture {
             repair_bytes_per_second: 1 << 20,
             scrub_bytes_per_second: 0,
             scrub_period: std::time::Duration::ZERO,
+            stop_delay: std::time::Duration::ZERO,
         };
         let cluster = ClusterController::new(settings, Arc::clone(&self.mail));
         let mut jobs = self.mail.job_runner();
